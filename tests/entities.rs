@@ -125,6 +125,7 @@ fn entities_are_complete() {
         ("Port: Int32", 10, 12),
         ("Port: Uint16", 14, 14),
         ("ProducerId: Int64", 19, 23),
+        ("Records: Records", 3, 3),
         ("TopicId: Uuid", 62, 65),
         ("TopicName: String", 94, 117),
         ("TopicPattern: String", 6, 6),

@@ -88,6 +88,9 @@ entities! {
     ConsumerSubscription consumerSubscription;
     /// A `ConsumerProtocolAssignment` inside bytes, which has topic names.
     ConsumerAssignment consumerAssignment;
+
+    /// The record batches of a partition, in a Produce request or a Fetch or ShareFetch response.
+    Records records;
 }
 
 impl Entity {

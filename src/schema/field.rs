@@ -161,6 +161,7 @@ impl Field {
             },
             detail: match (field_type, flags.entity) {
                 (FieldType::ErrorCode, _) => Entity::ErrorCode as u8,
+                (FieldType::Records, _) => Entity::Records as u8,
                 (_, Some(entity)) => entity as u8,
                 (_, None) => struct_id,
             },

@@ -43,6 +43,7 @@ values_from! {
     Str<'a>: value => Value::String(value);
     &'a str: value => Value::String(value.into());
     &'a [u8]: value => Value::Bytes(value);
+    Records<'a>: value => Value::Records(value);
 }
 
 impl PartialEq for Value<'_> {
