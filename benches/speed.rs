@@ -1,12 +1,9 @@
 //! Measures the time of every workload. Checks that all ways return the same result and that this crate never
 //! allocates.
 
-#[path = "workloads/codecs.rs"]
-mod codecs;
-mod workloads;
-
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use std::collections::HashMap;
+use workloads::codecs;
 
 fn speed(c: &mut Criterion) {
     let mut checksums = HashMap::new();

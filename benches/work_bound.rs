@@ -23,13 +23,10 @@ use kafka_view::records::{
 use kafka_view::rewrite::{ChunkedRewrite, Piece, Rewriter};
 use kafka_view::schema::{self, Entity, Select, Strict, Value, Walk};
 use kafka_view::{ApiKey, Decode, Encode, Events, Records, Schema, Window, WithLifetime};
-use rng::Rng;
 use std::fmt::Write as _;
 use std::hint::black_box;
 use std::io::Write as _;
-
-#[path = "../tests/support/rng.rs"]
-mod rng;
+use test_support::rng::Rng;
 
 /// A name, a function that builds an input of `n` elements, `n` for the smallest size, and the operation.
 type Case = (&'static str, fn(usize) -> Vec<u8>, usize, Operation);

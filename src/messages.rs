@@ -207,7 +207,7 @@ __for_each_message!(messages! {});
 
 // Unit tests compile only these messages, which takes a third of the time. So a test in the file of another message, or in
 // `storage/`, would never run: write it in `tests/`. `Message::of` finds nothing here, because APIs are missing. Tests of all
-// messages use `any_message::kafka_view`.
+// messages use `test_support::kafka_view`.
 #[cfg(test)]
 messages! {
     produce: ProduceRequestView, ProduceResponseView;

@@ -6,16 +6,9 @@
 //!
 //! For compressing, the floor is `snap` or `lz4_flex`, which search in the same way. gzip and zstd are left out, because there
 //! the crate only calls the library.
-//!
-//! Not part of `workloads`, so that `benches/peers` does not depend on these libraries.
 
-#[path = "../../tests/support/content.rs"]
-mod content;
-#[path = "../../tests/support/rng.rs"]
-mod rng;
-
-use crate::workloads::records;
-use crate::workloads::workload::Workload;
+use crate::records;
+use crate::workload::Workload;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use kafka_view::compression::{Codec, compress, decompress};
@@ -24,6 +17,7 @@ use miniz_oxide::inflate::core::inflate_flags::TINFL_FLAG_USING_NON_WRAPPING_OUT
 use miniz_oxide::inflate::core::{DecompressorOxide, decompress as inflate};
 use std::cell::RefCell;
 use std::io::{Read, Write};
+use test_support::content;
 
 pub fn workloads() -> Vec<Workload> {
     let payload = records::batch(2_000, 2).split_off(HEADER_LEN);

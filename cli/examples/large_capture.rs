@@ -8,13 +8,10 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "this is a tool for tests")]
 
-#[path = "../tests/common/capture.rs"]
-mod capture;
-
-use capture::{Link, Recording, Segment, pcap_header, pcap_packet};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
+use test_support::capture::{Link, Recording, Segment, pcap_header, pcap_packet};
 
 fn main() -> std::io::Result<()> {
     let args: Vec<_> = std::env::args().collect();

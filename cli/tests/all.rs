@@ -11,6 +11,7 @@ mod html;
 mod lines;
 mod pcap;
 mod records;
+mod released;
 mod stored;
 mod tap;
 mod trees;

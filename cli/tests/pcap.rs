@@ -1,12 +1,12 @@
 //! `pcap`: recorded connections as packets, whole and damaged, compared with what Kafka's own classes read.
 
-use crate::common::capture::{Link, Recording, Segment, pcap_header, pcap_packet, pcapng};
 use crate::common::cases::{is_thorough, one_of};
 use crate::common::rng::Rng;
 use crate::common::{CAPTURES, Output, Temporary, captures, golden, in_kafkas_form, kafka_view, lines, project};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
+use test_support::capture::{Link, Recording, Segment, pcap_header, pcap_packet, pcapng};
 
 /// All connections of a recording, in the order of their packets. Connection 001 has port 40001.
 fn segments(capture: &str, first: u32, most: usize) -> Vec<Segment> {

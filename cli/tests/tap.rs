@@ -1,6 +1,5 @@
 //! `tap`: recorded and built conversations through the command, with a broker that the test plays.
 
-use crate::common::capture::Recording;
 use crate::common::cases::one_of;
 use crate::common::{Output, Temporary, captures, file, kafka_view, lines, project};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
@@ -21,6 +20,7 @@ use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use test_support::capture::Recording;
 
 /// A running tap.
 struct Tap {

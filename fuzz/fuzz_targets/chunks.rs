@@ -1,17 +1,9 @@
 //! Fuzzes message bodies in chunks of any size: events, values and errors are those of the whole body.
 #![no_main]
 
-#[allow(dead_code)]
-#[path = "../../tests/any-message/lib.rs"]
-mod any_message;
-#[path = "../../tests/support/chunks.rs"]
-mod chunks;
-#[path = "../../tests/support/rng.rs"]
-mod rng;
-
-use chunks::{Chunks, compare_all};
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
+use test_support::chunks::{Chunks, compare_all};
 
 // The first byte of the body also selects the size of the chunks.
 fuzz_target!(|data: &[u8]| -> Corpus {

@@ -4,17 +4,9 @@
 //! smaller window some records may not fit, but reading still reaches the end.
 #![no_main]
 
-#[allow(dead_code)]
-#[path = "../../tests/any-message/lib.rs"]
-mod any_message;
-#[path = "../../tests/support/chunks.rs"]
-mod chunks;
-#[path = "../../tests/support/rng.rs"]
-mod rng;
-
-use chunks::{Chunks, assert_same, seen_at_once, seen_in_chunks};
 use kafka_view::records::HEADER_LEN;
 use libfuzzer_sys::fuzz_target;
+use test_support::chunks::{Chunks, assert_same, seen_at_once, seen_in_chunks};
 
 /// Memory for decompression: gzip needs 32 KiB, lz4 up to 64 KiB for a block. Both ways refuse larger blocks.
 const CODEC_MEMORY: usize = 70_000;

@@ -1,14 +1,10 @@
 //! Fuzzes the `Debug` output of view, value, events and steps: it is bounded and has no control characters.
 #![no_main]
 
-#[allow(dead_code)]
-#[path = "../../tests/any-message/lib.rs"]
-mod any_message;
-
-use any_message::AnyMessage;
 use kafka_view::schema::Walk;
 use kafka_view_fuzz::{assert_bounded, choose_message};
 use libfuzzer_sys::{Corpus, fuzz_target};
+use test_support::any_message::AnyMessage;
 
 /// The number of values and steps to check. Later ones are like the first.
 const MOST: usize = 20;

@@ -1,15 +1,11 @@
 //! Fuzzes message bodies: view, cursor, table walk and skip agree on the length, or on kind and offset of the error.
 #![no_main]
 
-#[allow(dead_code)]
-#[path = "../../tests/any-message/lib.rs"]
-mod any_message;
-
-use any_message::AnyMessage;
 use kafka_view::schema::{self, Event, Walk};
 use kafka_view::{DecodeError, DecodeErrorKind};
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
+use test_support::any_message::AnyMessage;
 
 fuzz_target!(|data: &[u8]| -> Corpus { decode(data) });
 

@@ -2,14 +2,10 @@
 //! bytes. The same holds in any other version that can hold the value.
 #![no_main]
 
-#[allow(dead_code)]
-#[path = "../../tests/any-message/lib.rs"]
-mod any_message;
-
-use any_message::AnyMessage;
 use kafka_view::{EncodeErrorKind, schema};
 use kafka_view_fuzz::{choose_message, with_buffers};
 use libfuzzer_sys::{Corpus, fuzz_target};
+use test_support::any_message::AnyMessage;
 
 /// Enough for the value of any input, in any version.
 const ROOM: usize = 1 << 16;

@@ -3,15 +3,11 @@
 //! part at fault is passed on unread.
 #![no_main]
 
-#[path = "../../tests/support/changes.rs"]
-mod changes;
-#[path = "../../tests/support/tree.rs"]
-mod tree;
-
 use kafka_view::rewrite::Rewriter;
 use kafka_view::schema::{self, Entity};
 use kafka_view_fuzz::{choose_message, with_buffers};
 use libfuzzer_sys::{Corpus, fuzz_target};
+use test_support::changes;
 
 fuzz_target!(|data: &[u8]| -> Corpus {
     let Some((message, version, body)) = choose_message(data) else { return Corpus::Reject };

@@ -1,15 +1,10 @@
 //! Fuzzes the strict check: it fails where the table walk fails, and finds something exactly when encoding differs.
 #![no_main]
 
-#[path = "../../tests/support/strict.rs"]
-mod strict;
-#[path = "../../tests/support/tree.rs"]
-mod tree;
-
 use kafka_view::{DecodeError, schema};
 use kafka_view_fuzz::choose_message;
 use libfuzzer_sys::{Corpus, fuzz_target};
-use strict::{assert_agrees, findings};
+use test_support::strict::{assert_agrees, findings};
 
 fuzz_target!(|data: &[u8]| -> Corpus {
     let Some((message, version, body)) = choose_message(data) else { return Corpus::Reject };

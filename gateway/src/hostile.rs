@@ -224,13 +224,9 @@ fn answer(request: &[u8], body: &[u8]) -> Vec<u8> {
 }
 
 #[cfg(test)]
-#[path = "../../tests/support/rng.rs"]
-mod rng;
-
-#[cfg(test)]
 mod tests {
-    use super::rng::Rng;
     use super::*;
+    use test_support::rng::Rng;
 
     /// The messages that Kafka's serializers wrote for the library's tests, whole and damaged.
     #[test]

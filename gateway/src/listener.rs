@@ -320,15 +320,11 @@ impl Shared {
 }
 
 #[cfg(test)]
-#[path = "../tests/support/ports.rs"]
-mod ports;
-
-#[cfg(test)]
 mod tests {
-    use super::ports::free_ports;
     use super::*;
     use crate::config::Config;
     use crate::hostile::shared;
+    use test_support::ports::free_ports;
 
     fn listener(ports: u16, node_names: Option<&str>) -> Arc<Listener> {
         let mut config = Config::simple(Vec::new(), ([127, 0, 0, 1], free_ports()).into(), None);

@@ -18,8 +18,8 @@ pub(super) const MAX_STEPS: usize = 13;
 mod tests {
     use super::{MAX_CONTAINERS, MAX_DEPTH, MAX_LEVELS, MAX_STEPS};
     use crate::schema::{Entity, selection::struct_bit};
-    use any_message::kafka_view::messages::Message;
-    use any_message::kafka_view::schema::{Field, Schema};
+    use test_support::kafka_view::messages::Message;
+    use test_support::kafka_view::schema::{Field, Schema};
 
     /// The largest result for a message.
     fn largest(of: fn(&Schema, u8) -> usize) -> usize {

@@ -1,13 +1,10 @@
 //! Prints what the declarations need for a Kafka release: `tests/kafka/new-schemas` runs it on a folder with schema files.
 //! Prints nothing if they need nothing. Otherwise, the exit status is 1.
 
-use declarations::{changed_row, changes, from_kafka};
 use serde_json::Value;
 use std::path::Path;
 use std::process::ExitCode;
-
-#[path = "../support/declarations.rs"]
-mod declarations;
+use test_support::declarations::{changed_row, changes, from_kafka};
 
 fn read(folder: &Path, schemas: &mut Vec<Value>) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {

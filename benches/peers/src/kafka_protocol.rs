@@ -1,13 +1,13 @@
 //! The workloads with kafka-protocol. It decodes into owned structs with reference-counted slices of the input.
 
-use super::workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
-use super::workloads::workload::{Workload, encoded};
-use super::workloads::{metadata, offset_fetch, records, share_fetch};
 use ::kafka_protocol::messages::{MetadataResponse, OffsetFetchResponse, ShareFetchRequest, ShareFetchResponse};
 use ::kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 use ::kafka_protocol::records::RecordBatchDecoder;
 use bytes::Bytes;
 use std::cell::RefCell;
+use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
+use workloads::workload::{Workload, encoded};
+use workloads::{metadata, offset_fetch, records, share_fetch};
 
 const WAY: &str = "kafka-protocol";
 

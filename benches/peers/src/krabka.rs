@@ -1,14 +1,14 @@
 //! The workloads with krabka-protocol. It decodes into borrowing structs with a `Vec` for each array.
 
-use super::workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
-use super::workloads::workload::{Workload, encoded};
-use super::workloads::{metadata, offset_fetch, records, share_fetch};
 use krabka_protocol::borrowed::metadata_response::MetadataResponse;
 use krabka_protocol::borrowed::offset_fetch_response::OffsetFetchResponse;
 use krabka_protocol::borrowed::share_fetch_request::ShareFetchRequest;
 use krabka_protocol::borrowed::share_fetch_response::ShareFetchResponse;
 use krabka_protocol::records::{RecordsPayloadBorrowed, validate_one_v2_batch};
 use krabka_protocol::{DecodeBorrow, Encode};
+use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
+use workloads::workload::{Workload, encoded};
+use workloads::{metadata, offset_fetch, records, share_fetch};
 
 const WAY: &str = "krabka";
 

@@ -4,8 +4,6 @@
 
 mod kafka_protocol;
 mod krabka;
-#[path = "../../workloads/mod.rs"]
-mod workloads;
 
 use ::kafka_view::records::RecordBatch;
 use std::time::{Duration, Instant};

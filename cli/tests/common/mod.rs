@@ -1,13 +1,5 @@
 //! Helpers for the tests.
 
-pub mod capture;
-#[path = "../../../tests/support/cases.rs"]
-pub mod cases;
-#[path = "../../../tests/support/records_size.rs"]
-mod records_size;
-#[path = "../../../tests/support/rng.rs"]
-pub mod rng;
-
 use kafka_view_cli::explain::rows::Row;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -15,6 +7,9 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
+pub use test_support::cases;
+use test_support::records_size;
+pub use test_support::rng;
 
 /// The result of a command.
 pub struct Output {

@@ -1,7 +1,5 @@
 //! A gateway as a process, a client, and a broker that answers any request.
 
-mod ports;
-
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::Message;
@@ -11,7 +9,6 @@ use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use kafka_view::schema::MessageKind;
 use kafka_view::{ApiKey, Decode, Encode, ErrorCode, Request, Uuid};
-pub use ports::free_ports;
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
@@ -19,6 +16,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
+pub use test_support::ports::free_ports;
 
 /// The topics of the broker.
 pub const TOPICS: [(&str, Uuid); 2] = [("a.orders", Uuid([1; 16])), ("b.secret", Uuid([2; 16]))];

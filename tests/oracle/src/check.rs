@@ -1,13 +1,13 @@
 //! Compares the results of both sides for one input.
 
-use crate::by_view;
 use crate::model::{self, Difference};
 use crate::mutate::Input;
-use any_message::AnyMessage;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::{DecodeError, DecodeErrorKind, EncodeError};
 use kafka_view_cli::json::{self, Decoded, Unknown};
 use serde_json::{Map, Value};
+use test_support::any_message::AnyMessage;
+use test_support::by_view;
 
 /// The result for one input.
 #[derive(Debug)]

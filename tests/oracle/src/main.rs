@@ -3,25 +3,19 @@
 //! One thread writes questions to the oracle. Another reads its answers and decodes the same bytes. The limited
 //! capacity of the pipe keeps the two close together.
 
-extern crate any_message; // for support/by_view.rs
-
-#[path = "../../support/by_view.rs"]
-mod by_view;
 mod check;
 mod model;
 mod mutate;
 mod report;
 mod rewriting;
-#[path = "../../support/rng.rs"]
-mod rng;
 
 use mutate::{Input, Mutator, Vector};
 use report::Report;
-use rng::Rng;
 use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::process::{Command, ExitCode, Stdio};
 use std::sync::mpsc;
 use std::time::Instant;
+use test_support::rng::Rng;
 
 /// The Kafka release of the oracle, unless `KAFKA_VERSION` names another one.
 const RELEASE: &str = "4.4.0";

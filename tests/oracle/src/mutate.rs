@@ -1,13 +1,13 @@
 //! Makes inputs by changing Kafka's vectors. Half of the changes respect the structure of the message, so that many
 //! inputs stay valid. The others change arbitrary bytes.
 
-use crate::rng::Rng;
 use kafka_view::FieldId;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Event, FieldType, Walk};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
+use test_support::rng::Rng;
 
 /// An input for both sides.
 pub struct Input {

@@ -1,0 +1,37 @@
+//! The operations that the benches measure. README.md describes each workload.
+//!
+//! Each module covers one kind of message, read or written with this crate. [`floor`] does the same by hand.
+
+pub mod allocations;
+pub mod codecs;
+pub mod floor;
+pub mod metadata;
+pub mod offset_fetch;
+pub mod records;
+pub mod share_fetch;
+pub mod workload;
+
+use workload::Workload;
+
+/// Returns the workloads of messages and records, and `more`, sorted by name.
+pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
+    let mut all = share_fetch::workloads();
+    all.extend(offset_fetch::workloads());
+    all.extend(metadata::workloads());
+    all.extend(records::workloads());
+    all.extend(more);
+    all.sort_by(|a, b| a.name.cmp(&b.name));
+    all
+}
+
+/// Runs each workload for `callgrind`. Prints a line before each: name, way, length, checksum and allocations.
+///
+/// Runs each operation once before it is measured, so that one-time work is not counted.
+pub fn run_for_callgrind(workloads: Vec<Workload>) {
+    let only = std::env::var("ONLY").unwrap_or_default();
+    for mut workload in workloads.into_iter().filter(|workload| workload.name.contains(&only)) {
+        let (checksum, allocations) = (workload.checksum(), workload.allocations());
+        println!("{}\t{}\t{}\t{checksum}\t{allocations}", workload.name, workload.way, workload.len());
+        std::hint::black_box(workload.measured_operation());
+    }
+}

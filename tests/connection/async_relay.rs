@@ -1,0 +1,102 @@
+//! The example for devices relays a conversation: the client sees the device's address, and a response larger than memory.
+
+#[path = "../../examples/async_relay/device.rs"]
+mod device;
+
+use device::Memory;
+use embedded_io_async::{ErrorType, Read, Write};
+use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
+use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
+use kafka_view::{Request, Response, frame};
+use std::cell::{Cell, RefCell};
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
+
+/// What a peer sends, in pieces.
+struct Bytes<'b> {
+    bytes: &'b [u8],
+    at: Cell<usize>,
+    /// The broker waits for a request of this length. The client waits for ever at its end.
+    after: Option<(&'b RefCell<Vec<u8>>, usize)>,
+}
+
+impl ErrorType for &Bytes<'_> {
+    type Error = Infallible;
+}
+
+impl Read for &Bytes<'_> {
+    async fn read(&mut self, buf: &mut [u8]) -> Result<usize, Infallible> {
+        let is_ready = || match self.after {
+            Some((sent, len)) => sent.borrow().len() >= len,
+            None => self.at.get() < self.bytes.len(),
+        };
+        poll_fn(|_| if is_ready() { Poll::Ready(()) } else { Poll::Pending }).await;
+        let rest = &self.bytes[self.at.get()..];
+        let n = rest.len().min(buf.len()).min(1000);
+        buf[..n].copy_from_slice(&rest[..n]);
+        self.at.set(self.at.get() + n);
+        Ok(n)
+    }
+}
+
+struct Sent<'b>(&'b RefCell<Vec<u8>>);
+
+impl ErrorType for Sent<'_> {
+    type Error = Infallible;
+}
+
+impl Write for Sent<'_> {
+    async fn write(&mut self, buf: &[u8]) -> Result<usize, Infallible> {
+        self.0.borrow_mut().extend(buf);
+        Ok(buf.len())
+    }
+    async fn flush(&mut self) -> Result<(), Infallible> {
+        Ok(())
+    }
+}
+
+/// What the client receives for a request, through a relay at `device:100`.
+fn relayed<R: Request>(request: &R, response: &impl Response, version: i16) -> Vec<u8> {
+    let mut asked = Vec::new();
+    frame::append_request(request, version, 5, None, &mut asked).unwrap();
+    let mut answered = Vec::new();
+    frame::append_response(response, version, 5, &mut answered).unwrap();
+
+    let (to_broker, to_client) = (RefCell::default(), RefCell::default());
+    let client = Bytes { bytes: &asked, at: Cell::new(0), after: None };
+    let broker = Bytes { bytes: &answered, at: Cell::new(0), after: Some((&to_broker, asked.len())) };
+    let mut memory = Memory::new();
+    let peers = ((&client, Sent(&to_client)), (&broker, Sent(&to_broker)));
+    let mut relay = pin!(device::relay(peers.0, peers.1, "device", 100, &mut memory));
+    // The broker closes the connection after the response.
+    while relay.as_mut().poll(&mut Context::from_waker(Waker::noop())).map(Result::unwrap).is_pending() {}
+    assert_eq!(*to_broker.borrow(), asked);
+    to_client.take()
+}
+
+#[test]
+fn clients_see_the_device() {
+    let brokers = [MetadataResponseBroker { node_id: 1, host: "far.away".into(), port: 9092, ..Default::default() }];
+    let response = MetadataResponse { brokers: (&brokers).into(), ..Default::default() };
+    let received = relayed(&MetadataRequest::default(), &response, 12);
+    let (_, response) = frame::decode_response::<MetadataRequest>(&received[4..], 12).unwrap();
+    let broker = response.brokers.iter().next().unwrap();
+    assert_eq!((broker.host.to_string().as_str(), broker.port), ("device", 101));
+}
+
+#[test]
+fn messages_can_be_larger_than_memory() {
+    let records = vec![7; 300_000];
+    let partitions = [PartitionData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let nodes = [NodeEndpoint { node_id: 2, host: "far.away".into(), port: 9092, ..Default::default() }];
+    let response = FetchResponse { responses: (&topics).into(), node_endpoints: (&nodes).into(), ..Default::default() };
+    let received = relayed(&FetchRequest::default(), &response, 17);
+    let (_, response) = frame::decode_response::<FetchRequest>(&received[4..], 17).unwrap();
+    let topic = response.responses.iter().next().unwrap();
+    assert_eq!(topic.partitions.iter().next().unwrap().records.unwrap().as_bytes(), records);
+    let node = response.node_endpoints.iter().next().unwrap();
+    assert_eq!((node.host.to_string().as_str(), node.port), ("device", 102));
+}

@@ -1,0 +1,5 @@
+//! Frames, requests in flight, and the adapters for sockets.
+
+mod async_relay;
+mod conversations;
+mod io;

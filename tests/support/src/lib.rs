@@ -1,0 +1,38 @@
+//! Code that the tests, benchmarks and fuzz targets of all packages share.
+//!
+//! Modules with dependencies beyond the library need a feature, so that a fuzz target builds quickly.
+
+pub mod any_message;
+#[cfg(feature = "command")]
+pub mod by_view;
+#[cfg(feature = "data")]
+pub mod capture;
+pub mod cases;
+pub mod changes;
+pub mod chunks;
+pub mod codecs;
+#[cfg(feature = "content")]
+pub mod content;
+#[cfg(feature = "data")]
+pub mod declarations;
+pub mod java;
+pub mod ports;
+#[cfg(feature = "data")]
+pub mod records_size;
+pub mod rng;
+pub mod strict;
+pub mod tree;
+#[cfg(feature = "values")]
+pub mod values;
+#[cfg(feature = "data")]
+pub mod vectors;
+
+/// The library with all messages, for its unit tests, which compile only some.
+pub use kafka_view;
+
+use std::path::{Path, PathBuf};
+
+/// Resolves a path from the root of the repository.
+pub fn project(path: impl AsRef<Path>) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
