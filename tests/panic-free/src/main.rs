@@ -21,6 +21,9 @@
 #![no_main]
 #![cfg_attr(feature = "bad", allow(dead_code, unused_imports, unused_macros))]
 
+mod clients;
+mod editing;
+
 use core::fmt::{self, Write as _};
 use core::hint::black_box;
 use kafka_view::compression::{Codec, Decompressor, compress, decompress};
@@ -675,6 +678,8 @@ extern "C" fn main() -> i32 {
         }
     }
     output((varint::unsigned(input()), varint::signed(input()), varint::signed_long(input())));
+    clients::run();
+    editing::run();
     in_flight();
     talk();
     rewrite();

@@ -1,0 +1,3 @@
+//! What clients use: share consumers, committed offsets, coordinators and constructors of requests.
+
+pub fn run() {}

@@ -1,0 +1,3 @@
+//! Editing the records of a batch.
+
+pub fn run() {}
