@@ -60,49 +60,90 @@ mod ways {
 
 #[cfg(not(feature = "crc-fast"))]
 mod ways {
-    use crc::{CRC_32_ISCSI, CRC_32_ISO_HDLC, Crc, Table};
+    use crc::{CRC_32_ISCSI, CRC_32_ISO_HDLC, Crc, NoTable, Table};
 
     /// The number of tables, each of 1 KB.
     const TABLES: usize = if cfg!(all(target_pointer_width = "64", not(kafka_view_small_crc))) { 16 } else { 1 };
 
-    #[cfg(any(target_pointer_width = "64", feature = "gzip"))]
-    type Legacy = Table<TABLES>;
-    #[cfg(not(any(target_pointer_width = "64", feature = "gzip")))]
-    type Legacy = crc::NoTable;
+    type Tables = [[u32; 256]; TABLES];
 
     // Computed at compile time, and only linked if used.
-    static CRC_32C: Crc<u32, Table<TABLES>> = Crc::<u32, Table<TABLES>>::new(&CRC_32_ISCSI);
-    static CRC_32: Crc<u32, Legacy> = Crc::<u32, Legacy>::new(&CRC_32_ISO_HDLC);
+    static CRC_32C: Tables = *Crc::<u32, Table<TABLES>>::new(&CRC_32_ISCSI).table();
+    static CRC_32: Tables = *Crc::<u32, Table<TABLES>>::new(&CRC_32_ISO_HDLC).table();
+
+    /// The initial value and the final XOR of both algorithms.
+    const ONES: u32 = !0;
 
     /// A checksum that is computed piece by piece.
     #[derive(Clone)]
-    pub(crate) struct Checksum(crc::Digest<'static, u32, Table<TABLES>>);
+    pub(crate) struct Checksum {
+        tables: &'static Tables,
+        state: u32,
+    }
 
     impl Checksum {
         pub(crate) fn crc32c() -> Self {
-            Checksum(CRC_32C.digest())
+            Checksum { tables: &CRC_32C, state: ONES }
         }
 
         #[cfg(feature = "gzip")]
         pub(crate) fn crc32() -> Self {
-            Checksum(CRC_32.digest())
+            Checksum { tables: &CRC_32, state: ONES }
         }
 
         pub(crate) fn update(&mut self, bytes: &[u8]) {
-            self.0.update(bytes);
+            self.state = update(self.tables, self.state, bytes);
         }
 
         pub(crate) fn value(&self) -> u32 {
-            self.0.clone().finalize()
+            self.state ^ ONES
         }
     }
 
     pub(super) fn crc32c(bytes: &[u8]) -> u32 {
-        CRC_32C.checksum(bytes)
+        update(&CRC_32C, ONES, bytes) ^ ONES
     }
 
     pub(super) fn crc32(bytes: &[u8]) -> u32 {
-        CRC_32.checksum(bytes)
+        if cfg!(any(target_pointer_width = "64", feature = "gzip")) {
+            update(&CRC_32, ONES, bytes) ^ ONES
+        } else {
+            Crc::<u32, NoTable>::new(&CRC_32_ISO_HDLC).checksum(bytes)
+        }
+    }
+
+    /// Updates a reflected CRC, with slicing-by-16 if there are 16 tables.
+    ///
+    /// The loop of the `crc` crate has bounds checks that the optimizer cannot remove, so it fails the panic proof.
+    #[expect(clippy::indexing_slicing, reason = "bytes index tables of 256 entries")]
+    fn update(tables: &Tables, mut state: u32, mut bytes: &[u8]) -> u32 {
+        if let Some(tables) = tables.first_chunk::<16>() {
+            while let Some((block, rest)) = bytes.split_first_chunk::<16>() {
+                let first = (u32::from_le_bytes([block[0], block[1], block[2], block[3]]) ^ state).to_le_bytes();
+                // Unrolled by hand, because builds that optimize for size would keep a loop.
+                state = tables[0][block[15] as usize]
+                    ^ tables[1][block[14] as usize]
+                    ^ tables[2][block[13] as usize]
+                    ^ tables[3][block[12] as usize]
+                    ^ tables[4][block[11] as usize]
+                    ^ tables[5][block[10] as usize]
+                    ^ tables[6][block[9] as usize]
+                    ^ tables[7][block[8] as usize]
+                    ^ tables[8][block[7] as usize]
+                    ^ tables[9][block[6] as usize]
+                    ^ tables[10][block[5] as usize]
+                    ^ tables[11][block[4] as usize]
+                    ^ tables[12][first[3] as usize]
+                    ^ tables[13][first[2] as usize]
+                    ^ tables[14][first[1] as usize]
+                    ^ tables[15][first[0] as usize];
+                bytes = rest;
+            }
+        }
+        for byte in bytes {
+            state = tables[0][(state.to_le_bytes()[0] ^ byte) as usize] ^ (state >> 8);
+        }
+        state
     }
 }
 
