@@ -32,7 +32,7 @@ public class Telemetry {
             read(common);
         } else if (args[1].equals("produce")) {
             prepare(common);
-            // One record is larger than the firmware's window. README.md explains the marked ones.
+            // One record is larger than the firmware's window. docs/firmware.md explains the marked ones.
             List<String> plain = new ArrayList<>(values(300, 150));
             plain.set(20, "long ".repeat(4000));
             plain.set(40, "[reject] damaged");
