@@ -1,6 +1,6 @@
 //! Compares `kafka-view records --as` with Kafka's dump tool on the internal topics of a broker.
 //!
-//! Run it with `tests/kafka/internal`, which starts a broker, fills its topics, and sets `KAFKA_VIEW_DUMP` to the
+//! Run it with `tests/kafka/run internal`, which starts a broker, fills its topics, and sets `KAFKA_VIEW_DUMP` to the
 //! output of the dump tool.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
@@ -97,11 +97,9 @@ fn compare(line: &str, record: &Value) -> String {
 }
 
 #[test]
+#[ignore = "needs a dump of a broker's logs"]
 fn same_records_as_the_dump_tool() {
-    let Some(dump) = std::env::var_os("KAFKA_VIEW_DUMP") else {
-        println!("skipped: run tests/kafka/internal");
-        return;
-    };
+    let dump = std::env::var_os("KAFKA_VIEW_DUMP").expect("`tests/kafka/run internal` should set KAFKA_VIEW_DUMP");
     let text = format!("\n{}", std::fs::read_to_string(dump).unwrap());
     let (mut counts, mut snapshots) = (BTreeMap::<String, usize>::new(), 0);
     for part in text.split("\nAs ").skip(1) {

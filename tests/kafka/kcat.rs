@@ -1,7 +1,7 @@
-//! Sends batches that we compress to a broker, and reads them with kcat. Run it with `tests/broker/kcat`, which starts a
-//! broker and sets `KAFKA_VIEW_BROKER` to its address.
+//! Sends batches that we compress to a broker, and reads them with kcat.
 
 use crate::support::content::{self, CODECS};
+use crate::support::java;
 use kafka_view::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::{Batches, RecordBatch};
@@ -43,10 +43,9 @@ fn expected(batches: &[&RecordBatch<'_>]) -> String {
 }
 
 #[test]
+#[ignore = "needs a broker and kcat"]
 fn kcat_reads_what_we_compress() {
-    let Ok(broker) = std::env::var("KAFKA_VIEW_BROKER") else {
-        return println!("KAFKA_VIEW_BROKER is not set: nobody to send to");
-    };
+    let broker = java::broker();
     let mut socket = TcpStream::connect(&broker).unwrap();
     let names = CODECS.map(|codec| codec.to_string());
     let topics = names.each_ref().map(|name| CreatableTopic {

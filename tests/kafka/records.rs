@@ -1,5 +1,4 @@
-//! Compares our reader and builder of batches with Kafka's `MemoryRecords`. Run it with `tests/kafka/records`, which
-//! sets `KAFKA_VIEW_JARS` to a folder with Kafka's jars.
+//! Compares our reader and builder of batches with Kafka's `MemoryRecords`.
 
 use crate::records::batches::content;
 use crate::support::codecs::decompressed;
@@ -20,12 +19,12 @@ use serde_json::{Value, json};
 /// The codecs that compress.
 const CODECS: [Codec; 4] = [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 
-/// Returns Kafka's answers to these lines. `None` without Kafka's jars.
-fn kafka(lines: &[Value]) -> Option<Vec<Value>> {
-    let text = java::answers("Records.java", lines)?;
+/// Returns Kafka's answers to these lines.
+fn kafka(lines: &[Value]) -> Vec<Value> {
+    let text = java::answers("Records.java", lines);
     let answers: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(answers.len(), lines.len());
-    Some(answers)
+    answers
 }
 
 /// A record that owns its bytes.
@@ -107,6 +106,7 @@ fn seen(batch: &RecordBatch<'_>) -> Value {
 
 /// Both builders write the same bytes for the records of the vectors.
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn builders_agree_on_the_vectors() {
     let (mut questions, mut ours) = (Vec::new(), Vec::new());
     for row in vectors::rows("records/batches.jsonl") {
@@ -133,7 +133,7 @@ fn builders_agree_on_the_vectors() {
             ours.push((row["name"].clone(), built(settings, &records).unwrap()));
         }
     }
-    let Some(answers) = kafka(&questions) else { return };
+    let answers = kafka(&questions);
     for (answer, (name, bytes)) in answers.iter().zip(&ours) {
         assert_eq!(answer["hex"], hex::encode(bytes), "{name} {answer}");
     }
@@ -171,7 +171,8 @@ fn settings() -> impl Strategy<Value = BatchSettings> {
 fn records(base: i64) -> impl Strategy<Value = Vec<Owned>> {
     let gap = prop_oneof![1 => Just(0), 1 => Just(1 << 31), 3 => 1..=1_i64 << 30, 35 => Just(1)];
     let record = (0..1_i64 << 41).prop_flat_map(move |time| {
-        let timestamp = prop_oneof![1 => Just(-2), 3 => Just(-1), 1 => Just(i64::MAX), 35 => time..time + 100_000];
+        // Kafka's builder refuses timestamps below -1, although brokers store them.
+        let timestamp = prop_oneof![3 => Just(-1), 1 => Just(i64::MAX), 35 => time..time + 100_000];
         vec((gap.clone(), timestamp, content(), content(), vec(content(), 0..3)), 1..13)
     });
     record.prop_map(move |records| {
@@ -188,10 +189,8 @@ fn records(base: i64) -> impl Strategy<Value = Vec<Owned>> {
 /// For random records, both builders write the same bytes, or both refuse. Kafka reads our batches as our view does,
 /// compressed or not.
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn both_sides_agree_on_random_records() {
-    if std::env::var_os("KAFKA_VIEW_JARS").is_none() {
-        return;
-    }
     // Kafka answers all questions in one run, so there is no shrinking.
     let batches = settings().prop_flat_map(|settings| (Just(settings), records(settings.base_offset.unwrap())));
     let mut runner = TestRunner::deterministic();
@@ -217,20 +216,21 @@ fn both_sides_agree_on_random_records() {
     }
     let refused = ours.iter().filter(|bytes| bytes.is_err()).count();
     assert!((200..2500).contains(&refused), "{refused}");
-    let Some(answers) = kafka(&builds) else { return };
+    let answers = kafka(&builds);
     for ((answer, bytes), build) in answers.iter().zip(&ours).zip(&builds) {
         match bytes {
             Ok(bytes) => assert_eq!(answer["hex"], hex::encode(bytes), "{answer} {build}"),
             Err(error) => assert_eq!(answer["ok"], false, "{error}: {build}"),
         }
     }
-    for (answer, view) in kafka(&reads).unwrap().iter().zip(&views) {
+    for (answer, view) in kafka(&reads).iter().zip(&views) {
         assert_eq!(answer["batches"], json!([view]), "{answer}");
     }
     println!("equal: {} batches written ({refused} refused by both), {} batches read", ours.len(), views.len());
 }
 
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn keys_have_the_same_partition() {
     let keys = vec((vec(any::<u8>(), 0..40), 1..5000_usize), 2000)
         .new_tree(&mut TestRunner::deterministic())
@@ -238,7 +238,7 @@ fn keys_have_the_same_partition() {
         .current();
     let ours: Vec<_> = keys.iter().map(|(key, count)| partition_for_key(key, *count).unwrap()).collect();
     let ask = |(key, count): &(Vec<u8>, usize)| json!({ "key": hex::encode(key), "partitions": count });
-    let Some(answers) = kafka(&keys.iter().map(ask).collect::<Vec<_>>()) else { return };
+    let answers = kafka(&keys.iter().map(ask).collect::<Vec<_>>());
     for ((answer, ours), key) in answers.iter().zip(&ours).zip(&keys) {
         assert_eq!(answer["partition"], *ours, "{key:?} {answer}");
     }
@@ -247,6 +247,7 @@ fn keys_have_the_same_partition() {
 
 /// Kafka reads large batches that we compress, with every codec. They have several blocks.
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn kafka_reads_what_we_compress() {
     let (mut reads, mut views) = (Vec::new(), Vec::new());
     for count in [5, 500, 3000] {
@@ -260,7 +261,7 @@ fn kafka_reads_what_we_compress() {
             views.push(seen(&batch));
         }
     }
-    let Some(answers) = kafka(&reads) else { return };
+    let answers = kafka(&reads);
     for (answer, view) in answers.iter().zip(&views) {
         assert!(answer["batches"] == json!([view]), "{}", view["codec"]);
     }

@@ -1,5 +1,4 @@
-//! Compares the records of the remote log with Kafka's `RemoteLogMetadataSerde`. `tests/kafka/remote-log` runs it; without
-//! Kafka's jars, it compares nothing.
+//! Compares the records of the remote log with Kafka's `RemoteLogMetadataSerde`.
 
 use crate::support::java;
 use kafka_view::storage::Topic;
@@ -8,14 +7,14 @@ use kafka_view_cli::json;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Returns records that Kafka wrote, and its reading of `lines`. `None` without Kafka's jars.
-fn kafka(lines: &[String]) -> Option<[Vec<Value>; 2]> {
-    let text = java::answers("RemoteLog.java", lines)?;
+/// Returns records that Kafka wrote, and its reading of `lines`.
+fn kafka(lines: &[String]) -> [Vec<Value>; 2] {
+    let text = java::answers("RemoteLog.java", lines);
     let (written, read) = text.split_once("\n\n").unwrap();
     let parsed = |text: &str| text.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<Value>>();
     let (written, read) = (parsed(written), parsed(read));
     assert_eq!(read.len(), lines.len());
-    Some([written, read])
+    [written, read]
 }
 
 /// Decodes a record to the name of its message and its JSON.
@@ -34,6 +33,7 @@ fn rewritten(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn same_records_as_kafkas_serde() {
     let vectors = include_str!("../data/storage/storage.jsonl").lines();
     let vectors: Vec<Value> = vectors.map(|line| serde_json::from_str(line).unwrap()).collect();
@@ -42,7 +42,7 @@ fn same_records_as_kafkas_serde() {
         remote.map(|row| rewritten(&hex::decode(row["framed"].as_str().unwrap()).unwrap())).collect();
     let lines: Vec<String> = ours.iter().map(hex::encode).collect();
     assert!(lines.len() >= 19);
-    let Some([written, read]) = kafka(&lines) else { return };
+    let [written, read] = kafka(&lines);
 
     let mut counts = BTreeMap::<&str, usize>::new();
     for line in &written {

@@ -1,6 +1,6 @@
 //! Compares `kafka-view records` with Kafka's dump tool on the log segments of a broker.
 //!
-//! Run it with `tests/kafka/segments`, which starts a broker, fills topics, and sets `KAFKA_VIEW_DUMP` to the output of
+//! Run it with `tests/kafka/run segments`, which starts a broker, fills topics, and sets `KAFKA_VIEW_DUMP` to the output of
 //! the dump tool.
 
 use crate::support::codecs::decompressed;
@@ -132,11 +132,9 @@ fn without_values(line: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "needs a dump of a broker's logs"]
 fn same_lines_as_the_dump_tool() {
-    let Some(dump) = std::env::var_os("KAFKA_VIEW_DUMP") else {
-        println!("skipped: run tests/kafka/segments");
-        return;
-    };
+    let dump = std::env::var_os("KAFKA_VIEW_DUMP").expect("`tests/kafka/run segments` should set KAFKA_VIEW_DUMP");
     let text = String::from_utf8_lossy(&std::fs::read(dump).unwrap()).into_owned();
     let (mut counts, mut lines, mut files) = (BTreeMap::new(), 0, 0);
     for part in text.split("Dumping ").skip(1) {

@@ -1,53 +1,8 @@
-//! Compares every declaration with Kafka's schemas.
-//!
-//! `KAFKA_VIEW_FACTS` names a folder with `clients.json` and a file for each kind of stored record. They are arrays of
-//! messages with the names, types, versions, tags and defaults of their fields. Without the folder, the test only
-//! prints that it has nothing to compare with.
+//! Tests the comparison of declarations with schemas, and the table of APIs. `tests/kafka/schemas.rs` applies the comparison
+//! to Kafka's own schemas.
 
 use crate::support::declarations::{changed_row, changes, from_kafka};
 use kafka_view::messages::Message;
-use serde_json::{Value, json};
-use std::path::Path;
-
-/// The messages between clients and brokers, and the records that brokers store.
-const FILES: [&str; 7] = [
-    "clients.json",
-    "group-coordinator.json",
-    "metadata.json",
-    "raft.json",
-    "share-coordinator.json",
-    "storage.json",
-    "transaction-coordinator.json",
-];
-
-/// Has a version that no release of Kafka has yet: header 3 comes with 4.5 (KIP-1313).
-const AHEAD: &str = "RequestHeader";
-
-#[test]
-fn declarations_match_kafkas_schemas() {
-    let Some(folder) = std::env::var_os("KAFKA_VIEW_FACTS") else {
-        return println!("KAFKA_VIEW_FACTS is not set: nothing to compare with");
-    };
-    let mut facts: Vec<Value> = Vec::new();
-    for file in FILES {
-        let text = std::fs::read_to_string(Path::new(&folder).join(file)).unwrap();
-        facts.extend(serde_json::from_str::<Vec<Value>>(&text).unwrap());
-    }
-    assert_eq!(facts.len(), Message::all().len());
-    for fact in &facts {
-        let name = fact["name"].as_str().unwrap();
-        assert_eq!(changes(fact), "", "{name}");
-        assert_eq!(changed_row(fact), None, "{name}");
-        let versions = Message::from_name(name).unwrap().schema().versions().into_inner();
-        let versions = if versions.0 == versions.1 {
-            json!(versions.0.to_string())
-        } else {
-            json!(format!("{}-{}", versions.0, versions.1))
-        };
-        assert!(name == AHEAD || fact["versions"] == versions, "{name} {versions}");
-    }
-    println!("{} messages agree with the facts", facts.len());
-}
 
 /// A schema as in Kafka's files, of a release that does not exist.
 const HEARTBEAT: &str = r#"

@@ -1,5 +1,5 @@
-//! Makes seeds for the fuzz targets from the vectors in `tests/data`. If `KAFKA_VIEW_SEEDS` names a folder, as in
-//! `fuzz/seeds`, writes them there: one folder for each target.
+//! Makes seeds for the fuzz targets from the vectors in `tests/data`. `fuzz/seeds` writes them to the folder
+//! `KAFKA_VIEW_SEEDS`, with a subfolder for each target.
 //!
 //! Each target describes its input. `compression.rs` makes the seeds of the codecs.
 
@@ -15,10 +15,21 @@ use std::path::{Path, PathBuf};
 const LARGEST: usize = 2000;
 
 #[test]
-fn fuzz_seeds() {
+fn every_target_has_seeds() {
+    make_seeds(None);
+}
+
+#[test]
+#[ignore = "needs KAFKA_VIEW_SEEDS"]
+fn write_seeds() {
+    make_seeds(Some(std::env::var_os("KAFKA_VIEW_SEEDS").expect("fuzz/seeds should set KAFKA_VIEW_SEEDS").into()));
+}
+
+/// Makes the seeds, writes them if there is a folder, and checks that no target lacks them.
+fn make_seeds(folder: Option<PathBuf>) {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
     let data = project.join("tests/data");
-    let mut seeds = Seeds { folder: std::env::var_os("KAFKA_VIEW_SEEDS").map(PathBuf::from), counts: BTreeMap::new() };
+    let mut seeds = Seeds { folder, counts: BTreeMap::new() };
     for (_, row, _) in vectors::OF_MESSAGES.iter() {
         seeds.message(row);
     }

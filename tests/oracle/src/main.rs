@@ -16,9 +16,7 @@ use std::process::{Command, ExitCode, Stdio};
 use std::sync::mpsc;
 use std::time::Instant;
 use test_support::rng::Rng;
-
-/// The Kafka release of the oracle, unless `KAFKA_VERSION` names another one.
-const RELEASE: &str = "4.4.0";
+use test_support::{java, project};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().collect();
@@ -27,15 +25,14 @@ fn main() -> ExitCode {
         Some(Ok(number)) => number,
         Some(Err(_)) => fail(&format!("{} is not a number", arguments[at])),
     };
-    let Some(oracle) = arguments.get(1) else { fail("the oracle's command is missing") };
-    let (count, seed) = (number(2, 1_000_000), number(3, 1));
-    let release = std::env::var("KAFKA_VERSION").unwrap_or_else(|_| RELEASE.to_owned());
+    let (count, seed) = (number(1, 1_000_000), number(2, 1));
+    let release = java::cluster(&["version"]).trim_end().to_owned();
     let vectors = Vector::of_release(&release);
     if vectors.is_empty() {
         fail(&format!("there are no vectors of Kafka {release}"));
     }
     println!("Kafka {release}");
-    let changes = compare_rewriting(oracle, &vectors);
+    let changes = compare_rewriting(&vectors);
     println!("{changes} names and addresses changed in {} messages, and nothing else", vectors.len());
 
     let mutator = Mutator::new(vectors);
@@ -48,7 +45,7 @@ fn main() -> ExitCode {
     let limits_tags = version >= vec![4, 4];
     let mut report = Report::default();
     let mut start = None;
-    for (id, (input, answer)) in ask(oracle, inputs).enumerate() {
+    for (id, (input, answer)) in ask(inputs).enumerate() {
         // Do not count the time that the oracle needs to start.
         start.get_or_insert_with(Instant::now);
         report.add(&input, &check::check(id, &input, &answer, limits_tags));
@@ -58,11 +55,12 @@ fn main() -> ExitCode {
 }
 
 /// Sends inputs to the oracle, and returns each with its answer.
-fn ask(oracle: &str, inputs: impl Iterator<Item = Input> + Send + 'static) -> impl Iterator<Item = (Input, String)> {
-    let mut java = match Command::new(oracle).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn() {
-        Ok(child) => child,
-        Err(error) => fail(&format!("cannot start {oracle}: {error}")),
-    };
+fn ask(inputs: impl Iterator<Item = Input> + Send + 'static) -> impl Iterator<Item = (Input, String)> {
+    let mut java =
+        match Command::new(project("tests/kafka/oracle")).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn() {
+            Ok(child) => child,
+            Err(error) => fail(&format!("cannot start the oracle: {error}")),
+        };
     let (Some(stdin), Some(stdout)) = (java.stdin.take(), java.stdout.take()) else { fail("the oracle has no pipes") };
     let (to_reader, questions) = mpsc::channel::<Input>();
     std::thread::spawn(move || {
@@ -83,9 +81,9 @@ fn ask(oracle: &str, inputs: impl Iterator<Item = Input> + Send + 'static) -> im
 }
 
 /// Checks that Kafka sees exactly the changes in rewritten vectors. Returns their number.
-fn compare_rewriting(oracle: &str, vectors: &[Vector]) -> usize {
+fn compare_rewriting(vectors: &[Vector]) -> usize {
     let inputs: Vec<_> = rewriting::inputs(vectors).collect();
-    let mut answers = ask(oracle, inputs.into_iter());
+    let mut answers = ask(inputs.into_iter());
     let mut changes = 0;
     while let (Some((original, before)), Some((_, after))) = (answers.next(), answers.next()) {
         changes += rewriting::check(&original, [&before, &after]).unwrap_or_else(|fault| fail(&fault));

@@ -1,27 +1,13 @@
-//! Prints what the declarations need for a Kafka release: `tests/kafka/new-schemas` runs it on a folder with schema files.
+//! Prints what the declarations need for a Kafka release: `tests/kafka/new-schemas` runs it on the jars of the release.
 //! Prints nothing if they need nothing. Otherwise, the exit status is 1.
 
-use serde_json::Value;
-use std::path::Path;
 use std::process::ExitCode;
 use test_support::declarations::{changed_row, changes, from_kafka};
-
-fn read(folder: &Path, schemas: &mut Vec<Value>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(folder)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            read(&path, schemas)?;
-        } else {
-            schemas.push(from_kafka(&std::fs::read_to_string(path)?));
-        }
-    }
-    Ok(())
-}
+use test_support::java;
 
 fn main() -> Result<ExitCode, Box<dyn std::error::Error>> {
-    let folder = std::env::args().nth(1).ok_or("usage: new_schemas FOLDER")?;
-    let mut schemas = Vec::new();
-    read(folder.as_ref(), &mut schemas)?;
+    let texts = std::env::args_os().skip(1).flat_map(|jar| java::schemas(jar.as_ref()));
+    let mut schemas: Vec<_> = texts.map(|text| from_kafka(&text)).collect();
     if schemas.is_empty() {
         return Err("there are no schemas".into());
     }
