@@ -1,4 +1,4 @@
-//! The program `kafka-view-gateway`: a gateway between Kafka clients and a distant cluster. README.md describes it.
+//! The program `kafka-view-gateway`: a gateway between Kafka clients and a distant cluster. docs/gateway/overview.md describes it.
 //!
 //! It is a library only so that `fuzz/` can run a connection.
 
@@ -18,6 +18,7 @@ mod gateway;
 #[cfg(any(test, feature = "hostile"))]
 #[allow(clippy::expect_used, clippy::indexing_slicing, reason = "it is a test")]
 pub mod hostile;
+mod install;
 mod lasting;
 mod listener;
 mod log;
@@ -39,7 +40,7 @@ mod tenant;
 mod tls;
 mod upstream;
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use config::{Address, Config};
 use gateway::{Gateway, Inherited, Prepared};
 use lasting::Lasting;
@@ -55,8 +56,10 @@ use tracing::{error, info, warn};
 ///
 /// Clients use the gateway's address as if it were their cluster. Every node of the cluster gets a port after the first one.
 #[derive(Parser)]
-#[command(version)]
+#[command(version, args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
 struct Args {
+    #[command(subcommand)]
+    install: Option<install::Install>,
     /// Brokers of the cluster, as host:port,host:port
     #[arg(
         long,
@@ -97,6 +100,9 @@ pub fn main() -> ExitCode {
 }
 
 fn run(args: &Args) -> Result<(), String> {
+    if let Some(install) = &args.install {
+        return install.run(Args::command());
+    }
     let config = match &args.config {
         Some(path) => Config::read(path)?,
         None => {
