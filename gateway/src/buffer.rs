@@ -270,61 +270,49 @@ impl Buffer {
         Ok(())
     }
 
-    /// Receives until no field can come any more that `rewriter` selects. Nothing leaves.
-    pub async fn look_ahead<F: FnMut(&mut Field<'_, '_>)>(
-        &mut self,
-        mut message: ChunkedRewrite,
-        rewriter: &mut Rewriter<F>,
-        reader: &mut (impl AsyncRead + Unpin),
-    ) -> Result<(), Failure> {
-        loop {
-            let (capacity, len) = (self.memory.len(), self.len);
-            let mut window = Window::new(&mut self.memory);
-            window.filled(len);
-            let wanted = match message.next(rewriter, &mut window, &mut []) {
-                Ok(Piece::More) => len + 1,
-                Ok(_) => return Ok(()),
-                Err(RewriteError::WindowTooSmall { .. }) => capacity + 1,
-                Err(error) => return Err(error.into()),
-            };
-            self.receive(reader, wanted, self.message).await?;
-        }
+    /// Lends the memory, and the number of received bytes at its start, to a reader that needs a [`Window`].
+    pub fn look<T>(&mut self, read: impl FnOnce(&mut [u8], usize) -> T) -> T {
+        read(&mut self.memory, self.len)
+    }
+
+    /// Receives at least one more byte of the first message.
+    pub async fn more(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
+        self.receive(reader, self.len + 1, self.message).await
     }
 
     /// Sends a message with changes.
+    ///
+    /// `clear` gets what `look` lends and the number of the message's unsent bytes. It returns how many of those may be sent.
     pub async fn rewrite<F: FnMut(&mut Field<'_, '_>)>(
         &mut self,
         mut message: ChunkedRewrite,
         rewriter: &mut Rewriter<F>,
+        mut clear: impl FnMut(&mut [u8], usize, usize) -> Result<usize, Failure>,
         reader: &mut Input,
         writer: &mut Writer<'_>,
     ) -> Result<(), Failure> {
         loop {
-            let (capacity, out_len) = (self.memory.len(), self.out.len());
+            let (capacity, out_len, left) = (self.memory.len(), self.out.len(), message.left());
+            let cleared = clear(&mut self.memory, self.len, left)?;
             let mut window = Window::new(&mut self.memory);
-            window.filled(self.len);
-            let (mut wanted, mut room, mut has_ended) = (0, 0, false);
-            let left = message.left();
+            window.filled(self.len.min(cleared));
+            let (mut taken, mut wanted, mut room) = (0, 0, 0);
             match message.next(rewriter, &mut window, &mut self.out) {
                 Ok(Piece::Send(bytes)) => {
-                    let is_last = left - message.left() == self.len;
-                    let rest = if is_last { message.passing() } else { 0 };
+                    taken = left - message.left();
+                    let rest = if taken == self.len { message.passing().min(cleared - taken) } else { 0 };
                     message.passed(writer.write_with_rest(bytes, rest, reader, self.share.as_ref()).await?);
                 }
-                Ok(Piece::More) => wanted = window.unread().len() + 1,
-                Ok(Piece::End) => has_ended = true,
+                Ok(Piece::More) => wanted = self.len + 1,
+                Ok(Piece::End) => return Ok(()),
                 Err(RewriteError::WindowTooSmall { .. }) => wanted = capacity + 1,
                 Err(error) => match error.needed().filter(|needed| *needed > out_len) {
                     Some(needed) => room = needed,
                     None => return Err(error.into()),
                 },
             }
-            window.space(); // moves the rest to the front
-            self.len = window.unread().len();
-            if has_ended {
-                return Ok(());
-            }
-            if wanted == 0 && room == 0 {
+            if taken > 0 {
+                self.consume(taken);
                 // What had to be seen whole has left. The rest streams.
                 self.release();
             }

@@ -1,6 +1,7 @@
 //! Why a connection ended before its time.
 
 use kafka_view::in_flight::CorrelationError;
+use kafka_view::messages::header::RequestPreamble;
 use kafka_view::rewrite::RewriteError;
 use kafka_view::{DecodeError, EncodeError};
 use std::{fmt, io};
@@ -28,6 +29,8 @@ pub enum Failure {
     Protocol(String),
     Correlation(CorrelationError),
     Decode(DecodeError),
+    /// A guard could not read this request.
+    Unreadable(RequestPreamble, DecodeError),
     Rewrite(RewriteError),
     Io(io::Error),
 }
@@ -53,6 +56,9 @@ impl fmt::Display for Failure {
             Failure::Protocol(reason) => f.write_str(reason),
             Failure::Correlation(error) => error.fmt(f),
             Failure::Decode(error) => write!(f, "not a valid Kafka message: {error}"),
+            Failure::Unreadable(RequestPreamble { api_key, api_version, .. }, error) => {
+                write!(f, "refused an unreadable {api_key} request of version {api_version}: {error}")
+            }
             Failure::Rewrite(error) => write!(f, "a message could not be changed: {error}"),
             Failure::Io(error) => error.fmt(f),
         }

@@ -2,43 +2,56 @@
 
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::schema::{Entity, Event, MessageKind, Select, Step, Value, Walk};
-use kafka_view::{ApiKey, ErrorCode};
+use kafka_view::schema::{Entity, Event, MessageKind, Select, Value, Walk};
+use kafka_view::{ApiKey, DecodeError, ErrorCode, FieldId};
 use std::ops::Range;
 
-/// The number or bool in a field of the message itself, and where it is in the body. The body may end after it.
-pub fn find(api: ApiKey, kind: MessageKind, version: i16, body: &[u8], name: &str) -> Option<(i64, Range<usize>)> {
-    let message = Message::of(api, kind)?;
-    let steps = Walk::new(message.schema(), body, version).ok()?.map_while(Result::ok);
-    let is_it = |step: &Step<'_>| {
-        let info = step.field.filter(|id| id.struct_id == 0).and_then(|id| message.names().field_info(id));
-        info.is_some_and(|info| info.name == name)
-    };
-    let step = { steps }.find(is_it)?;
-    let value = match step.event {
-        Event::Value(Value::Int(value)) => value,
-        Event::Value(Value::Bool(value)) => value.into(),
-        _ => return None,
-    };
-    Some((value, step.start as usize..step.end as usize))
+/// A number or bool, and where it is in the body.
+type Found = (i64, Range<usize>);
+
+/// Finds a field of the message itself. The body may end after it. `None` only if this version has no such field.
+pub fn find(
+    api: ApiKey,
+    kind: MessageKind,
+    version: i16,
+    body: &[u8],
+    name: &str,
+) -> Result<Option<Found>, DecodeError> {
+    let Some(message) = Message::of(api, kind) else { return Ok(None) };
+    let mut ids = (0..).map(|field| FieldId { struct_id: 0, field }).zip(message.schema().fields(0));
+    let is_named = |id| message.names().field_info(id).is_some_and(|info| info.name == name);
+    let Some((id, _)) = ids.find(|(id, field)| field.is_in(version) && is_named(*id)) else { return Ok(None) };
+    for step in Walk::new(message.schema(), body, version)? {
+        let step = step?;
+        let value = match step.event {
+            Event::Value(Value::Int(value)) => value,
+            Event::Value(Value::Bool(value)) => value.into(),
+            _ => continue,
+        };
+        if step.field == Some(id) {
+            return Ok(Some((value, step.start as usize..step.end as usize)));
+        }
+    }
+    Ok(None)
 }
 
 /// Changes such a field of a request in place. Does nothing if the version does not have it.
-pub fn change(request: &mut [u8], name: &str, change: impl FnOnce(i64) -> i64) {
-    let Ok((header, body)) = RequestHeaderView::split(request) else { return };
+pub fn change(request: &mut [u8], name: &str, change: impl FnOnce(i64) -> i64) -> Result<(), DecodeError> {
+    let (header, body) = RequestHeaderView::split(request)?;
     let (api, version, start) = (header.request_api_key, header.request_api_version, request.len() - body.len());
-    let found = find(api, MessageKind::Request, version, body, name);
+    let found = find(api, MessageKind::Request, version, body, name)?;
     replace(request, start, found, change);
+    Ok(())
 }
 
-/// The same for a response.
+/// The same for a hint in a response. Does nothing if the field has not arrived.
 pub fn change_response(response: &mut [u8], api: ApiKey, version: i16, name: &str, change: impl FnOnce(i64) -> i64) {
     let Ok((_, body)) = ResponseHeaderView::split(response, api, version) else { return };
-    let (start, found) = (response.len() - body.len(), find(api, MessageKind::Response, version, body, name));
-    replace(response, start, found, change);
+    let Ok(found) = find(api, MessageKind::Response, version, body, name) else { return };
+    replace(response, response.len() - body.len(), found, change);
 }
 
-fn replace(content: &mut [u8], start: usize, found: Option<(i64, Range<usize>)>, change: impl FnOnce(i64) -> i64) {
+fn replace(content: &mut [u8], start: usize, found: Option<Found>, change: impl FnOnce(i64) -> i64) {
     let Some((value, place)) = found else { return };
     // The value has as many bytes as before, the lowest last.
     let bytes = change(value).to_be_bytes();

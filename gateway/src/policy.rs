@@ -1,9 +1,26 @@
 //! What clients may ask for.
 
+pub mod guard;
+pub mod produce;
+
 use crate::config::Listener;
+use guard::{Allowed, Denied, Request, Verdict};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionView};
+use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
+
+/// Whether a listener limits what its clients may do.
+fn is_restricted(listener: &Listener) -> bool {
+    listener.prefix.is_some() || listener.read_only || listener.apis.is_some()
+}
+
+/// Whether requests to this API go upstream only if the gateway can read them.
+pub fn must_read(listener: &Listener, api: ApiKey) -> bool {
+    // A quota lowers the size limit in a fetch.
+    let has_quota = listener.bytes_per_second.is_some() && matches!(api, ApiKey::FETCH | ApiKey::SHARE_FETCH);
+    is_restricted(listener) || has_quota
+}
 
 /// The versions of an API that clients may use: those whose names and addresses the gateway can see and change.
 fn versions(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
@@ -14,9 +31,7 @@ fn versions(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
         // It pages through all topics, and a page may end at another tenant's. Clients use Metadata instead.
         ApiKey::DESCRIBE_TOPIC_PARTITIONS if listener.prefix.is_some() => None,
         // After version 0, frames have no header until the login ends, so the gateway would not see what they ask for.
-        ApiKey::SASL_HANDSHAKE if listener.prefix.is_some() || listener.read_only || listener.apis.is_some() => {
-            Some(1..=last)
-        }
+        ApiKey::SASL_HANDSHAKE if is_restricted(listener) => Some(1..=last),
         // Earlier versions create missing topics.
         ApiKey::METADATA if listener.read_only => Some(4..=last),
         _ => Some(first..=last),
@@ -35,16 +50,31 @@ pub fn is_offered(listener: &Listener, api: ApiKey, version: i16) -> bool {
     versions(listener, api).is_some_and(|versions| versions.contains(&version))
 }
 
-/// Why an API is refused on a listener.
-pub fn refusal(listener: &Listener, api: ApiKey) -> Option<ErrorCode> {
+/// Refuses an API that the clients of a listener may not use.
+pub fn guard_api(listener: &Listener, api: ApiKey) -> Verdict {
     let access = access(api);
     let is_refused = (listener.prefix.is_some() && !access.is_isolated)
         || (listener.read_only && access.writes)
         || !is_allowed(listener, api);
-    is_refused.then_some(match api {
-        ApiKey::PRODUCE => ErrorCode::TOPIC_AUTHORIZATION_FAILED,
-        _ => ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
-    })
+    match api {
+        _ if !is_refused => Ok(Allowed),
+        ApiKey::PRODUCE => Err(Denied::Refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED)),
+        _ => Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
+    }
+}
+
+/// Refuses a follower's Fetch from a tenant or a read-only client. It reports a replica's progress, which moves the high watermark.
+pub fn guard_replica(listener: &Listener, request: &Request<'_>) -> Verdict {
+    /// The replica IDs of an ordinary consumer and of a debugging one.
+    const CONSUMERS: [Value<'_>; 2] = [Value::Int(-1), Value::Int(-2)];
+    if request.api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only) {
+        for replica in request.select(&[Entity::BrokerId])? {
+            if !CONSUMERS.contains(&replica?.value) {
+                return Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+            }
+        }
+    }
+    Ok(Allowed)
 }
 
 /// Whether an API is among those in the configuration, or necessary for any other.

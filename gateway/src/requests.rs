@@ -5,26 +5,21 @@ use crate::cache;
 use crate::connection::Input;
 use crate::failure::Failure;
 use crate::memory::USUAL;
+use crate::policy::guard::Denied;
 use crate::principal::Principal;
+use crate::session::admit::NotAdmitted;
 use crate::session::{IN_FLIGHT, Pending, Reply, START, Session, content, content_mut};
 use crate::sync::lock;
-use crate::tenant::{self, Verdict};
+use crate::tenant::configs::DEAD_LETTER_TOPIC;
 use crate::{addresses, compress, fields, policy, refuse};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{Sent, gets_response};
 use kafka_view::messages::api_versions::ApiVersionsResponse;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
-use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
-use kafka_view::schema::MessageKind;
-use kafka_view::{ApiKey, ErrorCode, Uuid};
+use kafka_view::{ApiKey, ErrorCode};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
-use tokio::sync::oneshot;
 use tracing::debug;
-
-/// A version of Metadata that finds topics by their IDs.
-const OWNERS_VERSION: i16 = 12;
 
 /// The last version of Fetch that has names of topics.
 const MAX_FETCH_WITH_NAMES: i16 = 12;
@@ -153,16 +148,25 @@ impl Session<'_> {
         if gets_response(content(buffer, len)).is_none() {
             return Err(Failure::Protocol("the start of a Produce request is invalid".into()));
         }
-        if let Some(code) = self.refusal(buffer, len, request, from, to).await? {
-            return self.refuse(buffer, len, request, code, from).await;
-        }
+        let admitted = match self.admit(buffer, len, request, from, to).await {
+            Ok(admitted) => admitted,
+            Err(NotAdmitted::Denied(Denied::Refused(code))) => {
+                return self.refuse(buffer, len, request, code, from).await;
+            }
+            Err(NotAdmitted::Denied(Denied::Unreadable(error))) => {
+                // Earlier requests still get their responses.
+                buffer.wait(self.send_in_turn(&[])).await?;
+                return Err(Failure::Unreadable(request, error));
+            }
+            Err(NotAdmitted::Failed(failure)) => return Err(failure),
+        };
         let key = self.cache_key(content(buffer, len), len);
         if self.answer_again(buffer, len, key.as_ref()).await? {
             return Ok(());
         }
         if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, &self.listener.quotas) {
             // Otherwise, one response could hold up others for long.
-            fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(received.burst()));
+            fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(received.burst()))?;
         }
         let mut reply = key.map_or(Reply::Relay, Reply::Keep);
         match api {
@@ -175,8 +179,7 @@ impl Session<'_> {
                 reply = lock(&self.principal).authenticate(body, version).map_or(Reply::Relay, Reply::Login);
             }
             ApiKey::METADATA if self.listener.config.read_only => {
-                buffer.fill(from, len).await?;
-                fields::change(content_mut(buffer, len), "AllowAutoTopicCreation", |_| 0);
+                fields::change(content_mut(buffer, len), "AllowAutoTopicCreation", |_| 0)?;
             }
             ApiKey::PRODUCE if len <= self.listener.shared.limits.buffer => {
                 if let Some(compression) = self.listener.config.compress {
@@ -200,7 +203,7 @@ impl Session<'_> {
             // than the limit comes with others up to the limit.
             ApiKey::FETCH if self.listener.tenant.is_some() && version <= MAX_FETCH_WITH_NAMES => {
                 let limit = i64::try_from(self.listener.shared.limits.buffer / 2).unwrap_or(i64::MAX);
-                fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(limit));
+                fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(limit))?;
             }
             ApiKey::DESCRIBE_CONFIGS if self.listener.tenant.is_none() => {
                 let (_, body) = RequestHeaderView::split(content(buffer, len))?;
@@ -222,70 +225,7 @@ impl Session<'_> {
             // Only logins have frames without a header, and this one starts like a request.
             Sent::Token => return Err(Failure::Protocol("the header of a request is invalid".into())),
         }
-        let Some(tenant) = &self.listener.tenant else { return buffer.copy(len, from, to).await };
-        let message = ChunkedRewrite::request(buffer.bytes(), self.listener.shared.limits.message)?;
-        let mut rewriter = Rewriter::new(tenant::IN_REQUESTS, |field| tenant.edit_request(field));
-        buffer.rewrite(message, &mut rewriter, from, to).await
-    }
-
-    /// Why the gateway refuses a request.
-    async fn refusal(
-        &self,
-        buffer: &mut Buffer,
-        len: usize,
-        request: RequestPreamble,
-        from: &mut Input,
-        to: &mut Writer<'_>,
-    ) -> Result<Option<ErrorCode>, Failure> {
-        let api = request.api_key;
-        if let Some(code) = policy::refusal(&self.listener.config, api) {
-            return Ok(Some(code));
-        }
-        if api == ApiKey::SASL_HANDSHAKE && self.listener.shared.upstream.login.is_some() {
-            // The gateway has logged in already.
-            return Ok(Some(ErrorCode::UNSUPPORTED_SASL_MECHANISM));
-        }
-        let Some(tenant) = &self.listener.tenant else { return Ok(None) };
-        if buffer.bytes().len() < len {
-            // Names can change while a message passes. Everything else that could be of others is checked before.
-            let message = ChunkedRewrite::request(buffer.bytes(), self.listener.shared.limits.message)?;
-            buffer.look_ahead(message, &mut Rewriter::new(tenant::inspected(api), |_| {}), from).await?;
-        }
-        let (_, body) = RequestHeaderView::split(content(buffer, len))?;
-        if api == ApiKey::FETCH {
-            // A session remembers its topics, so another tenant's must not be continued.
-            let session = fields::find(api, MessageKind::Request, request.api_version, body, "SessionId");
-            if session.is_some_and(|(id, _)| id != 0 && id != i64::from(self.fetch_session.load(Ordering::Relaxed))) {
-                return Ok(Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND));
-            }
-        }
-        let has_others = match tenant.inspect(api, request.api_version, body) {
-            Verdict::Allowed => false,
-            Verdict::Refused(code) => return Ok(Some(code)),
-            Verdict::Foreign => true,
-            Verdict::Unknown(topics) => !buffer.wait(self.are_own(&topics, request.correlation_id, to)).await?,
-        };
-        Ok(has_others.then_some(match api {
-            // Consumers ask for the topics again after this error, but not after the other one.
-            ApiKey::FETCH => ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR,
-            _ => ErrorCode::UNKNOWN_TOPIC_ID,
-        }))
-    }
-
-    /// Asks the cluster whether all of these topics are the tenant's.
-    async fn are_own(&self, topics: &[Uuid], correlation_id: i32, to: &mut Writer<'_>) -> Result<bool, Failure> {
-        let topics: Vec<_> = topics
-            .iter()
-            .map(|&topic_id| MetadataRequestTopic { topic_id, name: None, ..Default::default() })
-            .collect();
-        let topics = Some(topics.as_slice().into());
-        let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
-        let mut frame = Vec::new();
-        frame::append_request(&request, OWNERS_VERSION, correlation_id, None, &mut frame)?;
-        let (answer, answered) = oneshot::channel();
-        self.register(frame.get(PREFIX..).unwrap_or_default(), frame.len(), Reply::Owners(answer))?;
-        to.write(&frame).await?;
-        answered.await.map_err(|_| Failure::Cut)
+        self.forward(admitted, buffer, len, from, to).await
     }
 
     /// Answers a request with an error.
@@ -302,6 +242,7 @@ impl Session<'_> {
         let reason = match code {
             ErrorCode::INVALID_REGULAR_EXPRESSION => "The gateway cannot confine this regular expression.".into(),
             ErrorCode::UNKNOWN_TOPIC_ID => "There is no topic with this ID.".into(),
+            ErrorCode::POLICY_VIOLATION => format!("A tenant cannot set {DEAD_LETTER_TOPIC}."),
             _ => format!("The gateway does not allow this {api} request."),
         };
         let answer = if api == ApiKey::PRODUCE {
@@ -338,17 +279,19 @@ impl Session<'_> {
     ) -> Result<(), Failure> {
         let since = Instant::now();
         buffer.reserve_answer(answer.len())?;
-        let send = async {
-            self.in_flight_at_most(0).await;
-            self.to_client.lock().await.write(answer).await
-        };
-        buffer.wait(send).await?;
+        buffer.wait(self.send_in_turn(answer)).await?;
         self.note(request.api_key, request.api_version, since, (len, answer.len()), error, "gateway");
         Ok(())
     }
 
+    /// Sends bytes to the client after the responses to all requests in flight.
+    async fn send_in_turn(&self, bytes: &[u8]) -> Result<(), Failure> {
+        self.in_flight_at_most(0).await;
+        self.to_client.lock().await.write(bytes).await
+    }
+
     /// Remembers a request of `len` bytes until its response comes. `next_request` has waited until there is room.
-    fn register(&self, frame: &[u8], len: usize, reply: Reply) -> Result<Sent, Failure> {
+    pub fn register(&self, frame: &[u8], len: usize, reply: Reply) -> Result<Sent, Failure> {
         Ok(lock(&self.in_flight).request_with(frame, Pending { reply, since: Instant::now(), len })?)
     }
 }

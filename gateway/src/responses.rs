@@ -47,10 +47,10 @@ impl Session<'_> {
         let Received::Response(response) = received else { return buffer.copy(len, from, &mut to).await };
         let (api, version) = (response.request.api_key, response.version);
         let Pending { reply, since, len: request_len } = response.context;
-        if let Reply::Owners(answer) = reply {
+        if let Reply::Owners(ids, answer) = reply {
             buffer.fill(from, len).await?;
             let (_, metadata) = frame::decode_response::<MetadataRequest>(content(buffer, len), version)?;
-            let _ = answer.send(self.listener.tenant.as_ref().is_some_and(|tenant| tenant.learn(&metadata)));
+            let _ = answer.send(self.listener.tenant.as_ref().is_some_and(|tenant| tenant.learn(&metadata, ids)));
             buffer.consume(len);
             return Ok(());
         }
@@ -99,7 +99,7 @@ impl Session<'_> {
             _ => {
                 if api == ApiKey::FETCH && self.listener.tenant.is_some() {
                     let (_, body) = ResponseHeaderView::split(content(buffer, len), api, version)?;
-                    let session = fields::find(api, MessageKind::Response, version, body, "SessionId");
+                    let session = fields::find(api, MessageKind::Response, version, body, "SessionId")?;
                     let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
                     self.fetch_session.store(id, Ordering::Relaxed);
                 }
@@ -107,7 +107,7 @@ impl Session<'_> {
                     ChunkedRewrite::response(api, version, buffer.bytes(), self.listener.shared.limits.message)?;
                 let mut editor = Editor::new(self.listener, api);
                 let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
-                return buffer.rewrite(message, &mut rewriter, from, &mut to).await;
+                return buffer.rewrite(message, &mut rewriter, |_, _, left| Ok(left), from, &mut to).await;
             }
         };
         buffer.consume(len);

@@ -1,5 +1,7 @@
 //! One connection between a client and a node. `requests.rs` and `responses.rs` have its two directions.
 
+pub mod admit;
+
 use crate::buffer::{Buffer, Writer};
 use crate::cache;
 use crate::config::Address;
@@ -12,7 +14,7 @@ use crate::sync::lock;
 use crate::tls;
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::InFlight;
-use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode};
+use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode, Uuid};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
@@ -132,7 +134,7 @@ pub enum Reply {
     /// The client gets it without the addresses in the configuration of brokers.
     HideAddresses,
     /// The gateway itself has asked whose topics these are, and waits to hear whether all are the tenant's.
-    Owners(oneshot::Sender<bool>),
+    Owners(Vec<Uuid>, oneshot::Sender<bool>),
 }
 
 impl<'l> Session<'l> {

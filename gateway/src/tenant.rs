@@ -1,39 +1,16 @@
 //! Confines clients to names that start with a prefix, which they do not see.
 
+pub mod configs;
+
 use crate::pattern;
+use crate::policy::guard::{Allowed, Denied, Request, Verdict};
 use crate::sync::lock;
-use kafka_view::messages::Message;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::rewrite::Field;
-use kafka_view::schema::{Entity, MessageKind, Select, Value};
+use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, ErrorCode, Uuid};
 use std::collections::HashMap;
 use std::sync::Mutex;
-
-/// The fields of requests that `edit_request` changes.
-pub const IN_REQUESTS: &[Entity] = &[
-    Entity::TopicName,
-    Entity::GroupId,
-    Entity::TransactionalId,
-    Entity::TopicPattern,
-    Entity::TransactionalIdPattern,
-];
-
-/// The fields of requests that `inspect` looks at. A request leaves the gateway after it has seen all of them.
-pub fn inspected(api: ApiKey) -> &'static [Entity] {
-    match api {
-        // Its topic IDs only repeat what the cluster has assigned. One may be deleted, which Java clients would not survive as an error.
-        ApiKey::CONSUMER_GROUP_HEARTBEAT => &[Entity::TopicPattern],
-        _ => &[
-            Entity::TopicPattern,
-            Entity::TransactionalIdPattern,
-            Entity::TopicId,
-            Entity::CoordinatorKey,
-            Entity::ConfigResource,
-            Entity::BrokerId,
-        ],
-    }
-}
 
 /// The number of topic IDs to remember. When there are more, all are forgotten, and the cluster is asked again.
 const MAX_TOPICS: usize = 1 << 14;
@@ -45,55 +22,49 @@ pub struct Tenant {
     topics: Mutex<HashMap<[u8; 16], bool>>,
 }
 
-/// What is known about a request before it is sent.
-#[derive(Debug, PartialEq)]
-pub enum Verdict {
-    Allowed,
-    Refused(ErrorCode),
-    /// It has the ID of another tenant's topic.
-    Foreign,
-    /// It depends on whose topics these are.
-    Unknown(Vec<Uuid>),
-}
-
 impl Tenant {
     pub fn new(prefix: &str) -> Self {
         Tenant { prefix: prefix.to_owned(), topics: Mutex::default() }
     }
 
-    /// Looks for things that cannot be the tenant's. The body may end early.
-    pub fn inspect(&self, api: ApiKey, version: i16, body: &[u8]) -> Verdict {
-        let schema = Message::of(api, MessageKind::Request).map(Message::schema);
-        let Some(Ok(fields)) = schema.map(|schema| Select::new(schema, body, version, inspected(api))) else {
-            return Verdict::Allowed;
-        };
-        let topics = lock(&self.topics);
-        let mut unknown = Vec::new();
-        for field in fields.map_while(Result::ok) {
-            let is_refused = match (field.entity, field.value) {
-                (Entity::TopicPattern | Entity::TransactionalIdPattern, Value::String(pattern)) => {
-                    if !pattern.is_empty() && self.confine(pattern.as_bytes()).is_none() {
-                        return Verdict::Refused(ErrorCode::INVALID_REGULAR_EXPRESSION);
-                    }
-                    false
+    /// Refuses names and patterns that a prefix cannot confine.
+    pub fn guard(&self, request: &Request<'_>) -> Verdict {
+        const ENTITIES: &[Entity] = &[
+            Entity::TopicPattern,
+            Entity::TransactionalIdPattern,
+            Entity::CoordinatorKey,
+            Entity::ConfigResource,
+            Entity::BrokerId,
+        ];
+        for field in request.select(ENTITIES)? {
+            let field = field?;
+            let Value::String(text) = field.value else { continue };
+            match field.entity {
+                Entity::TopicPattern | Entity::TransactionalIdPattern => {
+                    self.confine(text.as_bytes()).ok_or(Denied::Refused(ErrorCode::INVALID_REGULAR_EXPRESSION))?;
                 }
-                (Entity::TopicId, Value::Uuid(id)) if id != Uuid::default() => match topics.get(&id.0) {
-                    Some(true) => false,
-                    Some(false) => return Verdict::Foreign,
-                    None => {
-                        unknown.push(id);
-                        false
-                    }
-                },
                 // The configuration of a broker or a logger, or the coordinator of a share group's state.
-                (Entity::ConfigResource | Entity::CoordinatorKey | Entity::BrokerId, Value::String(_)) => true,
-                _ => false,
-            };
-            if is_refused {
-                return Verdict::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+                _ => return Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
             }
         }
-        if unknown.is_empty() { Verdict::Allowed } else { Verdict::Unknown(unknown) }
+        configs::guard(request)
+    }
+
+    /// Refuses a request unless its topic IDs are the tenant's own. A foreign topic and a missing one get the same error.
+    pub fn guard_ownership(api: ApiKey, are_own: bool) -> Verdict {
+        match api {
+            _ if are_own => Ok(Allowed),
+            // A member may still report a deleted topic, and Java clients would not survive an error. `edit_request` drops foreign IDs.
+            ApiKey::CONSUMER_GROUP_HEARTBEAT => Ok(Allowed),
+            // Consumers ask for the topics again after this error, but not after the other one.
+            ApiKey::FETCH => Err(Denied::Refused(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR)),
+            _ => Err(Denied::Refused(ErrorCode::UNKNOWN_TOPIC_ID)),
+        }
+    }
+
+    /// Whether the topic with this ID is the tenant's. `None` if the cluster has to be asked.
+    pub fn owns_id(&self, id: Uuid) -> Option<bool> {
+        lock(&self.topics).get(&id.0).copied()
     }
 
     /// Whether a topic is the tenant's. The name is the cluster's. No topic has an empty name, so a name that is only the prefix is not
@@ -106,16 +77,18 @@ impl Tenant {
         pattern::confine(&self.prefix, std::str::from_utf8(pattern).ok()?)
     }
 
-    /// Learns which topics in a Metadata response are the tenant's. Returns whether all are the tenant's.
-    pub fn learn(&self, response: &MetadataResponseView<'_>) -> bool {
-        response.topics.iter().fold(!response.topics.is_empty(), |all_own, topic| {
+    /// Learns which topics in a Metadata response are the tenant's. Returns whether it confirms that for all of `ids`.
+    pub fn learn(&self, response: &MetadataResponseView<'_>, mut ids: Vec<Uuid>) -> bool {
+        for topic in response.topics {
             // A topic without a name does not exist yet, or no longer exists.
-            let is_own = topic.name.map(|name| self.owns(name.as_bytes()));
-            if let Some(is_own) = is_own {
-                self.learn_one(topic.topic_id, is_own);
+            let Some(name) = topic.name.filter(|name| !name.is_empty()) else { continue };
+            let is_own = self.owns(name.as_bytes());
+            self.learn_one(topic.topic_id, is_own);
+            if is_own {
+                ids.retain(|id| *id != topic.topic_id);
             }
-            all_own && is_own == Some(true)
-        })
+        }
+        ids.is_empty()
     }
 
     /// Learns that a topic is the tenant's.
@@ -131,8 +104,21 @@ impl Tenant {
         topics.insert(id.0, is_own);
     }
 
+    /// The fields of requests that `edit_request` changes.
+    pub fn in_requests(api: ApiKey) -> &'static [Entity] {
+        use Entity::{GroupId, TopicId, TopicName, TopicPattern, TransactionalId, TransactionalIdPattern};
+        match api {
+            ApiKey::CONSUMER_GROUP_HEARTBEAT => &[TopicName, GroupId, TopicPattern, TopicId],
+            _ => &[TopicName, GroupId, TransactionalId, TopicPattern, TransactionalIdPattern],
+        }
+    }
+
     pub fn edit_request(&self, field: &mut Field<'_, '_>) {
-        let Value::String(value) = field.value() else { return };
+        let value = match field.value() {
+            Value::String(value) => value,
+            Value::Uuid(id) if self.owns_id(id) == Some(false) => return field.remove_element(),
+            _ => return,
+        };
         match field.entity() {
             // An empty group ID is a group, too.
             Entity::GroupId => field.replace_pieces(&[self.prefix.as_bytes(), value.as_bytes()]),
@@ -141,7 +127,7 @@ impl Tenant {
                 field.replace_pieces(&[self.prefix.as_bytes(), value.as_bytes()]);
             }
             Entity::TopicPattern | Entity::TransactionalIdPattern => {
-                // `inspect` refuses the others.
+                // `guard` refuses the others.
                 field.replace(self.confine(value.as_bytes()).unwrap_or_default().as_str());
             }
             _ => {}

@@ -1,0 +1,84 @@
+//! What a guard sees of a request, and what it can decide.
+//!
+//! Kafka reads some bytes that the library rejects, such as a known tag with a wrong size. A decode error therefore says nothing about
+//! what a broker would do with the request, and must never count as "nothing found".
+
+use super::produce::ProduceCheck;
+use kafka_view::messages::Message;
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
+use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, ErrorCode};
+
+/// A guard's result: allowed, refused or unreadable. `?` turns a decode error into the last.
+pub type Verdict = Result<Allowed, Denied>;
+
+/// A guard has read all fields that concern it, and has no objection.
+#[derive(Debug, PartialEq)]
+pub struct Allowed;
+
+/// Why a request does not go upstream.
+#[derive(Debug, PartialEq)]
+pub enum Denied {
+    /// The client gets a response with this error.
+    Refused(ErrorCode),
+    /// The connection is closed, as a broker would close it.
+    Unreadable(DecodeError),
+}
+
+impl From<DecodeError> for Denied {
+    fn from(error: DecodeError) -> Self {
+        Denied::Unreadable(error)
+    }
+}
+
+/// A request whose names and IDs have all arrived and decode. Guards get no other access to its bytes.
+pub struct Request<'a> {
+    pub api: ApiKey,
+    version: i16,
+    schema: &'static Schema,
+    body: &'a [u8],
+    /// Whether the body ends within the last topic of a Produce request.
+    is_partial: bool,
+}
+
+impl<'a> Request<'a> {
+    /// Validates the whole content of a frame. Bytes after the body are ignored, as Kafka ignores them.
+    pub fn whole(content: &'a [u8]) -> Result<Self, DecodeError> {
+        let request = Self::split(content)?;
+        schema::skip(request.schema, request.body, request.version)?;
+        Ok(request)
+    }
+
+    /// The start of a Produce request that `check` has read. It must reach into the last topic.
+    pub fn start_of_produce(content: &'a [u8], check: &ProduceCheck) -> Result<Self, DecodeError> {
+        if !check.has_seen_all_topics() {
+            return Self::whole(content);
+        }
+        Ok(Request { is_partial: true, ..Self::split(content)? })
+    }
+
+    fn split(content: &'a [u8]) -> Result<Self, DecodeError> {
+        const UNKNOWN: DecodeError = DecodeError { kind: DecodeErrorKind::UnsupportedVersion, offset: 0, missing: 0 };
+        let (header, body) = RequestHeaderView::split(content)?;
+        let (api, version) = (header.request_api_key, header.request_api_version);
+        let schema = Message::of(api, MessageKind::Request).ok_or(UNKNOWN)?.schema();
+        Ok(Request { api, version, schema, body, is_partial: false })
+    }
+
+    /// The fields that identify one of these entities.
+    pub fn select(
+        &self,
+        entities: &[Entity],
+    ) -> Result<impl Iterator<Item = Result<Selected<'a>, DecodeError>>, DecodeError> {
+        let fields = Select::new(self.schema, self.body, self.version, entities)?;
+        Ok(fields.filter(|field| !(self.is_partial && field.is_err_and(|error| error.is_incomplete()))))
+    }
+
+    /// The request as a `V`. `None` if it belongs to another API.
+    pub fn view<V: Decode<'a>>(&self) -> Result<Option<V>, DecodeError> {
+        if V::SCHEMA.api_key != Some(self.api) {
+            return Ok(None);
+        }
+        V::decode_prefix(self.body, self.version).map(|(view, _)| Some(view))
+    }
+}

@@ -1,0 +1,34 @@
+//! Configuration values that name a topic.
+
+use crate::policy::guard::{Allowed, Denied, Request, Verdict};
+use kafka_view::messages::alter_configs::AlterConfigsRequestView;
+use kafka_view::messages::incremental_alter_configs::IncrementalAlterConfigsRequestView;
+use kafka_view::{ErrorCode, Str};
+
+/// The topic to which brokers write a share group's undeliverable records (KIP-1191). No other setting of a group or topic in
+/// Kafka 4.4 holds a name.
+///
+/// Adding the tenant's prefix would not do: by default, brokers require these names to start with `dlq.`.
+pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+
+/// Refuses a request that sets such a value. Clearing it is allowed.
+pub fn guard(request: &Request<'_>) -> Verdict {
+    if let Some(request) = request.view::<AlterConfigsRequestView<'_>>()? {
+        for config in request.resources.iter().flat_map(|resource| resource.configs) {
+            setting(config.name, config.value)?;
+        }
+    }
+    if let Some(request) = request.view::<IncrementalAlterConfigsRequestView<'_>>()? {
+        for config in request.resources.iter().flat_map(|resource| resource.configs) {
+            setting(config.name, config.value)?;
+        }
+    }
+    Ok(Allowed)
+}
+
+fn setting(name: Str<'_>, value: Option<Str<'_>>) -> Verdict {
+    if name == DEAD_LETTER_TOPIC && value.is_some_and(|value| !value.is_empty()) {
+        return Err(Denied::Refused(ErrorCode::POLICY_VIOLATION));
+    }
+    Ok(Allowed)
+}
