@@ -41,6 +41,8 @@ fn versions(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
 /// What a client learns about an API of the cluster.
 pub fn offered<'a>(listener: &Listener, api: &ApiVersionView<'a>) -> Option<ApiVersion<'a>> {
     let (first, last) = versions(listener, api.api_key)?.into_inner();
+    // librdkafka up to 2.11.0 uses SASL only if version 0 is listed, and then sends version 1.
+    let first = if api.api_key == ApiKey::SASL_HANDSHAKE { 0 } else { first };
     let (min_version, max_version) = (api.min_version.max(first), api.max_version.min(last));
     (min_version <= max_version).then(|| ApiVersion { min_version, max_version, ..(*api).into() })
 }

@@ -133,7 +133,7 @@ impl Session<'_> {
         let RequestPreamble { api_key: api, api_version: version, .. } = request;
         if !policy::is_offered(&self.listener.config, api, version) {
             if api != ApiKey::API_VERSIONS {
-                let reason = format!("the client uses {api} version {version}, which it was not offered");
+                let reason = format!("the client uses {api} version {version}, which this listener does not allow");
                 return Err(Failure::Protocol(reason));
             }
             // The client asks again in a version that the gateway knows.

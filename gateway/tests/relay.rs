@@ -780,10 +780,11 @@ fn requests_cannot_pass_as_tokens() {
         let gateway = Gateway::start(&broker.address, limit);
         gateway.client().call(&ApiVersionsRequest::default(), 3, |response| {
             let mut offered = response.api_keys.iter();
-            assert_eq!(offered.find(|api| api.api_key == ApiKey::SASL_HANDSHAKE).unwrap().min_version, 1);
+            // librdkafka needs to see version 0, although it does not use it.
+            assert_eq!(offered.find(|api| api.api_key == ApiKey::SASL_HANDSHAKE).unwrap().min_version, 0);
         });
         gateway.client().send(&handshake, 0);
-        gateway.wait_for("SaslHandshake version 0, which it was not offered");
+        gateway.wait_for("SaslHandshake version 0, which this listener does not allow");
     }
     let gateway = Gateway::start(&broker.address, "");
     let mut client = gateway.client();
