@@ -1,5 +1,6 @@
 //! Answers to Metadata and ApiVersions requests that clients repeat, for a thin link to the cluster.
 
+use crate::principal::Credentials;
 use crate::sync::lock;
 use kafka_view::ApiKey;
 use std::collections::HashMap;
@@ -17,7 +18,7 @@ pub const MAX_BODY: usize = 2 << 10;
 pub struct Key {
     pub node: Option<i32>,
     /// The user that the cluster knows, who may not see everything.
-    pub user: Option<String>,
+    pub user: Option<Credentials>,
     pub api: ApiKey,
     pub version: i16,
     pub body: Vec<u8>,
@@ -64,7 +65,7 @@ impl Cache {
 
 /// The memory that the requests and answers take.
 fn size(answers: &HashMap<Key, (Instant, Vec<u8>)>) -> usize {
-    let of_key = |key: &Key| size_of::<Key>() + key.user.as_ref().map_or(0, String::len) + key.body.len();
+    let of_key = |key: &Key| size_of::<Key>() + key.body.len();
     answers.iter().map(|(key, (_, frame))| of_key(key) + frame.len()).sum()
 }
 

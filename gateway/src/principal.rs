@@ -3,6 +3,19 @@
 use kafka_view::Decode;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequestView;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequestView;
+use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
+
+/// A digest of a SASL mechanism and of what identifies a client in it. Clients with equal credentials may share cached answers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Credentials([u8; SHA256_OUTPUT_LEN]);
+
+impl Credentials {
+    fn new(mechanism: &str, identity: &[u8]) -> Option<Self> {
+        let mut digest = Context::new(&SHA256);
+        [mechanism.as_bytes(), b"\0", identity].iter().for_each(|part| digest.update(part));
+        digest.finish().as_ref().try_into().ok().map(Credentials)
+    }
+}
 
 /// How far the login of a client has come.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -14,16 +27,13 @@ pub enum Principal {
     Unknown,
     /// It is about to log in with PLAIN.
     BeginsPlain,
-    /// It is about to log in with SCRAM.
-    BeginsScram,
+    /// It is about to log in with this SCRAM mechanism.
+    BeginsScram(&'static str),
     /// It says that it is this user, and has yet to prove it.
-    Claims(String),
+    Claims(Credentials),
     /// The cluster has accepted it as this user.
-    User(String),
+    User(Credentials),
 }
-
-/// Maximum length of a name to remember.
-const MAX_NAME: usize = 255;
 
 impl Principal {
     /// Notes the mechanism that a SaslHandshake request chooses.
@@ -31,20 +41,23 @@ impl Principal {
         let mechanism = SaslHandshakeRequestView::decode(body, version).map(|request| request.mechanism);
         *self = match mechanism.ok().and_then(|name| name.to_str().ok()) {
             Some("PLAIN") => Principal::BeginsPlain,
-            Some("SCRAM-SHA-256" | "SCRAM-SHA-512") => Principal::BeginsScram,
+            Some("SCRAM-SHA-256") => Principal::BeginsScram("SCRAM-SHA-256"),
+            Some("SCRAM-SHA-512") => Principal::BeginsScram("SCRAM-SHA-512"),
             // The gateway does not know where others have the name of the user.
             _ => Principal::Unknown,
         };
     }
 
     /// Notes what a SaslAuthenticate request says. Returns who the client is if the cluster accepts it.
-    pub fn authenticate(&mut self, body: &[u8], version: i16) -> Option<String> {
-        let request = SaslAuthenticateRequestView::decode(body, version).ok();
-        let token = request.and_then(|request| std::str::from_utf8(request.auth_bytes).ok()).unwrap_or_default();
-        match std::mem::replace(self, Principal::Unknown) {
-            Principal::BeginsPlain => plain_user(token),
-            Principal::BeginsScram => {
-                *self = scram_user(token).map_or(Principal::Unknown, Principal::Claims);
+    pub fn authenticate(&mut self, body: &[u8], version: i16) -> Option<Credentials> {
+        let before = std::mem::replace(self, Principal::Unknown);
+        let token = SaslAuthenticateRequestView::decode(body, version).ok()?.auth_bytes;
+        match before {
+            // Some clusters give all clients one user name, and tell them apart by the password.
+            Principal::BeginsPlain => Credentials::new("PLAIN", token),
+            // The cluster has one password for each name and mechanism.
+            Principal::BeginsScram(mechanism) => {
+                *self = Principal::Claims(Credentials::new(mechanism, scram_user(token)?.as_bytes())?);
                 None
             }
             Principal::Claims(user) => Some(user),
@@ -53,19 +66,10 @@ impl Principal {
     }
 }
 
-/// The user in the only token of PLAIN.
-fn plain_user(token: &str) -> Option<String> {
-    let (other, rest) = token.split_once('\0')?;
-    let (user, _) = rest.split_once('\0')?;
-    ((other.is_empty() || other == user) && user.len() <= MAX_NAME).then(|| user.to_owned())
-}
-
-/// The user in the first token of SCRAM.
-fn scram_user(token: &str) -> Option<String> {
-    let (user, extensions) = token.strip_prefix("n,,n=")?.split_once(',')?;
-    // An ID of a delegation token is not a name, and a name with a comma or an equals sign comes in another form.
-    let is_name = !extensions.contains("tokenauth") && !user.contains('=') && user.len() <= MAX_NAME;
-    is_name.then(|| user.to_owned())
+/// The user in the first token of SCRAM. `None` if an extension, such as `tokenauth`, may change who that is.
+fn scram_user(token: &[u8]) -> Option<&str> {
+    let (user, nonce) = std::str::from_utf8(token).ok()?.strip_prefix("n,,n=")?.split_once(',')?;
+    (!nonce.contains(',')).then_some(user)
 }
 
 #[cfg(test)]
@@ -82,7 +86,7 @@ mod tests {
     }
 
     /// Who the client is if the cluster accepts each of these tokens.
-    fn users(mechanism: &str, tokens: &[&str]) -> Vec<Option<String>> {
+    fn users(mechanism: &str, tokens: &[&str]) -> Vec<Option<Credentials>> {
         let mut principal = Principal::default();
         principal.handshake(&body(&SaslHandshakeRequest { mechanism: mechanism.into(), ..Default::default() }), 1);
         let request =
@@ -90,18 +94,29 @@ mod tests {
         tokens.iter().map(|token| principal.authenticate(&request(token), 1)).collect()
     }
 
+    const PROOF: &str = "c=biws,r=abcdef,p=x";
+
+    #[test]
+    fn one_name_can_have_several_credentials() {
+        let plain = |token| users("PLAIN", &[token])[0].unwrap();
+        let scram = |mechanism, first| users(mechanism, &[first, PROOF])[1].unwrap();
+        let all = std::collections::HashSet::from([
+            plain("\0alice\0secret"),
+            plain("\0alice\0other"),
+            plain("bob\0alice\0secret"),
+            scram("SCRAM-SHA-256", "n,,n=alice,r=abc"),
+            scram("SCRAM-SHA-512", "n,,n=alice,r=abc"),
+        ]);
+        assert_eq!(all.len(), 5);
+        assert!(all.contains(&plain("\0alice\0secret")) && all.contains(&scram("SCRAM-SHA-256", "n,,n=alice,r=xyz")));
+    }
+
     #[test]
     fn the_last_token_decides() {
-        let alice = || Some("alice".to_owned());
-        assert_eq!(users("PLAIN", &["\0alice\0secret", "\0bob\0secret"]), [alice(), None]);
-        assert_eq!(users("PLAIN", &["alice\0alice\0secret"]), [alice()]);
-        assert_eq!(users("PLAIN", &["bob\0alice\0secret"]), [None]);
-        assert_eq!(users("PLAIN", &["n,,n=alice,r=abc", "c=biws,r=abcdef,p=x"]), [None, None]);
-
-        let last = "c=biws,r=abcdef,p=x";
-        assert_eq!(users("SCRAM-SHA-256", &["n,,n=alice,r=abc", last, last]), [None, alice(), None]);
-        assert_eq!(users("SCRAM-SHA-512", &["n,,n=alice,r=abc,tokenauth=true", last]), [None, None]);
-        assert_eq!(users("SCRAM-SHA-512", &["n,,n=a=2Cb,r=abc", last]), [None, None]);
+        assert!(matches!(users("PLAIN", &["\0alice\0secret", "\0bob\0secret"])[..], [Some(_), None]));
+        assert!(matches!(users("SCRAM-SHA-256", &["n,,n=alice,r=abc", PROOF, PROOF])[..], [None, Some(_), None]));
+        assert_eq!(users("SCRAM-SHA-512", &["n,,n=alice,r=abc,tokenauth=true", PROOF]), [None, None]);
+        assert_eq!(users("SCRAM-SHA-512", &["n,,n=alice,r=abc,realm=b", PROOF]), [None, None]);
         assert_eq!(users("OAUTHBEARER", &["\0alice\0secret"]), [None]);
     }
 }

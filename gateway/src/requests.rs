@@ -116,7 +116,7 @@ impl Session<'_> {
         }
         let user = match &*lock(&self.principal) {
             Principal::Nobody => None,
-            Principal::User(name) => Some(name.clone()),
+            Principal::User(credentials) => Some(*credentials),
             _ => return None,
         };
         Some(cache::Key { node: self.node, user, api, version, body: body.to_vec() })

@@ -10,14 +10,15 @@ use crate::quota::Quota;
 use crate::session::{Pending, Reply, Session, content, content_mut, is_about_leader};
 use crate::sync::lock;
 use crate::{fields, policy};
-use kafka_view::ApiKey;
 use kafka_view::frame;
 use kafka_view::in_flight::Received;
 use kafka_view::messages::api_versions::{ApiVersionsResponse, ApiVersionsResponseView};
 use kafka_view::messages::header::ResponseHeaderView;
 use kafka_view::messages::metadata::MetadataRequest;
+use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
 use kafka_view::schema::MessageKind;
+use kafka_view::{ApiKey, ErrorCode};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 use tokio::io::AsyncWriteExt;
@@ -58,8 +59,11 @@ impl Session<'_> {
         let errors: Vec<_> = fields::errors(api, version, content(buffer, len)).collect();
         let error = errors.first().copied();
         self.note(api, version, since, (request_len, len), error, "cluster");
-        if let (Reply::Login(user), None) = (&reply, error) {
-            *lock(&self.principal) = Principal::User(user.clone());
+        if let Reply::Login(credentials) = reply
+            && let Ok((_, login)) = frame::decode_response::<SaslAuthenticateRequest>(content(buffer, len), version)
+            && login.error_code == ErrorCode::NONE
+        {
+            *lock(&self.principal) = Principal::User(credentials);
         }
         // Clients ask for the metadata of missing topics often.
         let has_moved = api != ApiKey::METADATA && errors.into_iter().any(is_about_leader);

@@ -9,7 +9,7 @@ use crate::connection::{Connection, Input, Output, plain, set_up, split, wrapped
 use crate::failure::Failure;
 use crate::listener::Listener;
 use crate::metrics::Traffic;
-use crate::principal::Principal;
+use crate::principal::{Credentials, Principal};
 use crate::sync::lock;
 use crate::tls;
 use kafka_view::frame::{self, FrameKind, PREFIX};
@@ -130,7 +130,7 @@ pub enum Reply {
     /// The client gets it, and so do others that ask the same soon.
     Keep(cache::Key),
     /// The client gets it. If there is no error, the client is this user.
-    Login(String),
+    Login(Credentials),
     /// The client gets it without the addresses in the configuration of brokers.
     HideAddresses,
     /// The gateway itself has asked whose topics these are, and waits to hear whether all are the tenant's.
