@@ -164,7 +164,7 @@ impl Buffer {
     }
 
     /// The memory for what is made of the first message.
-    fn room(&self) -> usize {
+    pub fn room(&self) -> usize {
         self.share.as_ref().map_or(USUAL_OUT, |share| share.bytes.saturating_sub(self.memory.len()))
     }
 
@@ -174,6 +174,21 @@ impl Buffer {
             self.take_share().await?;
         }
         Ok(self.room())
+    }
+
+    /// Reserves `bytes` of working memory until the result is dropped. The pool pays for what exceeds the `room`.
+    pub async fn scratch(&self, bytes: usize) -> Result<Option<Share>, Failure> {
+        match bytes.saturating_sub(self.room()) {
+            // A connection must not wait for memory while it holds some.
+            extra @ 1.. if self.share.is_none() && extra <= self.pool.bytes => self.pool.take(extra).await.map(Some),
+            _ => self.scratch_now(bytes),
+        }
+    }
+
+    /// The same without waiting.
+    pub fn scratch_now(&self, bytes: usize) -> Result<Option<Share>, Failure> {
+        let extra = bytes.saturating_sub(self.room());
+        (extra > 0).then(|| self.pool.take_now(extra)).transpose()
     }
 
     /// Reserves memory for an answer of this length, in the place of the first message, which is gone.

@@ -8,7 +8,7 @@ use crate::metrics::Metrics;
 use crate::quota::Quota;
 use crate::sync::{lock, spawn_vital};
 use crate::tenant::Tenant;
-use crate::upstream::Upstream;
+use crate::upstream::{MAX_NODES, Upstream};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -64,8 +64,8 @@ struct Node {
     is_missing: bool,
 }
 
-/// Maximum number of nodes to remember. No cluster has more.
-const MAX_NODES: usize = 1000;
+/// The longest name that DNS allows.
+const MAX_HOST_LEN: usize = 255;
 
 impl Listener {
     /// Opens the port for the cluster, and those of the configured nodes.
@@ -159,6 +159,7 @@ impl Listener {
         };
         let node = nodes.entry(id).or_insert(Node { port, address: None, is_missing: false });
         node.port = port;
+        let address = address.filter(|address| address.host.len() <= MAX_HOST_LEN);
         if let Some(address) = address.filter(|address| node.address.as_ref() != Some(address)) {
             info!(listener = %self.config.listen, node = id, port, %address, "the node has a new address");
             node.address = Some(address);

@@ -9,31 +9,72 @@ use kafka_view::schema::{Entity, Event, Field, FieldType, MessageKind, Tree, Val
 use kafka_view::schema::{FieldInfo, Names, Schema};
 use kafka_view::{DecodeError, Encode, EncodeError, ErrorCode, FieldId, Uuid, Window, frame};
 
-/// The smallest response that refuses a request, as a frame.
+/// The smallest response that refuses a request.
 ///
 /// If the API has one error code for the whole request, that is all. Otherwise, the response has an error for each thing that was
-/// asked for: it repeats the arrays of the request. `reason` is for the users who see the error.
-pub fn response(request: &[u8], code: ErrorCode, reason: &str) -> Result<Vec<u8>, Failure> {
-    let (header, body) = RequestHeaderView::split(request)?;
-    let (api_key, version) = (header.request_api_key, header.request_api_version);
-    let unknown = || Failure::Protocol(format!("the gateway does not know {api_key} version {version}"));
-    let message = |kind| Message::of(api_key, kind).ok_or_else(unknown);
-    let (asked, answered) = (message(MessageKind::Request)?, message(MessageKind::Response)?);
-    let mirror = Mirror { schema: answered.schema(), names: answered.names(), version, code, reason };
-    // One error for everything needs no elements.
-    let max_depth = if mirror.has_own_code(0) { 1 } else { usize::MAX };
-    let asked = read(asked, version, body, max_depth)?;
-    let answer = mirror.fields(0, &asked);
-
-    let header = ResponseHeader { correlation_id: header.correlation_id, ..Default::default() };
-    let header_version = api_key.response_header_version(version).ok_or_else(unknown)?;
-    let mut content = Vec::new();
-    header.append_to(header_version, &mut content)?;
-    answered.append_to(version, &answer, &mut content)?;
-    let mut out = vec![0; frame::PREFIX + content.len()];
-    frame::encode_raw(&content, &mut out)?;
-    Ok(out)
+/// asked for: it repeats the arrays of the request.
+pub struct Refusal<'a> {
+    correlation_id: i32,
+    header_version: i16,
+    asked: Message,
+    answered: Message,
+    body: &'a [u8],
+    mirror: Mirror<'a>,
 }
+
+impl<'a> Refusal<'a> {
+    /// `reason` is for the users who see the error.
+    pub fn new(request: &'a [u8], code: ErrorCode, reason: &'a str) -> Result<Self, Failure> {
+        let (header, body) = RequestHeaderView::split(request)?;
+        let (api_key, version) = (header.request_api_key, header.request_api_version);
+        let unknown = || Failure::Protocol(format!("the gateway does not know {api_key} version {version}"));
+        let message = |kind| Message::of(api_key, kind).ok_or_else(unknown);
+        let (asked, answered) = (message(MessageKind::Request)?, message(MessageKind::Response)?);
+        let header_version = api_key.response_header_version(version).ok_or_else(unknown)?;
+        let mirror = Mirror { schema: answered.schema(), names: answered.names(), version, code, reason };
+        Ok(Refusal { correlation_id: header.correlation_id, header_version, asked, answered, body, mirror })
+    }
+
+    /// An estimate of the memory that `response` takes.
+    pub fn memory(&self) -> Result<usize, Failure> {
+        let (max_depth, mut depth, mut parts, mut elements) = (self.max_depth(), 0, 0, 0);
+        for step in Walk::new(self.asked.schema(), self.body, self.mirror.version)? {
+            let step = step?;
+            let begins = matches!(step.event, Event::BeginStruct { .. } | Event::BeginArray { .. });
+            if depth <= max_depth && (begins || matches!(step.event, Event::Value(_))) {
+                parts += 1;
+                elements += usize::from(step.index.is_some());
+            }
+            depth += usize::from(begins);
+            depth -= usize::from(matches!(step.event, Event::EndStruct { .. } | Event::EndArray));
+        }
+        if parts > MAX_PARTS {
+            return Err(too_large());
+        }
+        // A vector may have twice the capacity that it needs, and the response repeats the request's names.
+        Ok(parts * 2 * size_of::<Named<'_>>() + elements * MEMORY_PER_ERROR + self.body.len())
+    }
+
+    /// The response, as a frame.
+    pub fn response(&self) -> Result<Vec<u8>, Failure> {
+        let version = self.mirror.version;
+        let answer = self.mirror.fields(0, &read(self.asked, version, self.body, self.max_depth())?);
+        let header = ResponseHeader { correlation_id: self.correlation_id, ..Default::default() };
+        let mut out = vec![0; frame::PREFIX];
+        let len =
+            header.append_to(self.header_version, &mut out)? + self.answered.append_to(version, &answer, &mut out)?;
+        out.splice(..frame::PREFIX, i32::try_from(len).map_err(|_| too_large())?.to_be_bytes());
+        Ok(out)
+    }
+
+    /// How deep to read the request. One error for everything needs no elements.
+    fn max_depth(&self) -> usize {
+        if self.mirror.has_own_code(0) { 1 } else { usize::MAX }
+    }
+}
+
+/// The memory for one element of a response, as a value and encoded with the reason.
+const MEMORY_PER_ERROR: usize = 384;
 
 /// Maximum number of parts of a message to hold: arrays, structs and values. They take more memory than their bytes.
 const MAX_PARTS: usize = 20_000;
@@ -95,6 +136,11 @@ impl ProduceRefusal {
         }
     }
 
+    /// An estimate of the memory that the topics and `response` take together.
+    pub fn memory(&self) -> usize {
+        self.parts * MEMORY_PER_ERROR + self.topics.iter().map(|(name, ..)| 2 * name.len()).sum::<usize>()
+    }
+
     /// The response, as a frame.
     pub fn response(&self, correlation_id: i32, reason: &str) -> Result<Vec<u8>, EncodeError> {
         let partition = |index: &i32| PartitionProduceResponse {
@@ -142,7 +188,6 @@ fn read<'a>(message: Message, version: i16, body: &'a [u8], max_depth: usize) ->
     // What the walk is inside of, and the field that holds it.
     let mut open: Vec<(Node<'a>, Option<FieldId>)> = Vec::new();
     let mut whole = Node::Struct(Vec::new());
-    let mut parts = 0;
     for step in Walk::new(schema, body, version)? {
         let step = step?;
         let (node, field) = match step.event {
@@ -163,10 +208,6 @@ fn read<'a>(message: Message, version: i16, body: &'a [u8], max_depth: usize) ->
         };
         if open.len() > max_depth {
             continue;
-        }
-        parts += 1;
-        if parts > MAX_PARTS {
-            return Err(too_large());
         }
         match open.last_mut() {
             Some((Node::Array(items), _)) => items.push(node),
@@ -309,6 +350,10 @@ mod tests {
     use kafka_view::{ApiKey, Request};
 
     const CODE: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+
+    fn response(request: &[u8], code: ErrorCode, reason: &str) -> Result<Vec<u8>, Failure> {
+        Refusal::new(request, code, reason)?.response()
+    }
 
     fn refused<R: Request>(request: &R, version: i16, check: impl FnOnce(R::Response<'_>)) {
         let mut bytes = Vec::new();

@@ -12,6 +12,7 @@ use crate::session::{IN_FLIGHT, Pending, Reply, START, Session, content, content
 use crate::sync::lock;
 use crate::tenant::configs::DEAD_LETTER_TOPIC;
 use crate::{addresses, compress, fields, policy, refuse};
+use kafka_view::compression::Codec;
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{Sent, gets_response};
 use kafka_view::messages::api_versions::ApiVersionsResponse;
@@ -183,20 +184,7 @@ impl Session<'_> {
             }
             ApiKey::PRODUCE if len <= self.listener.shared.limits.buffer => {
                 if let Some(compression) = self.listener.config.compress {
-                    buffer.fill(from, len).await?;
-                    let codec = compression.codec();
-                    let shorter = match len <= QUICK {
-                        true => compress::request(content(buffer, len), codec),
-                        false => {
-                            let compress = move |frame: &[u8]| compress::request(frame.get(PREFIX..)?, codec);
-                            buffer.work(compress).await?
-                        }
-                    };
-                    if let Some(shorter) = shorter {
-                        self.listener.metrics.saved_bytes.inc_by((len - shorter.len()) as u64);
-                        buffer.shorten(&shorter);
-                        len = shorter.len();
-                    }
+                    len = self.compress(buffer, len, compression.codec(), from).await?;
                 }
             }
             // Up to this version, names of topics are between the records, so the response has to be seen whole. A batch that is larger
@@ -228,6 +216,28 @@ impl Session<'_> {
         self.forward(admitted, buffer, len, from, to).await
     }
 
+    /// Compresses the batches of a Produce request of `len` bytes. Returns its new length.
+    async fn compress(
+        &self,
+        buffer: &mut Buffer,
+        len: usize,
+        codec: Codec,
+        from: &mut Input,
+    ) -> Result<usize, Failure> {
+        buffer.fill(from, len).await?;
+        // If the pool has nothing to spare, only a request that shrinks enough is compressed.
+        let memory = buffer.scratch_now(2 * len);
+        let limit = if memory.is_ok() { len } else { buffer.room() / 2 };
+        let shorter = match len <= QUICK {
+            true => compress::request(content(buffer, len), codec, limit),
+            false => buffer.work(move |frame| compress::request(frame.get(PREFIX..)?, codec, limit)).await?,
+        };
+        let Some(shorter) = shorter else { return Ok(len) };
+        self.listener.metrics.saved_bytes.inc_by((len - shorter.len()) as u64);
+        buffer.shorten(&shorter);
+        Ok(shorter.len())
+    }
+
     /// Answers a request with an error.
     async fn refuse(
         &self,
@@ -253,10 +263,13 @@ impl Session<'_> {
             let (version, id) = (header.request_api_version, header.correlation_id);
             let mut refusal = refuse::ProduceRefusal::new(version, len - skipped, code, room)?;
             buffer.read(from, skipped, |window| refusal.next(window)).await?;
+            let _memory = buffer.scratch(refusal.memory()).await?;
             refusal.response(id, &reason)?
         } else {
             buffer.fill(from, len).await?;
-            let answer = refuse::response(content(buffer, len), code, &reason)?;
+            let refusal = refuse::Refusal::new(content(buffer, len), code, &reason)?;
+            let _memory = buffer.scratch(refusal.memory()?).await?;
+            let answer = refusal.response()?;
             buffer.consume(len);
             answer
         };

@@ -1,7 +1,7 @@
 //! The direction from the cluster to a client.
 
 use crate::addresses::{self, Editor};
-use crate::buffer::Buffer;
+use crate::buffer::{Buffer, Writer};
 use crate::connection::Input;
 use crate::failure::Failure;
 use crate::memory::USUAL;
@@ -56,8 +56,8 @@ impl Session<'_> {
             return Ok(());
         }
 
-        let errors: Vec<_> = fields::errors(api, version, content(buffer, len)).collect();
-        let error = errors.first().copied();
+        let errors = || fields::errors(api, version, content(buffer, len));
+        let error = errors().next();
         self.note(api, version, since, (request_len, len), error, "cluster");
         if let Reply::Login(credentials) = reply
             && let Ok((_, login)) = frame::decode_response::<SaslAuthenticateRequest>(content(buffer, len), version)
@@ -66,7 +66,7 @@ impl Session<'_> {
             *lock(&self.principal) = Principal::User(credentials);
         }
         // Clients ask for the metadata of missing topics often.
-        let has_moved = api != ApiKey::METADATA && errors.into_iter().any(is_about_leader);
+        let has_moved = api != ApiKey::METADATA && error.is_some() && errors().any(is_about_leader);
         if has_moved || policy::changes_metadata(api) {
             self.listener.forget_answers();
         }
@@ -92,33 +92,54 @@ impl Session<'_> {
             // An answer to keep has to be seen whole. This one needs no share of the memory for large messages.
             (ApiKey::METADATA, Reply::Keep(_)) if len <= USUAL => {
                 buffer.fill(from, len).await?;
-                let mut editor = Editor::new(self.listener, api);
-                let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
-                let (content, mut out) = (content(buffer, len), Vec::new());
-                if rewriter.append_response(api, version, content, &mut out)?.is_none() {
-                    out = buffer.bytes().get(..len).unwrap_or_default().to_vec();
+                match self.edited(buffer, len, api, version)? {
+                    Some(answer) => answer,
+                    None => return self.relay(buffer, len, api, version, from, &mut to).await,
                 }
-                out
             }
-            _ => {
-                if api == ApiKey::FETCH && self.listener.tenant.is_some() {
-                    let (_, body) = ResponseHeaderView::split(content(buffer, len), api, version)?;
-                    let session = fields::find(api, MessageKind::Response, version, body, "SessionId")?;
-                    let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
-                    self.fetch_session.store(id, Ordering::Relaxed);
-                }
-                let message =
-                    ChunkedRewrite::response(api, version, buffer.bytes(), self.listener.shared.limits.message)?;
-                let mut editor = Editor::new(self.listener, api);
-                let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
-                return buffer.rewrite(message, &mut rewriter, |_, _, left| Ok(left), from, &mut to).await;
-            }
+            _ => return self.relay(buffer, len, api, version, from, &mut to).await,
         };
         buffer.consume(len);
         if let (Some(cache), Reply::Keep(key), None) = (&self.listener.cache, reply, error) {
             cache.keep(key, &answer);
         }
         buffer.wait(to.write(&answer)).await
+    }
+
+    /// Sends a response to the client while it arrives, with the gateway's addresses and a tenant's names.
+    async fn relay(
+        &self,
+        buffer: &mut Buffer,
+        len: usize,
+        api: ApiKey,
+        version: i16,
+        from: &mut Input,
+        to: &mut Writer<'_>,
+    ) -> Result<(), Failure> {
+        if api == ApiKey::FETCH && self.listener.tenant.is_some() {
+            let (_, body) = ResponseHeaderView::split(content(buffer, len), api, version)?;
+            let session = fields::find(api, MessageKind::Response, version, body, "SessionId")?;
+            let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
+            self.fetch_session.store(id, Ordering::Relaxed);
+        }
+        let message = ChunkedRewrite::response(api, version, buffer.bytes(), self.listener.shared.limits.message)?;
+        let mut editor = Editor::new(self.listener, api);
+        let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
+        buffer.rewrite(message, &mut rewriter, |_, _, left| Ok(left), from, to).await
+    }
+
+    /// A whole response with the same changes, as a frame. `None` if it outgrows the connection's own memory.
+    fn edited(&self, buffer: &Buffer, len: usize, api: ApiKey, version: i16) -> Result<Option<Vec<u8>>, Failure> {
+        let mut editor = Editor::new(self.listener, api);
+        let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
+        let mut out = vec![0; buffer.room()];
+        let frame = match rewriter.response(api, version, content(buffer, len), &mut out) {
+            Ok(Some(len)) => out.get(..len),
+            Ok(None) => buffer.bytes().get(..len),
+            Err(error) if error.needed().is_some() => None,
+            Err(error) => return Err(error.into()),
+        };
+        Ok(frame.map(<[u8]>::to_vec))
     }
 
     /// Waits until a message with records may pass, and pauses the client after it if there are too many bytes.
@@ -133,8 +154,9 @@ impl Session<'_> {
     fn narrowed(&self, content: &[u8], version: i16, correlation_id: i32) -> Result<Vec<u8>, Failure> {
         let (_, body) = ResponseHeaderView::split(content, ApiKey::API_VERSIONS, version)?;
         let (view, version, _) = ApiVersionsResponseView::decode_or_fallback(body, version)?;
-        let offered: Vec<_> =
-            view.api_keys.iter().filter_map(|api| policy::offered(&self.listener.config, &api)).collect();
+        let offered = view.api_keys.iter().filter_map(|api| policy::offered(&self.listener.config, &api));
+        // A longer list repeats APIs.
+        let offered: Vec<_> = offered.take(ApiKey::ALL.len()).collect();
         let response = ApiVersionsResponse { api_keys: offered.as_slice().into(), ..view.into() };
         let mut out = Vec::new();
         frame::append_response(&response, version, correlation_id, &mut out)?;

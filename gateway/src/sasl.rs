@@ -14,6 +14,9 @@ use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 
+/// Maximum number of the cluster's mechanisms in an error message.
+const MAX_LISTED: usize = 16;
+
 /// Credentials.
 pub struct Login {
     mechanism: Mechanism,
@@ -37,7 +40,7 @@ impl Login {
         let request = SaslHandshakeRequest { mechanism: name.into(), ..Default::default() };
         let answer = call(stream, &request, 1, &mut frame).await?;
         if answer.error_code != ErrorCode::NONE {
-            let offered: Vec<_> = answer.mechanisms.iter().map(|name| name.to_string()).collect();
+            let offered: Vec<_> = answer.mechanisms.iter().take(MAX_LISTED).map(|name| name.to_string()).collect();
             return Err(format!("the cluster does not offer {name}, but {}", offered.join(", ")));
         }
         let scram = |algorithm: &Algorithm, nonce: &str| Scram::new(algorithm, &self.user, nonce);

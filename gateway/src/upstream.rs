@@ -40,6 +40,9 @@ struct Failed {
 /// The shortest and the longest pause after a failed attempt.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(5));
 
+/// Maximum number of nodes to remember. No cluster has more.
+pub const MAX_NODES: usize = 1000;
+
 impl Upstream {
     pub fn new(config: &config::Upstream, limits: &Limits) -> Result<Self, String> {
         Ok(Upstream {
@@ -78,6 +81,9 @@ impl Upstream {
             let mut failures = lock(&self.failures);
             let pause = failures.get(address).map_or(PAUSES.0, |failed| (failed.pause * 2).min(PAUSES.1));
             let failed = Failed { reason: reason.clone(), pause, until: Instant::now() + pause };
+            if failures.len() >= MAX_NODES {
+                failures.clear();
+            }
             failures.insert(address.clone(), failed);
         }
         Err(reason)
@@ -143,6 +149,6 @@ impl Upstream {
             let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
             Some((broker.node_id, address))
         });
-        Ok(Some(nodes.collect()))
+        Ok(Some(nodes.take(MAX_NODES).collect()))
     }
 }
