@@ -1,6 +1,6 @@
 //! A tenant that has the names and IDs of two others tries every API of a real broker.
 //!
-//! `KAFKA_BROKER=host:port` names a cluster of one node. `tests/clients/run` starts one.
+//! `KAFKA_BROKER=host:port` names a cluster of one node. `tests/kafka/run gateway` starts one.
 
 // This test needs only a part of it.
 #[allow(dead_code)]
@@ -252,8 +252,9 @@ fn outline(api: ApiKey, version: i16, answer: Option<&[u8]>) -> Option<(usize, V
 }
 
 #[test]
+#[ignore = "needs a broker"]
 fn a_tenant_cannot_tell_whether_names_of_others_exist() {
-    let Ok(address) = std::env::var("KAFKA_BROKER") else { return };
+    let address = std::env::var("KAFKA_BROKER").expect("KAFKA_BROKER must name a broker");
     let start = |prefix: &str| Gateway::start(&address, &format!("prefix = {prefix:?}"));
     let gateways = [start("red."), start("blue_")];
     let others = [settle(&mut gateways[0].client(), "red."), settle(&mut gateways[1].client(), "blue_")];

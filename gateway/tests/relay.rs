@@ -597,9 +597,9 @@ fn a_new_configuration_needs_free_addresses() {
 
 /// For example, the program that reads the log has ended.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 fn a_log_that_cannot_be_written_stops_nothing() {
-    // Only Linux has it.
-    let Ok(full) = std::fs::File::options().write(true).open("/dev/full") else { return };
+    let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
     let broker = Broker::start();
     let port = support::free_ports();
     let mut gateway = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
@@ -1083,8 +1083,9 @@ fn repeated_questions_do_not_reach_the_cluster() {
 
 /// `KAFKA_BROKER=host:port` names a real broker.
 #[test]
+#[ignore = "needs a broker"]
 fn a_real_broker() {
-    let Ok(address) = std::env::var("KAFKA_BROKER") else { return };
+    let address = std::env::var("KAFKA_BROKER").expect("KAFKA_BROKER must name a broker");
     let (a, b) = (Gateway::start(&address, "prefix = \"test-a.\""), Gateway::start(&address, "prefix = \"test-b.\""));
     let topics = [MetadataRequestTopic { name: Some("t".into()), ..Default::default() }];
     let create = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
