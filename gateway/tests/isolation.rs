@@ -23,7 +23,7 @@ use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::schema::{Entity, FieldInfo, FieldType, MessageKind, Select, Tree, Value};
 use kafka_view::{ApiKey, ErrorCode, Uuid};
 use std::time::Duration;
-use support::{Client, Gateway, NONE};
+use support::{Client, Gateway, NONE, retry};
 
 const SECRET: &str = "the secret of a tenant";
 
@@ -52,19 +52,6 @@ impl Belongings {
             producer_id: self.producer_id + 1_000_000,
         }
     }
-}
-
-/// Asks until there is no error.
-fn retry<T>(mut ask: impl FnMut() -> Result<T, ErrorCode>) -> T {
-    let mut error = NONE;
-    for _ in 0..200 {
-        match ask() {
-            Ok(value) => return value,
-            Err(code) => error = code,
-        }
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    panic!("{error}");
 }
 
 fn good<T>(error: ErrorCode, value: T) -> Result<T, ErrorCode> {

@@ -1,5 +1,6 @@
 //! Runs the gateway between a client and a broker that are part of the test.
 
+#[allow(dead_code, reason = "these tests need only a part of it")]
 mod support;
 
 use kafka_view::messages::Message;
@@ -990,6 +991,22 @@ fn the_command_line_is_enough_for_all_addresses() {
     };
     assert!(String::from_utf8_lossy(&check(&[]).stderr).contains("needs advertise"));
     assert!(check(&["--advertise", "gateway.local"]).status.success());
+}
+
+#[test]
+fn it_writes_its_man_page_and_completions() {
+    let run = |args: [&str; 2]| {
+        let output = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway")).args(args).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    for shell in ["bash", "zsh", "fish"] {
+        assert!(run(["completions", shell]).contains("advertise"));
+    }
+    let dir = concat!(env!("CARGO_TARGET_TMPDIR"), "/gateway-man");
+    run(["man", dir]);
+    assert!(std::fs::read_to_string(format!("{dir}/kafka-view-gateway.1")).unwrap().contains("advertise"));
+    std::fs::remove_dir_all(dir).unwrap();
 }
 
 #[test]

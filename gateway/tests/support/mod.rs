@@ -3,7 +3,7 @@
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::Message;
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView, ResponseHeader};
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
@@ -151,6 +151,15 @@ impl<S: Read + Write> Client<S> {
         read_frame(&mut self.stream).unwrap()
     }
 
+    /// Sends a frame with any content, and returns whether the connection still answers after it.
+    pub fn survives(&mut self, content: &[u8]) -> bool {
+        const LAST: i32 = i32::MAX;
+        let mut bytes = framed(content);
+        frame::append_request(&ApiVersionsRequest::default(), 0, LAST, None, &mut bytes).unwrap();
+        self.stream.write_all(&bytes).is_ok()
+            && std::iter::from_fn(|| read_frame(&mut self.stream)).any(|answer| answer[..4] == LAST.to_be_bytes())
+    }
+
     /// Sends a request, and passes the response on.
     pub fn call<R: Request, T>(&mut self, request: &R, version: i16, then: impl FnOnce(R::Response<'_>) -> T) -> T {
         let id = self.send(request, version);
@@ -159,6 +168,33 @@ impl<S: Read + Write> Client<S> {
         assert_eq!(answered, id);
         then(response)
     }
+}
+
+/// Asks until there is no error.
+pub fn retry<T>(mut ask: impl FnMut() -> Result<T, ErrorCode>) -> T {
+    let mut error = NONE;
+    for _ in 0..200 {
+        match ask() {
+            Ok(value) => return value,
+            Err(code) => error = code,
+        }
+        thread::sleep(Duration::from_millis(50));
+    }
+    panic!("{error}");
+}
+
+/// The content of a request's frame.
+pub fn content_of(request: &impl Request, version: i16) -> Vec<u8> {
+    let mut frame = Vec::new();
+    frame::append_request(request, version, 0, Some("test".into()), &mut frame).unwrap();
+    frame.split_off(PREFIX)
+}
+
+/// A frame with this content.
+pub fn framed(content: &[u8]) -> Vec<u8> {
+    let mut frame = vec![0; content.len() + PREFIX];
+    frame::encode_raw(content, &mut frame).unwrap();
+    frame
 }
 
 /// A row of the library's test data.
@@ -198,9 +234,7 @@ pub fn ask(client: &mut Client, api_key: ApiKey, version: i16, body: &[u8]) -> O
     let header = RequestHeader { request_api_key: api_key, request_api_version: version, ..Default::default() };
     let mut buf = [0; 64];
     let len = header.encode(api_key.request_header_version(version).unwrap(), &mut buf).unwrap();
-    let content = [&buf[..len], body].concat();
-    let mut request = vec![0; content.len() + PREFIX];
-    frame::encode_raw(&content, &mut request).unwrap();
+    let mut request = framed(&[&buf[..len], body].concat());
     // Some requests have no response, so another one follows.
     frame::append_request(&HeartbeatRequest::default(), 4, LAST, None, &mut request).unwrap();
     client.stream.write_all(&request).unwrap();
@@ -209,14 +243,16 @@ pub fn ask(client: &mut Client, api_key: ApiKey, version: i16, body: &[u8]) -> O
 
 /// The content of the next frame. `None` at the end of the connection.
 pub fn read_frame(from: &mut impl Read) -> Option<Vec<u8>> {
-    let mut prefix = [0; PREFIX];
-    match from.read_exact(&mut prefix) {
-        Err(error) if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => return None,
-        result => result.unwrap(),
-    }
-    let mut content = vec![0; frame::length(&prefix, FrameKind::Response, 100 << 20).unwrap()];
-    from.read_exact(&mut content).unwrap();
-    Some(content)
+    let mut read = |len| {
+        let mut bytes = vec![0; len];
+        match from.read_exact(&mut bytes) {
+            Err(error) if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => return None,
+            result => result.unwrap(),
+        }
+        Some(bytes)
+    };
+    let prefix = read(PREFIX)?;
+    read(frame::length(&prefix, FrameKind::Response, 100 << 20).unwrap())
 }
 
 /// A broker. It remembers the requests, except those of the gateway itself.
@@ -244,9 +280,11 @@ impl Broker {
             for stream in listener.incoming() {
                 let (mut stream, seen, pause) = (stream.unwrap(), seen.clone(), pause.clone());
                 let next_body = next_body.clone();
+                stream.set_nodelay(true).unwrap();
                 thread::spawn(move || {
                     while let Some(request) = read_frame(&mut stream) {
                         if RequestHeaderView::split(&request).is_err() {
+                            seen.lock().unwrap().push(request);
                             continue; // a SASL token
                         }
                         let is_one_way = gets_response(&request) == Some(false);
@@ -299,7 +337,7 @@ fn answer(request: &[u8], port: u16) -> Vec<u8> {
             frame::append_response(&response, version, id, &mut out).unwrap();
         }
         ApiKey::METADATA => {
-            let asked = MetadataRequestView::decode(body, version).unwrap().topics;
+            let asked = MetadataRequestView::decode_prefix(body, version).ok().and_then(|(request, _)| request.topics);
             let is_asked = |name: &str, id| {
                 asked.is_none_or(|topics| topics.iter().any(|t| t.name.is_some_and(|n| n == name) || t.topic_id == id))
             };
@@ -335,10 +373,7 @@ fn respond(request: &[u8], body: &[u8]) -> Vec<u8> {
     let version = request.api_key.response_header_version(request.api_version).unwrap();
     let mut buf = [0; 8];
     let len = header.encode(version, &mut buf).unwrap();
-    let content = [&buf[..len], body].concat();
-    let mut out = vec![0; content.len() + PREFIX];
-    frame::encode_raw(&content, &mut out).unwrap();
-    out
+    framed(&[&buf[..len], body].concat())
 }
 
 pub const NONE: ErrorCode = ErrorCode::NONE;
