@@ -16,9 +16,11 @@ use super::payload::Halt;
 use super::sink::Sink;
 use crate::window::Input;
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
-use ruzstd::encoding::{self, CompressionLevel};
-use ruzstd::io::{self, Read as _};
+use ruzstd::encoding::{CompressionLevel, FrameCompressor};
+use ruzstd::io::Read as _;
+use twox_hash::XxHash64;
 
 const MAGIC: [u8; 4] = 0xfd2f_b528u32.to_le_bytes();
 
@@ -28,6 +30,8 @@ const MAX_WINDOW: u64 = 128 << 20;
 const MAX_BLOCK: u64 = 128 << 10;
 /// The size of a block's header.
 const BLOCK: usize = 3;
+/// The flag in the first byte of a frame's last block.
+const LAST_BLOCK: u8 = 1;
 
 /// The flags of a frame, in the byte after the magic.
 const CHECKSUM: u8 = 1 << 2;
@@ -137,15 +141,9 @@ impl Frame {
 
     /// Decodes a block. Its output stays in `ruzstd`.
     fn block(&mut self, input: &mut Input<'_>) -> Result<(), Halt> {
-        let [a, b, c] = input.peek_at(0)?;
-        let header = u32::from_le_bytes([a, b, c, 0]);
-        let content = match header >> 1 & 3 {
-            0 | 2 => header >> 3,
-            1 => 1,
-            _ => return Err(input.error(Kind::InvalidData)),
-        };
-        let mut end = BLOCK + content as usize;
-        if header & 1 == 1 && self.has_checksum {
+        let header @ [flags, ..] = input.peek_at::<BLOCK>(0)?;
+        let mut end = BLOCK + body_len(header).ok_or_else(|| input.error(Kind::InvalidData))?;
+        if flags & LAST_BLOCK != 0 && self.has_checksum {
             end += 4;
         }
         let mut bytes = input.peek(end)?;
@@ -184,6 +182,16 @@ impl Frame {
     }
 }
 
+/// The number of bytes after the header of a block. `None` for the reserved block type.
+fn body_len([a, b, c]: [u8; BLOCK]) -> Option<usize> {
+    let header = u32::from_le_bytes([a, b, c, 0]);
+    match header >> 1 & 3 {
+        0 | 2 => Some((header >> 3) as usize),
+        1 => Some(1),
+        _ => None,
+    }
+}
+
 /// The header of a frame with a window of at least `history` bytes, which are at least [`MAX_BLOCK`].
 fn header(checksum: u8, history: u64) -> [u8; 6] {
     let [a, b, c, d] = MAGIC;
@@ -193,19 +201,33 @@ fn header(checksum: u8, history: u64) -> [u8; 6] {
 }
 
 /// Writes one frame with the only level that `ruzstd` has, which corresponds to level 1 of libzstd.
+///
+/// Each block is taken from a frame of its own. When `ruzstd` falls back to a raw block, it remembers the Huffman table that it
+/// did not send, and may use it for the next block of that frame. Its blocks share nothing else: no matches, repeated offsets or
+/// FSE tables.
 #[inline(never)]
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "a block has 128 KiB, and the checksum is the low half of the hash"
+)]
 pub(super) fn compress(input: &[u8], out: &mut Sink<'_>) {
-    encoding::compress(input, out, CompressionLevel::Fastest);
-}
-
-/// Accepts everything, because `ruzstd` panics if its output fails.
-impl io::Write for Sink<'_> {
-    fn write(&mut self, bytes: &[u8]) -> Result<usize, io::Error> {
-        Sink::write(self, bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> Result<(), io::Error> {
-        Ok(())
+    let frame_header = header(CHECKSUM, MAX_BLOCK);
+    out.write(&frame_header);
+    let mut compressor = FrameCompressor::new(CompressionLevel::Fastest);
+    let mut rest = input;
+    loop {
+        let content;
+        (content, rest) = rest.split_at_checked(MAX_BLOCK as usize).unwrap_or((rest, &[]));
+        compressor.set_source(content);
+        compressor.set_drain(Vec::new());
+        compressor.compress();
+        let frame = compressor.take_drain().unwrap_or_default();
+        if let Some(&[a, b, c, ref body @ ..]) = frame.get(frame_header.len()..) {
+            out.write(&[a & !LAST_BLOCK | u8::from(rest.is_empty()), b, c]);
+            out.write(body_len([a, b, c]).and_then(|len| body.get(..len)).unwrap_or_default());
+        }
+        if rest.is_empty() {
+            return out.write(&(XxHash64::oneshot(0, input) as u32).to_le_bytes());
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::support::cases::one_of;
 use crate::support::content::{CODECS, KINDS, content, events};
+use crate::support::rng::Rng;
 use kafka_view::compression::{Codec, CompressError, compress, decompress};
 use kafka_view::records::{BatchSettings, Batches, BuildError, HEADER_LEN, RecordBatch, RecordBatchBuilder};
 use proptest::prelude::*;
@@ -63,6 +64,21 @@ fn sizes_around_the_limits_of_blocks() {
         for len in (0..80).step_by(one_of(4)) {
             assert_round_trips(&content(kind, len));
         }
+    }
+}
+
+/// Huffman coding saves a few bytes on 255 equally frequent values, and a few short matches cost about as many. So a block is
+/// stored raw after its table was built, and the same block again is only shorter if it relies on that table.
+#[test]
+fn zstd_blocks_after_a_raw_block() {
+    let mut rng = Rng::new(1);
+    let mut block: Vec<u8> = (0..255).cycle().take(128 << 10).collect();
+    (1..block.len()).for_each(|i| block.swap(i, rng.below(i + 1)));
+    for matches in 1..=16 {
+        let to = matches * 8000;
+        block.copy_within(to - 4000..to - 3995, to + rng.below(3000));
+        let input = block.repeat(2);
+        assert!(by_library(Codec::Zstd, &compressed(Codec::Zstd, &input)) == input, "{matches} matches");
     }
 }
 
