@@ -1,5 +1,7 @@
 //! Kafka's error codes.
 
+mod context;
+
 /// An error code in a response.
 ///
 /// The codes of Kafka 4.4 are constants. Any other number is valid as well, because a newer broker may send new codes.
@@ -42,11 +44,17 @@ pub enum ErrorAction {
     ReopenSession,
     /// Distribute the records over smaller batches. [`GiveUp`](Self::GiveUp) if there is only one record.
     SplitBatch,
-    /// Request a new producer ID (InitProducerId), after aborting the transaction if there is one. Then send the batch again:
+    /// Request a new producer ID (InitProducerId). Then send the batch again:
     /// [`set_producer`](crate::records::RecordBatchMut::set_producer) writes the new ID into it. Sequences start at 0 again in
     /// every partition.
+    ///
+    /// This is for producers without a transactional ID. In a transaction it would lose the earlier batches, so
+    /// [`ErrorCode::action_in_transaction`] never returns it.
     RenewProducerId,
-    /// Abort the transaction. The producer can start the next one.
+    /// Abort the transaction, and repeat all of it in the next one. If the abort fails in this way too, [`GiveUp`](Self::GiveUp).
+    ///
+    /// A failed batch leaves a gap in the sequence numbers, which takes a new epoch. EndTxn returns one since version 5.
+    /// Otherwise send InitProducerId with the current ID and epoch, so that a fenced producer stays fenced.
     AbortTransaction,
     /// Join the group again, and continue with the partitions that it assigns. Do not repeat an offset commit for other
     /// partitions: they may belong to another member now. After [`STALE_MEMBER_EPOCH`](ErrorCode::STALE_MEMBER_EPOCH), a
@@ -76,7 +84,9 @@ macro_rules! error_codes {
                 }
             }
 
-            /// What a producer, consumer or admin client does about the code. Kafka's own clients do the same.
+            /// What a producer, consumer or admin client does about the code, outside of a transaction.
+            /// [`action_for`](Self::action_for) also considers the API. A producer with a transactional ID must use
+            /// [`action_in_transaction`](Self::action_in_transaction).
             ///
             /// ```
             /// use kafka_view::{ErrorAction, ErrorCode};
@@ -89,6 +99,10 @@ macro_rules! error_codes {
             ///     _ => println!("failed: {answer}"),
             /// }
             /// ```
+            ///
+            /// It follows Kafka's Java client, except for four codes that the Java client only reports:
+            /// [`BROKER_NOT_AVAILABLE`](Self::BROKER_NOT_AVAILABLE), [`RECORD_LIST_TOO_LARGE`](Self::RECORD_LIST_TOO_LARGE),
+            /// [`ELECTION_NOT_NEEDED`](Self::ELECTION_NOT_NEEDED) and [`NEW_LEADER_ELECTED`](Self::NEW_LEADER_ELECTED).
             ///
             /// It is [`GiveUp`](ErrorAction::GiveUp) for unknown codes. Telemetry (KIP-714) is not covered: after
             /// [`UNKNOWN_SUBSCRIPTION_ID`](Self::UNKNOWN_SUBSCRIPTION_ID), a client sends GetTelemetrySubscriptions.
@@ -152,9 +166,9 @@ error_codes! {
     44 POLICY_VIOLATION "A policy of the cluster forbids the request.";
     45 OUT_OF_ORDER_SEQUENCE_NUMBER RenewProducerId "The producer's sequence has a gap.";
     46 DUPLICATE_SEQUENCE_NUMBER Continue "The producer's batch was appended before.";
-    47 INVALID_PRODUCER_EPOCH RenewProducerId "The producer's epoch is older than the current one.";
+    47 INVALID_PRODUCER_EPOCH "The producer's epoch is older than the current one.";
     48 INVALID_TXN_STATE "The state of the transaction does not allow this.";
-    49 INVALID_PRODUCER_ID_MAPPING RenewProducerId "The producer ID does not belong to the transactional ID.";
+    49 INVALID_PRODUCER_ID_MAPPING "The producer ID does not belong to the transactional ID.";
     50 INVALID_TRANSACTION_TIMEOUT "The transaction timeout is above the broker's limit.";
     51 CONCURRENT_TRANSACTIONS Retry "The previous step of the transaction is not finished yet.";
     52 TRANSACTION_COORDINATOR_FENCED "A newer coordinator has taken over the transaction.";
@@ -310,7 +324,7 @@ mod tests {
             // `Sender` splits for 10 only. A batch that is larger than a log segment (18) also fits once it is smaller.
             (ErrorAction::SplitBatch, &[10, 18]),
             // `TransactionManager`.
-            (ErrorAction::RenewProducerId, &[45, 47, 49, 59]),
+            (ErrorAction::RenewProducerId, &[45, 59]),
             (ErrorAction::AbortTransaction, &[55, 120]),
             // `AbstractCoordinator`, `ConsumerCoordinator` and the heartbeats of the newer protocol.
             (ErrorAction::RejoinGroup, &[22, 25, 27, 79, 110, 113]),
