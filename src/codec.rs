@@ -1,5 +1,6 @@
 //! The compression codecs of Kafka, by number and name.
 
+use crate::show::padded;
 use core::fmt;
 
 /// The codec that compresses the records of a batch: bits 0 to 2 of its attributes.
@@ -80,13 +81,15 @@ impl Codec {
 
 impl fmt::Display for Codec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Codec::None => "none",
-            Codec::Gzip => "gzip",
-            Codec::Snappy => "snappy",
-            Codec::Lz4 => "lz4",
-            Codec::Zstd => "zstd",
-            Codec::Unknown(id) => return write!(f, "unknown codec {id}"),
+        padded(f, &|f| {
+            f.write_str(match self {
+                Codec::None => "none",
+                Codec::Gzip => "gzip",
+                Codec::Snappy => "snappy",
+                Codec::Lz4 => "lz4",
+                Codec::Zstd => "zstd",
+                Codec::Unknown(id) => return write!(f, "unknown codec {id}"),
+            })
         })
     }
 }

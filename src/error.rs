@@ -1,5 +1,6 @@
 //! Errors of decoding and encoding.
 
+use crate::show::padded;
 use core::fmt;
 
 /// Why decoding failed, and at which byte.
@@ -126,41 +127,49 @@ pub(crate) const fn clamp(n: usize) -> u32 {
 
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at byte {}", self.kind, self.offset)?;
-        match self.missing {
-            0 => Ok(()),
-            1 => f.write_str(": needs at least 1 more byte"),
-            n => write!(f, ": needs at least {n} more bytes"),
-        }
+        padded(f, &|f| {
+            write!(f, "{} at byte {}", self.kind, self.offset)?;
+            match self.missing {
+                0 => Ok(()),
+                1 => f.write_str(": needs at least 1 more byte"),
+                n => write!(f, ": needs at least {n} more bytes"),
+            }
+        })
     }
 }
 
 impl fmt::Display for DecodeErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            DecodeErrorKind::Incomplete => "incomplete",
-            DecodeErrorKind::InvalidVarint => "invalid varint",
-            DecodeErrorKind::InvalidLength => "invalid length",
-            DecodeErrorKind::UnexpectedNull => "unexpected null",
-            DecodeErrorKind::TagSize => "tagged field differs from its declared size",
-            DecodeErrorKind::TrailingBytes => "trailing bytes",
-            DecodeErrorKind::UnsupportedVersion => "unsupported version",
-            DecodeErrorKind::NegativeFrame => "negative frame length",
-            DecodeErrorKind::FrameTooSmall => "frame too small",
-            DecodeErrorKind::FrameTooLarge => "frame above the limit",
-            DecodeErrorKind::BatchTooSmall => "record batch too small for its header",
-            DecodeErrorKind::CrcMismatch => "checksum mismatch",
-            DecodeErrorKind::RecordCount => "record count does not match the records",
-            DecodeErrorKind::RecordSize => "record differs from its declared length",
-            DecodeErrorKind::NoMessages => "compressed message without messages inside it",
-            DecodeErrorKind::NestedCompression => "compressed message inside another compressed message",
-            DecodeErrorKind::WrapperOffset => "compressed message with a lower offset than the last message inside it",
-            DecodeErrorKind::ControlKey => "invalid key of a control record",
-            DecodeErrorKind::UnsupportedMagic(magic) => return write!(f, "unsupported record format (magic {magic})"),
-            DecodeErrorKind::Compressed(codec) => return write!(f, "records are compressed with {codec}"),
-            DecodeErrorKind::MessageCodec(codec) => {
-                return write!(f, "messages of magic 0 and 1 cannot be compressed with {codec}");
-            }
+        padded(f, &|f| {
+            f.write_str(match self {
+                DecodeErrorKind::Incomplete => "incomplete",
+                DecodeErrorKind::InvalidVarint => "invalid varint",
+                DecodeErrorKind::InvalidLength => "invalid length",
+                DecodeErrorKind::UnexpectedNull => "unexpected null",
+                DecodeErrorKind::TagSize => "tagged field differs from its declared size",
+                DecodeErrorKind::TrailingBytes => "trailing bytes",
+                DecodeErrorKind::UnsupportedVersion => "unsupported version",
+                DecodeErrorKind::NegativeFrame => "negative frame length",
+                DecodeErrorKind::FrameTooSmall => "frame too small",
+                DecodeErrorKind::FrameTooLarge => "frame above the limit",
+                DecodeErrorKind::BatchTooSmall => "record batch too small for its header",
+                DecodeErrorKind::CrcMismatch => "checksum mismatch",
+                DecodeErrorKind::RecordCount => "record count does not match the records",
+                DecodeErrorKind::RecordSize => "record differs from its declared length",
+                DecodeErrorKind::NoMessages => "compressed message without messages inside it",
+                DecodeErrorKind::NestedCompression => "compressed message inside another compressed message",
+                DecodeErrorKind::WrapperOffset => {
+                    "compressed message with a lower offset than the last message inside it"
+                }
+                DecodeErrorKind::ControlKey => "invalid key of a control record",
+                DecodeErrorKind::UnsupportedMagic(magic) => {
+                    return write!(f, "unsupported record format (magic {magic})");
+                }
+                DecodeErrorKind::Compressed(codec) => return write!(f, "records are compressed with {codec}"),
+                DecodeErrorKind::MessageCodec(codec) => {
+                    return write!(f, "messages of magic 0 and 1 cannot be compressed with {codec}");
+                }
+            })
         })
     }
 }
@@ -243,31 +252,33 @@ impl EncodeError {
 
 impl fmt::Display for EncodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.kind {
+        padded(f, &|f| match self.kind {
             EncodeErrorKind::BufferTooSmall { .. } | EncodeErrorKind::UnsupportedVersion => write!(f, "{}", self.kind),
             kind => {
                 write!(f, "{kind} (struct {}, field {}, byte {})", self.field.struct_id, self.field.field, self.offset)
             }
-        }
+        })
     }
 }
 
 impl fmt::Display for EncodeErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            EncodeErrorKind::UnsupportedVersion => "unsupported version",
-            EncodeErrorKind::FieldNotInVersion => {
-                "this version does not have the field, and the value is not the default"
-            }
-            EncodeErrorKind::NullNotInVersion => "null is not allowed in this version",
-            EncodeErrorKind::TooLong => "too long for its length field",
-            EncodeErrorKind::TagCollision => "an unknown tagged field has the tag of a known one",
-            EncodeErrorKind::TagOrder => "unknown tagged fields are not in ascending order",
-            EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",
-            EncodeErrorKind::WrongType => "value does not fit the field's type",
-            EncodeErrorKind::BufferTooSmall { needed } => {
-                return write!(f, "buffer too small: {needed} bytes are needed");
-            }
+        padded(f, &|f| {
+            f.write_str(match self {
+                EncodeErrorKind::UnsupportedVersion => "unsupported version",
+                EncodeErrorKind::FieldNotInVersion => {
+                    "this version does not have the field, and the value is not the default"
+                }
+                EncodeErrorKind::NullNotInVersion => "null is not allowed in this version",
+                EncodeErrorKind::TooLong => "too long for its length field",
+                EncodeErrorKind::TagCollision => "an unknown tagged field has the tag of a known one",
+                EncodeErrorKind::TagOrder => "unknown tagged fields are not in ascending order",
+                EncodeErrorKind::TagsNotInVersion => "this version does not have tagged fields",
+                EncodeErrorKind::WrongType => "value does not fit the field's type",
+                EncodeErrorKind::BufferTooSmall { needed } => {
+                    return write!(f, "buffer too small: {needed} bytes are needed");
+                }
+            })
         })
     }
 }

@@ -63,6 +63,7 @@ use crate::frame::FrameKind;
 use crate::messages::api_versions::ApiVersionsResponseView;
 use crate::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView, skip_request_header};
 use crate::messages::produce::ProduceRequestView;
+use crate::show::padded;
 use crate::wire::{Read, Reader};
 use crate::{ApiKey, Decode, DecodeError, DecodeErrorKind, ErrorCode, Str, Uuid};
 use core::fmt;
@@ -415,11 +416,11 @@ show!([const N: usize, T] InFlight<N, T>, |table| {
 
 impl fmt::Display for CorrelationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        padded(f, &|f| match self {
             Self::FrameTooSmall => f.write_str("frame too small for a header"),
             Self::Full => f.write_str("too many requests in flight"),
             Self::UnknownCorrelationId(id) => write!(f, "no request with correlation ID {id} is in flight"),
-        }
+        })
     }
 }
 

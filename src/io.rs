@@ -92,7 +92,7 @@ impl<E: fmt::Display> fmt::Display for IoError<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             IoError::Io(error) => error.fmt(f),
-            IoError::Closed => f.write_str("the connection was closed"),
+            IoError::Closed => f.pad("the connection was closed"),
             IoError::Read(error) => error.fmt(f),
         }
     }

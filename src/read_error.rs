@@ -2,6 +2,7 @@
 
 use crate::compression::DecompressError;
 use crate::error::DecodeError;
+use crate::show::padded;
 use crate::window::Halt;
 use core::fmt;
 
@@ -52,12 +53,12 @@ impl From<DecompressError> for Halt<ReadError> {
 
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        padded(f, &|f| match self {
             ReadError::Decode(error) => error.fmt(f),
             ReadError::Decompress(error) => write!(f, "{error} of the compressed records"),
             ReadError::Decompressed(error) => write!(f, "{error} of the decompressed records"),
             ReadError::WindowTooSmall { needed } => write!(f, "window too small: at least {needed} bytes are needed"),
-        }
+        })
     }
 }
 

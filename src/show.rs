@@ -1,4 +1,4 @@
-//! Bounded `Debug` and `defmt::Format` output, which never contains whole payloads.
+//! Bounded `Debug` and `defmt::Format` output, which never contains whole payloads, and padded `Display` output.
 
 use core::fmt::{self, Write as _};
 use core::str::SplitAsciiWhitespace;
@@ -105,17 +105,54 @@ pub(crate) fn debug_struct(
 
 type Print<'p> = dyn Fn(&mut fmt::Formatter<'_>) -> fmt::Result + 'p;
 
+/// Calls a [`Print`] with a formatter of its own.
+struct Printed<'p>(&'p Print<'p>);
+
+impl fmt::Display for Printed<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0(f)
+    }
+}
+
+/// Applies width, fill, alignment and precision to what `print` writes, as [`fmt::Formatter::pad`] does to a `str`.
+pub(crate) fn padded(f: &mut fmt::Formatter<'_>, print: &Print<'_>) -> fmt::Result {
+    /// Counts the first `limit` characters, and passes them on if there is a formatter.
+    struct Truncated<'f, 'g> {
+        f: Option<&'f mut fmt::Formatter<'g>>,
+        count: usize,
+        limit: usize,
+    }
+    impl fmt::Write for Truncated<'_, '_> {
+        fn write_str(&mut self, s: &str) -> fmt::Result {
+            for c in s.chars().take(self.limit.saturating_sub(self.count)) {
+                self.count = self.count.saturating_add(1);
+                self.f.as_mut().map_or(Ok(()), |f| f.write_char(c))?;
+            }
+            Ok(())
+        }
+    }
+    if f.width().is_none() && f.precision().is_none() {
+        return print(f);
+    }
+    let (fill, limit) = (f.fill(), f.precision().unwrap_or(usize::MAX));
+    let mut counter = Truncated { f: None, count: 0, limit };
+    write!(counter, "{}", Printed(print))?;
+    let gap = f.width().unwrap_or(0).saturating_sub(counter.count);
+    let before = match f.align() {
+        Some(fmt::Alignment::Right) => gap,
+        Some(fmt::Alignment::Center) => gap / 2,
+        Some(fmt::Alignment::Left) | None => 0,
+    };
+    (0..before).try_for_each(|_| f.write_char(fill))?;
+    write!(Truncated { f: Some(f), count: 0, limit }, "{}", Printed(print))?;
+    (before..gap).try_for_each(|_| f.write_char(fill))
+}
+
 /// The maximum number of bytes that `Debug` prints.
 const DEBUG_LIMIT: usize = 4096;
 
 /// Calls `print`, and replaces everything beyond the limit with `..`.
 pub(crate) fn debug_bounded(f: &mut fmt::Formatter<'_>, print: &Print<'_>) -> fmt::Result {
-    struct Printed<'p>(&'p Print<'p>);
-    impl fmt::Display for Printed<'_> {
-        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            self.0(f)
-        }
-    }
     struct Bounded<'f, 'g> {
         f: &'f mut fmt::Formatter<'g>,
         left: usize,

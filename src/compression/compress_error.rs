@@ -1,6 +1,7 @@
 //! Why a payload was not compressed.
 
 use crate::codec::Codec;
+use crate::show::padded;
 use core::fmt;
 
 /// Why a payload was not compressed.
@@ -19,7 +20,7 @@ pub enum CompressError {
 
 impl fmt::Display for CompressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        padded(f, &|f| match self {
             CompressError::BufferTooSmall { needed } => {
                 write!(f, "buffer too small: {needed} bytes are needed")
             }
@@ -28,7 +29,7 @@ impl fmt::Display for CompressError {
                 f.write_str("compressing with gzip needs the features `gzip` and `alloc`")
             }
             CompressError::Unavailable(codec) => write!(f, "{codec} needs the feature `{codec}`, which is off"),
-        }
+        })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::codec::Codec;
 use crate::error::clamp;
+use crate::show::padded;
 use core::fmt;
 
 /// An error in a compressed payload, and its position.
@@ -36,6 +37,9 @@ pub enum DecompressErrorKind {
     /// The size of the output differs from the size stated in the payload.
     SizeMismatch,
     /// The output exceeds the limit: the length of the buffer, or the limit of the [`Decompressor`](super::Decompressor).
+    ///
+    /// `needed` may be only one byte more than the buffer. To retry, grow to `needed.max(2 * buffer.len())`, up to a limit of
+    /// your own. With the feature `alloc`, `append_decompressed` does that.
     TooLarge {
         /// A sufficient limit, if the payload states its size: one gzip member, snappy, and lz4 and zstd with a content size.
         /// Otherwise the minimum. Payloads can lie about it.
@@ -60,27 +64,31 @@ impl DecompressError {
 
 impl fmt::Display for DecompressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at byte {}", self.kind, self.offset)
+        padded(f, &|f| write!(f, "{} at byte {}", self.kind, self.offset))
     }
 }
 
 impl fmt::Display for DecompressErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        use DecompressErrorKind as Kind;
-        f.write_str(match self {
-            Kind::Truncated => "compressed data ends too early",
-            Kind::InvalidHeader => "invalid header of compressed data",
-            Kind::InvalidData => "invalid compressed data",
-            Kind::Unsupported => "unsupported kind of compressed data",
-            Kind::ChecksumMismatch => "checksum mismatch in compressed data",
-            Kind::SizeMismatch => "decompressed size differs from the stated size",
-            Kind::Interrupted => "decompression was interrupted",
-            Kind::TooLarge { needed } => return write!(f, "decompressed data above the limit: {needed} bytes or more"),
-            Kind::MemoryTooSmall { needed } => {
-                return write!(f, "memory of the decompressor too small: {needed} bytes are needed");
-            }
-            Kind::Unavailable(codec @ Codec::Unknown(_)) => return write!(f, "{codec} cannot be decompressed"),
-            Kind::Unavailable(codec) => return write!(f, "{codec} needs the feature `{codec}`, which is off"),
+        padded(f, &|f| {
+            use DecompressErrorKind as Kind;
+            f.write_str(match self {
+                Kind::Truncated => "compressed data ends too early",
+                Kind::InvalidHeader => "invalid header of compressed data",
+                Kind::InvalidData => "invalid compressed data",
+                Kind::Unsupported => "unsupported kind of compressed data",
+                Kind::ChecksumMismatch => "checksum mismatch in compressed data",
+                Kind::SizeMismatch => "decompressed size differs from the stated size",
+                Kind::Interrupted => "decompression was interrupted",
+                Kind::TooLarge { needed } => {
+                    return write!(f, "decompressed data above the limit: {needed} bytes or more");
+                }
+                Kind::MemoryTooSmall { needed } => {
+                    return write!(f, "memory of the decompressor too small: {needed} bytes are needed");
+                }
+                Kind::Unavailable(codec @ Codec::Unknown(_)) => return write!(f, "{codec} cannot be decompressed"),
+                Kind::Unavailable(codec) => return write!(f, "{codec} needs the feature `{codec}`, which is off"),
+            })
         })
     }
 }

@@ -3,6 +3,7 @@
 use super::{Decode, Encode};
 use crate::error::{DecodeError, EncodeError, EncodeErrorKind};
 use crate::schema::{Names, Path, locate};
+use crate::show::padded;
 use core::fmt;
 
 /// An [`EncodeError`] whose text has the name of the field. [`EncodeError::named`] makes it.
@@ -87,17 +88,19 @@ impl DecodeError {
 
 impl fmt::Display for NamedEncodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.field() {
+        padded(f, &|f| match self.field() {
             Some((of, name)) => write!(f, "{of}.{name}: {}", self.error.kind),
             None => write!(f, "{}: {}", self.names.message(), self.error.kind),
-        }
+        })
     }
 }
 
 impl fmt::Display for NamedDecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let dot = if self.path.segments().is_empty() { "" } else { "." };
-        write!(f, "{}{dot}{}: {}", self.names.message(), self.path.with(self.names), self.error)
+        padded(f, &|f| {
+            let dot = if self.path.segments().is_empty() { "" } else { "." };
+            write!(f, "{}{dot}{}: {}", self.names.message(), self.path.with(self.names), self.error)
+        })
     }
 }
 

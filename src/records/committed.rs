@@ -6,6 +6,7 @@ use super::control::ControlType;
 use super::record::Record;
 use crate::error::DecodeError;
 use crate::messages::fetch::{AbortedTransaction, AbortedTransactionView};
+use crate::show::padded;
 use crate::wire::Items;
 use core::fmt;
 
@@ -140,7 +141,7 @@ pub struct TableTooSmall {
 
 impl fmt::Display for TableTooSmall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "table too small: {} bytes are needed", self.needed)
+        padded(f, &|f| write!(f, "table too small: {} bytes are needed", self.needed))
     }
 }
 

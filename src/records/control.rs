@@ -9,6 +9,7 @@ use crate::messages::control_record::{
 };
 use crate::messages::leader_change_message::{LeaderChangeMessage, LeaderChangeMessageView};
 use crate::messages::voters_record::{VotersRecord, VotersRecordView};
+use crate::show::padded;
 use crate::wire::Writer;
 use core::fmt;
 
@@ -72,10 +73,10 @@ impl ControlType {
 
 impl fmt::Display for ControlType {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.name() {
-            Some(name) => f.pad(name),
+        padded(f, &|f| match self.name() {
+            Some(name) => f.write_str(name),
             None => write!(f, "UNKNOWN({})", self.0),
-        }
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 use super::walk::{Level, Walk};
 use super::{MAX_DEPTH, Names, Schema};
 use crate::FieldId;
+use crate::show::padded;
 use core::fmt::{self, Write as _};
 
 /// The path from a message to one of its fields, without names. `path.with(names)` prints `responses[0].partitions[2].records`.
@@ -53,21 +54,23 @@ struct Named {
 
 impl fmt::Display for Named {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (i, segment) in self.path.segments().iter().enumerate() {
-            if i > 0 {
-                f.write_str(".")?;
+        padded(f, &|f| {
+            for (i, segment) in self.path.segments().iter().enumerate() {
+                if i > 0 {
+                    f.write_str(".")?;
+                }
+                // Lower-case first letter, as in Kafka's JSON.
+                let mut name = self.names.field(segment.field).map_or("?", |(_, name)| name).chars();
+                if let Some(first) = name.next() {
+                    f.write_char(first.to_ascii_lowercase())?;
+                }
+                f.write_str(name.as_str())?;
+                if let Some(index) = segment.index {
+                    write!(f, "[{index}]")?;
+                }
             }
-            // Lower-case first letter, as in Kafka's JSON.
-            let mut name = self.names.field(segment.field).map_or("?", |(_, name)| name).chars();
-            if let Some(first) = name.next() {
-                f.write_char(first.to_ascii_lowercase())?;
-            }
-            f.write_str(name.as_str())?;
-            if let Some(index) = segment.index {
-                write!(f, "[{index}]")?;
-            }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 }
 

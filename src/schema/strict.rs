@@ -2,6 +2,7 @@
 
 use super::{DefaultValue, Event, Field, FieldType, MAX_DEPTH, Names, Path, Schema, Step, Value, Walk};
 use crate::error::{DecodeError, FieldId, clamp};
+use crate::show::padded;
 use crate::varint;
 use core::fmt;
 use core::iter::FusedIterator;
@@ -62,7 +63,7 @@ const LONGEST_STRING: usize = 0x7fff;
 
 /// The strict check: an iterator over all bytes of a message that Kafka's own serializers would not write, in wire order.
 ///
-/// Decoding accepts what Kafka accepts, and so several encodings of one value. That matters to code that compares, signs or
+/// Like Kafka's readers, decoding accepts several encodings of one value. That matters to code that compares, signs or
 /// filters bytes, and unusual bytes are a hint that no Kafka client wrote them.
 ///
 /// An `Err` is the error that decoding returns. It ends the iteration, after all findings before it.
@@ -321,13 +322,13 @@ show!(Strict<'_>, |strict| { walk: strict.walk });
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at byte {}", self.kind, self.offset)
+        padded(f, &|f| write!(f, "{} at byte {}", self.kind, self.offset))
     }
 }
 
 impl fmt::Display for FindingKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
+        f.pad(match self {
             FindingKind::LongVarint => "varint longer than it needs to be",
             FindingKind::NegativeLength => "negative length other than -1",
             FindingKind::Marker => "unusual null marker",

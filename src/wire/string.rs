@@ -1,6 +1,7 @@
 //! Strings, which may not be UTF-8.
 
 use super::debug_bounded;
+use crate::show::padded;
 use core::fmt::{self, Write as _};
 use core::str::Utf8Error;
 
@@ -78,13 +79,15 @@ impl PartialEq<&str> for Str<'_> {
 
 impl fmt::Display for Str<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for chunk in self.0.utf8_chunks() {
-            f.write_str(chunk.valid())?;
-            if !chunk.invalid().is_empty() {
-                f.write_str("\u{fffd}")?;
+        padded(f, &|f| {
+            for chunk in self.0.utf8_chunks() {
+                f.write_str(chunk.valid())?;
+                if !chunk.invalid().is_empty() {
+                    f.write_str("\u{fffd}")?;
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! UUIDs, in Kafka's text form and in hex.
 
+use crate::show::padded;
 use core::{error::Error, fmt, str::FromStr};
 
 /// A UUID, such as the id of a topic or a directory.
@@ -32,20 +33,23 @@ impl Uuid {
 #[expect(clippy::arithmetic_side_effects, reason = "shifts of 128 bits by less")]
 impl fmt::Display for Uuid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if f.alternate() {
-            for (i, byte) in self.0.iter().enumerate() {
-                write!(f, "{}{byte:02x}", if matches!(i, 4 | 6 | 8 | 10) { "-" } else { "" })?;
+        let is_hex = f.alternate();
+        padded(f, &|f| {
+            if is_hex {
+                for (i, byte) in self.0.iter().enumerate() {
+                    write!(f, "{}{byte:02x}", if matches!(i, 4 | 6 | 8 | 10) { "-" } else { "" })?;
+                }
+                return Ok(());
             }
-            return Ok(());
-        }
-        let bits = u128::from_be_bytes(self.0);
-        // 128 bits are 21 characters of 6 bits, and one whose upper 2 bits count.
-        for i in 0..22 {
-            let sextet = if i < 21 { bits >> (122 - 6 * i) } else { bits << 4 } & 0x3f;
-            let character = usize::try_from(sextet).ok().and_then(|at| ALPHABET.get(at)).copied().unwrap_or(b'?');
-            fmt::Write::write_char(f, char::from(character))?;
-        }
-        Ok(())
+            let bits = u128::from_be_bytes(self.0);
+            // 128 bits are 21 characters of 6 bits, and one whose upper 2 bits count.
+            for i in 0..22 {
+                let sextet = if i < 21 { bits >> (122 - 6 * i) } else { bits << 4 } & 0x3f;
+                let character = usize::try_from(sextet).ok().and_then(|at| ALPHABET.get(at)).copied().unwrap_or(b'?');
+                fmt::Write::write_char(f, char::from(character))?;
+            }
+            Ok(())
+        })
     }
 }
 
@@ -75,7 +79,7 @@ impl FromStr for Uuid {
 
 impl fmt::Display for ParseUuidError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a UUID is 22 characters of base64url")
+        f.pad("a UUID is 22 characters of base64url")
     }
 }
 
