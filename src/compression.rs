@@ -4,7 +4,8 @@
 //! than memory. [`RecordReader`](crate::records::RecordReader) and [`ChunkedEvents`](crate::ChunkedEvents) use it to read
 //! records. [`compress`] is the opposite of [`decompress`]. For a batch of records, use
 //! [`RecordBatch::compress`](crate::records::RecordBatch::compress) and
-//! [`RecordBatch::decompress`](crate::records::RecordBatch::decompress).
+//! [`RecordBatch::decompress`](crate::records::RecordBatch::decompress). If the size of the output is unknown, `append_decompressed`
+//! (feature `alloc`) grows a `Vec` up to a limit.
 //!
 //! ```
 //! # #[cfg(feature = "snappy")] {
@@ -34,15 +35,14 @@
 //!
 //! [`compress`] writes what Kafka's own clients write, except that zstd frames have a checksum:
 //!
-//! | codec | output | ratio | stack | heap |
-//! |---|---|--:|--:|--:|
-//! | snappy | `snappy-java` frame with chunks of 32 KiB | 2.57 (`snap` 2.57) | 17 KB, on 32 bits 1.3 KB | none |
-//! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | 17 KB, on 32 bits 1.3 KB | none |
-//! | gzip | one member | 4.27 (zlib 4.27) | 76 KB | 250 KB |
-//! | zstd | one frame | 3.03 (libzstd 4.28) | 176 KB | up to 3 MB |
+//! | codec | output | ratio | heap |
+//! |---|---|--:|--:|
+//! | snappy | `snappy-java` frame with chunks of 32 KiB | 2.57 (`snap` 2.57) | none |
+//! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | none |
+//! | gzip | one member | 4.27 (zlib 4.27) | 250 KB |
+//! | zstd | one frame | 3.03 (libzstd 4.28) | up to 3 MB |
 //!
-//! (Ratios are for one batch of 2,000 JSON events; the ones in brackets are another library's. Stack sizes are for x86-64
-//! unless stated.)
+//! (Ratios are for one batch of 2,000 JSON events; the ones in brackets are another library's.)
 //!
 //! `ruzstd` has only a fast level for zstd, so gzip compresses better here. If your program contains libzstd, you can use it
 //! with [`RecordBatch::with_payload`](crate::records::RecordBatch::with_payload).
@@ -72,17 +72,17 @@
 //! The `memory` that you pass to [`Decompressor::new`] needs this size if you take at most R bytes at once, such as a record. It can
 //! be smaller if the whole output fits.
 //!
-//! | codec | memory | stack of [`decompress`] | heap |
-//! |---|---|---|---|
-//! | none | R | | |
-//! | gzip | max(32 KiB, R) + 1 KiB | 11.8 KB | none |
-//! | snappy, raw | all of the output | 0.7 KB | none |
-//! | snappy, framed | R + a chunk, 32 KiB by default | 0.7 KB | none |
-//! | lz4, independent blocks | R + a block, which has 64 KiB from Kafka and librdkafka and at most 4 MiB | 0.9 KB | none |
-//! | lz4, linked blocks | max(64 KiB, R) + a block | 0.9 KB | none |
-//! | zstd | R + 1 | 5.9 KB | about twice the frame's window, or twice the limit if that is smaller but at least 128 KiB; and up to 2 MB for a block |
+//! | codec | memory | heap |
+//! |---|---|---|
+//! | none | R | |
+//! | gzip | max(32 KiB, R) + 1 KiB | none |
+//! | snappy, raw | all of the output | none |
+//! | snappy, framed | R + a chunk, 32 KiB by default | none |
+//! | lz4, independent blocks | R + a block, which has 64 KiB from Kafka and librdkafka and at most 4 MiB | none |
+//! | lz4, linked blocks | max(64 KiB, R) + a block | none |
+//! | zstd | R + 1 | about twice the frame's window, or twice the limit if that is smaller but at least 128 KiB; and up to 2 MB for a block |
 //!
-//! (Stack measured on x86-64 with opt-level `s`, for 440 kB of text.)
+//! `docs/performance/stack.md` lists the stack that each codec takes to compress and to decompress.
 
 mod compress_error;
 mod compressor;
@@ -106,5 +106,7 @@ pub use crate::codec::Codec;
 pub use compress_error::CompressError;
 pub use compressor::compress;
 pub use decompress_error::{DecompressError, DecompressErrorKind};
-pub(crate) use decompressor::decompress_with_magic;
+#[cfg(feature = "alloc")]
+pub use decompressor::append_decompressed;
 pub use decompressor::{Decompressor, decompress};
+pub(crate) use decompressor::{decompress_growing, decompress_with_magic};

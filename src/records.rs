@@ -67,11 +67,15 @@
 //! [`RecordBatchBuilder`] writes a batch of magic 2 into your buffer. [`RecordBatch::compress`] compresses it into another one.
 //! [`RecordBatchMut`] changes the header fields that a broker sets, and the producer ID. [`partition_for_key`] chooses the
 //! partition.
+//!
+//! [`RecordBatch::rebuild`] changes or drops the records of a batch with any codec. No function turns a wrong checksum into a
+//! right one: a damaged batch is refused, or stays damaged.
 
 mod batch;
 mod batch_event;
 mod batch_header;
 mod batches;
+mod build_error;
 mod builder;
 mod chunked_records;
 mod committed;
@@ -79,7 +83,9 @@ mod compress;
 mod control;
 mod edit;
 mod legacy;
+mod new_record;
 mod partitioner;
+mod rebuild;
 mod record;
 mod record_fields;
 mod record_headers;
@@ -91,12 +97,15 @@ pub use batch::RecordBatch;
 pub use batch_event::{BatchEvent, RecordPart};
 pub use batch_header::{BatchHeader, HEADER_LEN, TimestampType};
 pub use batches::Batches;
-pub use builder::{BatchSettings, BuildError, NewHeaders, NewRecord, RecordBatchBuilder, SuspendedBatch};
+pub use build_error::BuildError;
+pub use builder::{BatchSettings, RecordBatchBuilder, SuspendedBatch};
 pub(crate) use chunked_records::ChunkedRecords;
 pub use committed::{ReadCommitted, TableTooSmall};
 pub use control::{ControlRecord, ControlRecordView, ControlType};
 pub use edit::RecordBatchMut;
+pub use new_record::{NewHeaders, NewRecord};
 pub use partitioner::partition_for_key;
+pub use rebuild::Recipient;
 pub use record::{Record, RecordNumbers};
 pub use record_headers::{RecordHeader, RecordHeaderIter, RecordHeaders};
 pub use record_iter::RecordIter;

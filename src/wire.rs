@@ -12,6 +12,7 @@ macro_rules! inline_on_64_bit {
 }
 
 mod array;
+mod buffer;
 mod fixed;
 mod pieces;
 mod reader;
@@ -26,6 +27,9 @@ pub(crate) use array::debug_list;
 pub use array::{Array, ArrayIter, Element, Items};
 #[cfg(feature = "alloc")]
 pub use array::{ElementPlace, EncodeWith, WrittenElement};
+pub(crate) use buffer::Buffer;
+#[cfg(feature = "alloc")]
+pub(crate) use buffer::append_with;
 pub use fixed::Fixed;
 pub use pieces::Pieces;
 pub(crate) use reader::SMALL;

@@ -1,8 +1,8 @@
 //! Fuzzes changes to a batch in place: the new values are there and everything else is unchanged. A valid checksum
-//! stays valid, and a wrong one stays wrong.
+//! stays valid, and a wrong one stays wrong. A rebuilt batch has the records that were pushed.
 #![no_main]
 
-use kafka_view::records::{Batches, RecordBatchMut, TimestampType, crc32c};
+use kafka_view::records::{Batches, BuildError, NewRecord, Recipient, RecordBatchMut, TimestampType, crc32c};
 use kafka_view_fuzz::{Input, assert_bounded, with_buffers};
 use libfuzzer_sys::fuzz_target;
 
@@ -59,5 +59,37 @@ fn edit(data: &[u8]) {
         assert_eq!(after[size..], before[size..]);
         let new = Batches::new(after).next().expect("the bytes begin with a batch").expect("the batch is valid");
         assert_eq!(new.verify_crc().is_ok(), old.verify_crc().is_ok());
+    });
+    rebuild(before, flags);
+}
+
+/// Drops the records whose bit is set in `dropped`, which repeats after eight offsets.
+fn rebuild(bytes: &[u8], dropped: u8) {
+    let Some(old) = Batches::new(bytes).next().and_then(Result::ok).filter(|batch| batch.magic() == 2) else { return };
+    with_buffers([old.size(), 20_000, 20_000], |[repaired, scratch, out]| {
+        if old.verify_crc().is_err() {
+            assert_eq!(old.rebuild(Recipient::Consumer, scratch, out, |_, _| Ok(())), Err(BuildError::CrcMismatch));
+        }
+        repaired.copy_from_slice(old.as_bytes());
+        repaired[17..21].copy_from_slice(&old.compute_crc().to_be_bytes());
+        let old = Batches::new(repaired).next().expect("the bytes begin with a batch").expect("the batch is valid");
+        for recipient in [Recipient::Consumer, Recipient::Broker] {
+            let mut kept = Vec::new();
+            let new = old.rebuild(recipient, scratch, out, |record, batch| {
+                if dropped >> (record.offset & 7) & 1 == 1 {
+                    return Ok(());
+                }
+                let offset = if recipient == Recipient::Broker { batch.count().into() } else { record.offset };
+                kept.push((offset, record.timestamp, record.value.map(crc32c)));
+                batch.push(&NewRecord::from(record))
+            });
+            let Some(new) = new.ok().filter(|new| !new.is_control()) else { continue };
+            assert_eq!(new.verify_crc(), Ok(()));
+            let records =
+                new.records_in(new.decompress(scratch).expect("it fit before")).expect("the builder wrote it");
+            assert!(
+                records.flatten().map(|record| (record.offset, record.timestamp, record.value.map(crc32c))).eq(kept)
+            );
+        }
     });
 }

@@ -13,6 +13,11 @@ use super::snappy;
 use super::zstd::Zstd;
 use crate::codec::Codec;
 use crate::window::Input;
+use crate::wire::Buffer;
+#[cfg(feature = "alloc")]
+use crate::wire::append_with;
+#[cfg(feature = "alloc")]
+use alloc::vec::Vec;
 use core::sync::atomic::{AtomicUsize, Ordering};
 
 /// Decompresses payloads, one at a time, through memory that may be smaller than their output.
@@ -265,6 +270,41 @@ show!(Decompressor<'_>, |decompressor| { position: decompressor.position(), unre
 /// `output` is too short, and the errors of an invalid payload. A [`Decompressor`] also returns the output before an error.
 pub fn decompress<'o>(codec: Codec, input: &[u8], output: &'o mut [u8]) -> Result<&'o [u8], DecompressError> {
     decompress_with_magic(2, codec, input, output)
+}
+
+/// Decompresses `input`, and appends at most `limit` bytes to `out`. Returns their number. After an error, `out` is unchanged.
+///
+/// # Errors
+/// The errors of [`decompress`], with [`TooLarge`](Kind::TooLarge) above the limit.
+#[cfg(feature = "alloc")]
+#[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+pub fn append_decompressed(
+    codec: Codec,
+    input: &[u8],
+    limit: usize,
+    out: &mut Vec<u8>,
+) -> Result<usize, DecompressError> {
+    append_with(out, |out| decompress_growing(2, codec, input, &mut Buffer::after(out, limit)))
+}
+
+/// Decompresses into a buffer, and returns the length of the output. The buffer at least doubles after each attempt that does
+/// not fit, so the work stays linear.
+pub(crate) fn decompress_growing(
+    magic: i8,
+    codec: Codec,
+    input: &[u8],
+    out: &mut Buffer<'_>,
+) -> Result<usize, DecompressError> {
+    /// Most payloads expand less, and take one attempt.
+    const RATIO: usize = 8;
+    out.grow(input.len().saturating_mul(if codec == Codec::None { 1 } else { RATIO }));
+    loop {
+        let twice = out.bytes().len().saturating_mul(2);
+        match decompress_with_magic(magic, codec, input, out.bytes()).map(<[u8]>::len) {
+            Err(DecompressError { kind: Kind::TooLarge { needed }, .. }) if out.grow(needed.max(twice)) => {}
+            result => return result,
+        }
+    }
 }
 
 /// Same as [`decompress`], for the value of a compressed message of this magic: see [`Decompressor::start_with_magic`].

@@ -11,6 +11,12 @@ use crate::codec::Codec;
 use crate::compression::{DecompressError, decompress_with_magic};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use core::ops::Deref;
+#[cfg(feature = "alloc")]
+use {
+    crate::compression::decompress_growing,
+    crate::wire::{Buffer, append_with},
+    alloc::vec::Vec,
+};
 
 /// A record batch of magic 2 (KIP-98), or a message of magic 0 or 1, the older formats.
 ///
@@ -159,6 +165,19 @@ impl<'a> RecordBatch<'a> {
     /// Same as [`decompress`](crate::compression::decompress). Offsets count from the start of the payload.
     pub fn decompress<'o>(&self, output: &'o mut [u8]) -> Result<&'o [u8], DecompressError> {
         decompress_with_magic(self.magic(), self.payload_codec(), self.payload(), output)
+    }
+
+    /// Same as [`decompress`](Self::decompress), but appends at most `limit` bytes to `out`, and returns their number. After an
+    /// error, `out` is unchanged.
+    ///
+    /// # Errors
+    /// Same as [`append_decompressed`](crate::compression::append_decompressed).
+    #[cfg(feature = "alloc")]
+    #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+    pub fn append_decompressed(&self, limit: usize, out: &mut Vec<u8>) -> Result<usize, DecompressError> {
+        append_with(out, |out| {
+            decompress_growing(self.magic(), self.payload_codec(), self.payload(), &mut Buffer::after(out, limit))
+        })
     }
 
     /// Iterates over the records in the decompressed [payload](Self::payload), from [`decompress`](Self::decompress) or another

@@ -364,6 +364,10 @@ impl<'a> BatchHeader<'a> {
 }
 
 impl HeaderFields {
+    pub(super) fn set_codec(&mut self, codec: Codec) {
+        self.attributes.set(self.attributes.get() & !0b111 | i16::from(codec.id()));
+    }
+
     /// The base of the deltas in the records.
     #[inline]
     pub(super) fn base(&self) -> Base {

@@ -5,15 +5,16 @@ use super::batch_header::{
     ATTRIBUTES_AT, CONTROL, DELETE_HORIZON, HEADER_LEN, HeaderFields, LOG_APPEND_TIME, MAGIC, TRANSACTIONAL,
     TimestampType, UNCOUNTED,
 };
+use super::build_error::BuildError;
 use super::control::{ControlRecord, ControlType};
-use super::record::Record;
-use super::record_headers::{RecordHeader, RecordHeaders};
+use super::new_record::NewRecord;
 use crate::checksum::crc32c;
 use crate::codec::Codec;
-use crate::compression::CompressError;
-use crate::error::EncodeError;
-use crate::wire::{DebugBytes, Writer, debug_list};
-use core::fmt;
+use crate::compression::compress;
+use crate::window::fill;
+use crate::wire::{Buffer, Writer};
+#[cfg(feature = "alloc")]
+use alloc::vec::Vec;
 use zerocopy::{FromBytes as _, IntoBytes as _};
 
 /// The header fields of a new batch that do not follow from its records.
@@ -78,6 +79,10 @@ impl BatchSettings {
     ///
     /// Some producers fill in the header of a compressed message incorrectly, so offsets and create times are then taken from
     /// the records.
+    ///
+    /// With [`RecordBatchBuilder::new`], a record that you leave out becomes a gap in the offsets, which suits a consumer. For a
+    /// broker, use [`RecordBatchBuilder::for_produce`]. Either way, [verify the checksum](RecordBatch::verify_crc) first, because
+    /// the new batch gets a valid one. [`RecordBatch::rebuild`] does all of this.
     #[must_use]
     pub fn of(batch: &RecordBatch<'_>) -> Self {
         let is_wrapper = batch.magic() < MAGIC && batch.codec() != Codec::None;
@@ -170,111 +175,10 @@ impl BatchSettings {
     }
 }
 
-/// A record to write.
-///
-/// ```
-/// use kafka_view::records::{NewRecord, RecordHeader};
-///
-/// let headers = [RecordHeader::new("trace", Some(b"abc"))];
-/// let record = NewRecord { timestamp: 1000, value: Some(b"v"), headers: (&headers).into(), ..Default::default() };
-/// assert_eq!((record.key, record.offset), (None, None));
-/// ```
-#[derive(Clone, Copy, PartialEq)]
-pub struct NewRecord<'a> {
-    /// The offset. `None` continues after the previous record; the first record gets the base offset, or 0. Gaps are valid, but
-    /// only brokers write them.
-    pub offset: Option<i64>,
-    /// Milliseconds since the Unix epoch; -1 for none.
-    pub timestamp: i64,
-    /// The key. Null and empty are distinct.
-    pub key: Option<&'a [u8]>,
-    /// The value. Null is a tombstone.
-    pub value: Option<&'a [u8]>,
-    /// The headers, in this order.
-    pub headers: NewHeaders<'a>,
-}
-
-show!(NewRecord<'_>, |record| {
-    offset, timestamp, key: record.key.map(DebugBytes), value: record.value.map(DebugBytes), headers,
-});
-
-/// A record without offset, timestamp, key, value and headers.
-impl Default for NewRecord<'_> {
-    fn default() -> Self {
-        NewRecord { offset: None, timestamp: -1, key: None, value: None, headers: NewHeaders::default() }
-    }
-}
-
-impl<'a> From<Record<'a>> for NewRecord<'a> {
-    fn from(record: Record<'a>) -> Self {
-        NewRecord {
-            offset: Some(record.offset),
-            timestamp: record.timestamp,
-            key: record.key,
-            value: record.value,
-            headers: record.headers.into(),
-        }
-    }
-}
-
-/// The headers of a record to write: a slice, or the headers of a decoded record.
-#[derive(Clone, Copy, Default)]
-pub struct NewHeaders<'a> {
-    slice: &'a [RecordHeader<'a>],
-    read: RecordHeaders<'a>,
-}
-
-impl<'a> NewHeaders<'a> {
-    fn len(&self) -> usize {
-        self.slice.len().saturating_add(self.read.len())
-    }
-
-    fn iter(&self) -> impl Iterator<Item = RecordHeader<'a>> + Clone {
-        self.slice.iter().copied().chain(self.read)
-    }
-}
-
-impl fmt::Debug for NewHeaders<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        debug_list(f, self.len(), self.iter())
-    }
-}
-
-#[cfg(feature = "defmt")]
-impl defmt::Format for NewHeaders<'_> {
-    fn format(&self, f: defmt::Formatter<'_>) {
-        defmt::write!(f, "{=usize} headers", self.len());
-    }
-}
-
-impl PartialEq for NewHeaders<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.iter().eq(other.iter())
-    }
-}
-
-impl<'a> From<&'a [RecordHeader<'a>]> for NewHeaders<'a> {
-    fn from(headers: &'a [RecordHeader<'a>]) -> Self {
-        NewHeaders { slice: headers, ..Default::default() }
-    }
-}
-
-impl<'a, const N: usize> From<&'a [RecordHeader<'a>; N]> for NewHeaders<'a> {
-    fn from(headers: &'a [RecordHeader<'a>; N]) -> Self {
-        NewHeaders { slice: headers, ..Default::default() }
-    }
-}
-
-impl<'a> From<RecordHeaders<'a>> for NewHeaders<'a> {
-    fn from(headers: RecordHeaders<'a>) -> Self {
-        NewHeaders { read: headers, ..Default::default() }
-    }
-}
-
 /// Writes a batch of magic 2 into a buffer: first the records, one at a time, and finally the header in front of them.
 ///
-/// It rejects what Kafka's `MemoryRecordsBuilder` rejects. A record that is rejected or does not fit leaves the batch
-/// unchanged, so you can finish it and push the record into the next one. To collect records over time,
+/// It rejects what Kafka's `MemoryRecordsBuilder` rejects, except for timestamps before 1970. A record that is rejected or does
+/// not fit leaves the batch unchanged, so you can finish it and push the record into the next one. To collect records over time,
 /// [`suspend`](Self::suspend) the builder.
 ///
 /// ```
@@ -293,7 +197,7 @@ impl<'a> From<RecordHeaders<'a>> for NewHeaders<'a> {
 /// # Ok::<(), kafka_view::records::BuildError>(())
 /// ```
 pub struct RecordBatchBuilder<'b> {
-    buf: &'b mut [u8],
+    buf: Buffer<'b>,
     settings: BatchSettings,
     totals: Totals,
 }
@@ -380,6 +284,8 @@ struct Totals {
     /// The base of the timestamp deltas, once it is known.
     base_timestamp: Option<i64>,
     max_timestamp: i64,
+    /// Whether each record gets the next offset, whichever it has.
+    renumbers: bool,
 }
 
 /// The numbers of a record in wire format.
@@ -417,9 +323,61 @@ impl<'b> RecordBatchBuilder<'b> {
     /// # Errors
     /// Settings that no broker accepts.
     pub fn new(buf: &'b mut [u8], settings: BatchSettings) -> Result<Self, BuildError> {
+        Self::start(Buffer::Fixed(buf), settings)
+    }
+
+    /// Starts a batch for a Produce request, from the [settings](BatchSettings::of) and any of the records of another batch.
+    ///
+    /// A broker refuses gaps in the offsets, so the records are numbered from 0, whatever offsets they have. Of the settings, only
+    /// the producer's ID, epoch, sequence and transactional flag are used. Leaving out a record also moves the
+    /// [next sequence](super::BatchHeader::next_sequence) that the broker expects: see [`Recipient`](super::Recipient::Broker).
+    ///
+    /// # Errors
+    /// An incomplete producer, and [`Control`](BuildError::Control) for a control batch, which only brokers write.
+    pub fn for_produce(buf: &'b mut [u8], settings: BatchSettings) -> Result<Self, BuildError> {
+        Self::start_for_produce(Buffer::Fixed(buf), settings)
+    }
+
+    /// Starts a batch of at most `limit` bytes at the end of `out`, which grows with it. After [`finish`](Self::finish), `out` ends
+    /// with the batch. If you do not finish it, truncate `out` to its former length.
+    ///
+    /// ```
+    /// use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
+    ///
+    /// let mut out = Vec::new();
+    /// let mut builder = RecordBatchBuilder::appending(&mut out, BatchSettings::default(), 1 << 20)?;
+    /// builder.push(&NewRecord { value: Some(b"v"), ..Default::default() })?;
+    /// builder.finish()?;
+    /// assert_eq!(out.len(), 69);
+    /// # Ok::<(), kafka_view::records::BuildError>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Same as [`new`](Self::new). Above the limit, [`push`](Self::push) returns [`BufferTooSmall`](BuildError::BufferTooSmall).
+    #[cfg(feature = "alloc")]
+    #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+    pub fn appending(out: &'b mut Vec<u8>, settings: BatchSettings, limit: usize) -> Result<Self, BuildError> {
+        Self::start(Buffer::after(out, limit), settings)
+    }
+
+    pub(super) fn start_for_produce(buf: Buffer<'b>, settings: BatchSettings) -> Result<Self, BuildError> {
+        let BatchSettings { producer_id, producer_epoch, base_sequence, is_transactional, is_control, .. } = settings;
+        if is_control {
+            return Err(BuildError::Control);
+        }
+        let settings =
+            BatchSettings { producer_id, producer_epoch, base_sequence, is_transactional, ..Default::default() };
+        let mut builder = Self::start(buf, settings)?;
+        builder.totals.renumbers = true;
+        Ok(builder)
+    }
+
+    #[inline]
+    pub(super) fn start(mut buf: Buffer<'b>, settings: BatchSettings) -> Result<Self, BuildError> {
         settings.check()?;
+        buf.grow(HEADER_LEN);
         // A batch that was suspended in this buffer is lost, so `resume` must not find its header.
-        if let Some(header) = header_of(buf) {
+        if let Some(header) = header_of(buf.bytes()) {
             header.batch_length.set(0);
         }
         Ok(RecordBatchBuilder { buf, settings, totals: Totals::new(&settings) })
@@ -428,9 +386,9 @@ impl<'b> RecordBatchBuilder<'b> {
     /// Releases the buffer. [`resume`](Self::resume) continues the batch. If a builder is dropped instead, the records pushed
     /// since the last `suspend` are lost.
     #[must_use]
-    pub fn suspend(self) -> SuspendedBatch {
+    pub fn suspend(mut self) -> SuspendedBatch {
         // This marks the buffer. The place of the header is free until the batch is finished.
-        if let (Ok(header), Some(place)) = (self.unfinished_header(), header_of(self.buf)) {
+        if let (Ok(header), Some(place)) = (self.unfinished_header(), header_of(self.buf.bytes())) {
             *place = header;
         }
         SuspendedBatch { settings: self.settings, totals: self.totals }
@@ -448,11 +406,13 @@ impl<'b> RecordBatchBuilder<'b> {
     pub fn resume(buf: &'b mut [u8], batch: SuspendedBatch) -> Result<Self, BuildError> {
         let SuspendedBatch { settings, totals } = batch;
         if totals.count == 0 {
-            return Self::new(buf, settings);
+            return Ok(RecordBatchBuilder { totals, ..Self::new(buf, settings)? });
         }
-        let builder = RecordBatchBuilder { buf, settings, totals };
-        let written = builder.buf.get(..totals.size).ok_or(BuildError::BufferTooSmall { needed: totals.size })?;
-        if !written.starts_with(builder.unfinished_header()?.as_bytes()) {
+        let mut builder = RecordBatchBuilder { buf: Buffer::Fixed(buf), settings, totals };
+        let header = builder.unfinished_header()?;
+        let written =
+            builder.buf.bytes().get(..totals.size).ok_or(BuildError::BufferTooSmall { needed: totals.size })?;
+        if !written.starts_with(header.as_bytes()) {
             return Err(BuildError::OtherBuffer);
         }
         Ok(builder)
@@ -547,7 +507,8 @@ impl<'b> RecordBatchBuilder<'b> {
 
     fn write(&mut self, record: &NewRecord<'_>, value: impl Field) -> Result<(), BuildError> {
         let (deltas, totals) = self.totals.with(&self.settings, record, value)?;
-        let Some(place) = self.buf.get_mut(self.totals.size..totals.size) else {
+        self.buf.grow(totals.size);
+        let Some(place) = self.buf.bytes().get_mut(self.totals.size..totals.size) else {
             return Err(BuildError::BufferTooSmall { needed: totals.size });
         };
         let mut w = Writer::new(place, 0, false);
@@ -572,7 +533,26 @@ impl<'b> RecordBatchBuilder<'b> {
     /// Same as [`finish`](Self::finish).
     pub fn finish_with(self, crc: impl FnOnce(&[u8]) -> u32) -> Result<RecordBatch<'b>, BuildError> {
         let header = self.header()?;
-        seal(self.buf, self.totals.size, header, crc)
+        seal(self.buf.finish(self.totals.size), self.totals.size, header, crc)
+    }
+
+    /// Same as [`finish`](Self::finish), but compresses the records through `scratch` if that is possible and shortens them.
+    pub(super) fn finish_compressed(
+        mut self,
+        codec: Codec,
+        scratch: &mut Buffer<'_>,
+    ) -> Result<RecordBatch<'b>, BuildError> {
+        let (mut header, mut size) = (self.header()?, self.totals.size);
+        if codec != Codec::None {
+            let payload = self.buf.bytes().get_mut(HEADER_LEN..size).unwrap_or_default();
+            scratch.grow(payload.len());
+            if let Some(len) = compress(codec, payload, scratch.bytes()).ok().filter(|&len| len < payload.len()) {
+                fill(payload, scratch.bytes().get(..len).unwrap_or_default());
+                header.set_codec(codec);
+                size = HEADER_LEN.saturating_add(len);
+            }
+        }
+        seal(self.buf.finish(size), size, header, crc32c)
     }
 
     /// The header of a suspended batch. Its magic does not exist, so no reader takes the batch for a finished one.
@@ -618,6 +598,7 @@ impl Totals {
             last_offset: None,
             base_timestamp: settings.delete_horizon,
             max_timestamp: -1,
+            renumbers: false,
         }
     }
 
@@ -633,7 +614,7 @@ impl Totals {
             None => self.base_offset.or(record.offset).unwrap_or(0),
             Some(last) => last.checked_add(1).ok_or(BuildError::OffsetRange)?,
         };
-        let offset = record.offset.unwrap_or(next);
+        let offset = record.offset.filter(|_| !self.renumbers).unwrap_or(next);
         if offset < next {
             return Err(BuildError::OffsetOrder);
         }
@@ -642,9 +623,6 @@ impl Totals {
             return Err(BuildError::OffsetRange);
         }
         settings.check_last(base_offset)?;
-        if record.timestamp < -1 {
-            return Err(BuildError::Timestamp);
-        }
         let base_timestamp = self.base_timestamp.unwrap_or(record.timestamp);
         let mut deltas = Deltas {
             length: 0,
@@ -668,6 +646,7 @@ impl Totals {
             last_offset: Some(offset),
             base_timestamp: Some(base_timestamp),
             max_timestamp: self.max_timestamp.max(record.timestamp),
+            renumbers: self.renumbers,
         };
         Ok((deltas, totals))
     }
@@ -702,7 +681,7 @@ fn delta(base: i64, offset: i64) -> Result<i32, BuildError> {
 }
 
 /// Writes the header in front of the payload, which is already in `buf`, with the right length and checksum.
-fn seal(
+pub(super) fn seal(
     buf: &mut [u8],
     size: usize,
     mut header: HeaderFields,
@@ -719,146 +698,4 @@ fn seal(
 
 fn header_of(batch: &mut [u8]) -> Option<&mut HeaderFields> {
     HeaderFields::mut_from_prefix(batch).ok().map(|(header, _)| header)
-}
-
-impl<'a> RecordBatch<'a> {
-    /// Writes the batch into `out` with a new payload, to compress or decompress its records. Of the header, only codec, length
-    /// and checksum change.
-    ///
-    /// `make` receives the old payload and the space for the new one, and returns the number of bytes written.
-    ///
-    /// # Errors
-    /// - The errors of `make`.
-    /// - [`BufferTooSmall`](BuildError::BufferTooSmall) if the header does not fit, or `make` returns more than the available
-    ///   space.
-    /// - [`NoRecords`](BuildError::NoRecords) if `make` wrote nothing for a batch with records.
-    /// - [`TooLarge`](BuildError::TooLarge) above 2^31 - 1 bytes.
-    /// - [`Magic`](BuildError::Magic) for a batch below magic 2.
-    /// - [`Compress`](BuildError::Compress) for a codec that Kafka 4.4 does not know.
-    ///
-    /// ```
-    /// use kafka_view::compression::Codec;
-    /// use kafka_view::records::{BatchSettings, BuildError, NewRecord, RecordBatchBuilder};
-    /// # fn gzip(records: &[u8], room: &mut [u8]) -> usize { room[..3].copy_from_slice(b"abc"); 3 }
-    ///
-    /// let (mut scratch, mut out) = ([0; 256], [0; 256]);
-    /// let mut builder = RecordBatchBuilder::new(&mut scratch, BatchSettings::default())?;
-    /// builder.push(&NewRecord { value: Some(&[b'a'; 100]), ..Default::default() })?;
-    /// let plain = builder.finish()?;
-    /// let batch = plain.with_payload(Codec::Gzip, &mut out, |records, room| Ok::<_, BuildError>(gzip(records, room)))?;
-    /// assert_eq!((batch.codec(), batch.size()), (Codec::Gzip, 64));
-    /// # Ok::<(), BuildError>(())
-    /// ```
-    pub fn with_payload<'o, E: From<BuildError>>(
-        &self,
-        codec: Codec,
-        out: &'o mut [u8],
-        make: impl FnOnce(&'a [u8], &mut [u8]) -> Result<usize, E>,
-    ) -> Result<RecordBatch<'o>, E> {
-        self.with_payload_and_crc(codec, out, make, crc32c)
-    }
-
-    /// Same as [`with_payload`](Self::with_payload), with your own function for the CRC-32C.
-    ///
-    /// # Errors
-    /// Same as [`with_payload`](Self::with_payload).
-    pub fn with_payload_and_crc<'o, E: From<BuildError>>(
-        &self,
-        codec: Codec,
-        out: &'o mut [u8],
-        make: impl FnOnce(&'a [u8], &mut [u8]) -> Result<usize, E>,
-        crc: impl FnOnce(&[u8]) -> u32,
-    ) -> Result<RecordBatch<'o>, E> {
-        let mut header = *self.fields.ok_or(BuildError::Magic)?;
-        if let Codec::Unknown(_) = codec {
-            return Err(BuildError::Compress(CompressError::Unavailable(codec)).into());
-        }
-        let room = out.get_mut(HEADER_LEN..).ok_or(BuildError::BufferTooSmall { needed: HEADER_LEN })?;
-        let len = make(self.payload(), room)?;
-        if len == 0 && header.records_count.get() != 0 {
-            return Err(BuildError::NoRecords.into());
-        }
-        let size = len.checked_add(HEADER_LEN).ok_or(BuildError::TooLarge)?;
-        header.attributes.set(header.attributes.get() & !0b111 | i16::from(codec.id()));
-        Ok(seal(out, size, header, crc)?)
-    }
-}
-
-/// Why a batch cannot be written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "defmt", derive(defmt::Format))]
-#[non_exhaustive]
-pub enum BuildError {
-    /// The buffer is smaller than the batch.
-    BufferTooSmall {
-        /// The size of the batch in bytes, as far as known.
-        needed: usize,
-    },
-    /// More than 2^31 - 1 bytes, records or headers.
-    TooLarge,
-    /// A batch without records whose last offset is unknown, or an empty payload for records.
-    NoRecords,
-    /// An offset that does not exceed the previous one, or is below the base offset.
-    OffsetOrder,
-    /// An offset that exceeds the base offset by 2^31 or more, the last offset in the settings, or 64 bits.
-    OffsetRange,
-    /// A timestamp or delete horizon below -1, log append time without a maximum, or [`TimestampType::None`].
-    Timestamp,
-    /// A transaction, its end, an epoch or a sequence without a producer ID, or a producer ID below -1.
-    ProducerId,
-    /// A producer ID without an epoch.
-    ProducerEpoch,
-    /// A producer ID without a sequence.
-    Sequence,
-    /// A control record outside of a control batch, or a record in a control batch whose key has no control type.
-    Control,
-    /// A leader change without the leader epoch.
-    LeaderEpoch,
-    /// A control record whose message cannot be encoded.
-    Message(EncodeError),
-    /// A batch below magic 2. Only magic 2 is written.
-    Magic,
-    /// The records cannot be compressed.
-    Compress(CompressError),
-    /// The buffer does not contain the suspended batch.
-    OtherBuffer,
-    /// A batch that is compressed already.
-    Compressed(Codec),
-}
-
-impl fmt::Display for BuildError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            BuildError::BufferTooSmall { needed } => {
-                return write!(f, "buffer too small: {needed} bytes are needed");
-            }
-            BuildError::Message(error) => return write!(f, "control record: {error}"),
-            BuildError::Compress(error) => return error.fmt(f),
-            BuildError::Compressed(codec) => return write!(f, "the batch is already compressed with {codec}"),
-            BuildError::TooLarge => "more than 2^31 - 1 bytes, records or headers",
-            BuildError::NoRecords => "a batch without records, or an empty payload for its records",
-            BuildError::OffsetOrder => "offset must be above the previous one, and not below the base offset",
-            BuildError::OffsetRange => "offset is too far above the base offset, or above the last offset",
-            BuildError::Timestamp => {
-                "timestamp below -1, log append time without a maximum timestamp, or unknown timestamp type"
-            }
-            BuildError::ProducerId => "a transaction, epoch or sequence without a producer, or a negative producer id",
-            BuildError::ProducerEpoch => "a producer without an epoch",
-            BuildError::Sequence => "a producer without a sequence",
-            BuildError::Control => "a control record outside of a control batch, or another record inside one",
-            BuildError::LeaderEpoch => "a change of leader without the leader's epoch",
-            BuildError::Magic => "only batches of magic 2 are written",
-            BuildError::OtherBuffer => "the buffer does not contain the suspended batch",
-        })
-    }
-}
-
-impl core::error::Error for BuildError {
-    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
-        match self {
-            BuildError::Message(error) => Some(error),
-            BuildError::Compress(error) => Some(error),
-            _ => None,
-        }
-    }
 }

@@ -2,7 +2,8 @@
 
 use super::batch_header::{ATTRIBUTES_AT, BatchHeader, HeaderFields, LOG_APPEND_TIME, MAGIC_AT, TimestampType};
 use super::batches::Batches;
-use super::builder::{BatchSettings, BuildError};
+use super::build_error::BuildError;
+use super::builder::BatchSettings;
 use crate::checksum::crc32c;
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use zerocopy::FromBytes as _;

@@ -209,9 +209,9 @@ fn refuses_what_kafka_refuses() {
         (fine, at(max), NewRecord::default(), Some(BuildError::OffsetRange)),
         (based(i64::MAX), at(i64::MAX), NewRecord::default(), Some(BuildError::OffsetRange)),
         (based(i64::MIN), at(i64::MIN), at(i64::MAX), Some(BuildError::OffsetRange)),
-        (fine, timed(-1), timed(-2), Some(BuildError::Timestamp)),
+        (fine, timed(-1), timed(-2), None),
         (fine, timed(i64::MAX), timed(-1), None),
-        (fine, NewRecord::default(), timed(i64::MIN), Some(BuildError::Timestamp)),
+        (fine, NewRecord::default(), timed(i64::MIN), None),
         (up_to(5), timed(5), timed(-1), None),
         (up_to(5), timed(4), timed(6), None),
         (up_to(-1), timed(-1), timed(0), None),
@@ -584,7 +584,9 @@ fn the_caller_computes_the_checksum() {
         seen = bytes.len();
         crc32c(bytes) ^ 1
     };
-    let again = batch.with_payload_and_crc(Codec::None, &mut out, copy, odd).unwrap();
+    let intact = built(BatchSettings::default(), &[NewRecord::default()]).unwrap();
+    let intact = Batches::new(&intact).next().unwrap().unwrap();
+    let again = intact.with_payload_and_crc(Codec::None, &mut out, copy, odd).unwrap();
     assert_eq!((again.as_bytes(), seen), (batch.as_bytes(), batch.size() - 21));
     let (size, mut calls) = (again.size(), 0);
     RecordBatchMut::new(&mut out).unwrap().set_max_timestamp_with(TimestampType::Create, 77, |bytes| {
