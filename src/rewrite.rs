@@ -39,11 +39,13 @@ pub use in_chunks::{ChunkedRewrite, Piece};
 use crate::ApiKey;
 use crate::error::{DecodeError, EncodeError};
 use crate::frame::PREFIX;
-#[cfg(feature = "alloc")]
-use crate::message::append;
 use crate::messages::Message;
 use crate::messages::header::{RequestHeaderView, ResponseHeaderView};
 use crate::schema::{Entities, Entity, MessageKind, Schema};
+use crate::show::padded;
+use crate::wire::Buffer;
+#[cfg(feature = "alloc")]
+use crate::wire::append_with;
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
 use core::fmt;
@@ -53,6 +55,13 @@ use pass::Pass;
 /// Changes the selected fields of messages.
 ///
 /// The [module](self) has an example. An editor is called once for each selected field, in wire order.
+///
+/// # Topic IDs
+///
+/// **A rule on [`Entity::TopicName`] does not see versions that carry only topic IDs.** These include Produce and Fetch from
+/// version 13, OffsetCommit and OffsetFetch from version 10, and every version of ShareFetch and ShareAcknowledge. The editor is
+/// not called for their topics, and no error says so. A rule that hides or protects topics must also select [`Entity::TopicId`]
+/// and learn the IDs from Metadata responses, or refuse these versions and remove them from ApiVersions responses.
 pub struct Rewriter<E> {
     entities: Entities,
     editor: E,
@@ -90,9 +99,7 @@ impl<E: Editor> Rewriter<E> {
         body: &[u8],
         out: &mut [u8],
     ) -> Result<Option<usize>, RewriteError> {
-        let mut draft = Draft::new(body, out, 0);
-        Pass::new(&mut self.editor, &mut draft, schema, version, 0).run(body, self.entities)?;
-        Ok(draft.finish()?)
+        self.write_message(schema, version, body, Buffer::Fixed(out))
     }
 
     /// Changes a request, and writes it into `out`, ready to send: with its header, and with its length in front. `frame` is the
@@ -103,9 +110,7 @@ impl<E: Editor> Rewriter<E> {
     /// [`InvalidLength`](crate::DecodeErrorKind::InvalidLength), because more bytes cannot help. An unknown API or version is
     /// [`UnsupportedVersion`](crate::DecodeErrorKind::UnsupportedVersion); only ApiVersions passes in any version.
     pub fn request(&mut self, frame: &[u8], out: &mut [u8]) -> Result<Option<usize>, RewriteError> {
-        let (header, body) = RequestHeaderView::split(frame).map_err(DecodeError::closed)?;
-        let (api_key, version) = (header.request_api_key, header.request_api_version);
-        self.frame(frame, body, Message::of(api_key, MessageKind::Request), version, out)
+        self.write_request(frame, Buffer::Fixed(out))
     }
 
     /// Changes a response, as [`request`](Self::request) changes a request. Pass the API and the version that
@@ -120,6 +125,34 @@ impl<E: Editor> Rewriter<E> {
         frame: &[u8],
         out: &mut [u8],
     ) -> Result<Option<usize>, RewriteError> {
+        self.write_response(api_key, version, frame, Buffer::Fixed(out))
+    }
+
+    fn write_message(
+        &mut self,
+        schema: &'static Schema,
+        version: i16,
+        body: &[u8],
+        out: Buffer<'_>,
+    ) -> Result<Option<usize>, RewriteError> {
+        let mut draft = Draft::new(body, out, 0);
+        Pass::new(&mut self.editor, &mut draft, schema, version, 0).run(body, self.entities)?;
+        Ok(draft.finish()?)
+    }
+
+    fn write_request(&mut self, frame: &[u8], out: Buffer<'_>) -> Result<Option<usize>, RewriteError> {
+        let (header, body) = RequestHeaderView::split(frame).map_err(DecodeError::closed)?;
+        let (api_key, version) = (header.request_api_key, header.request_api_version);
+        self.frame(frame, body, Message::of(api_key, MessageKind::Request), version, out)
+    }
+
+    fn write_response(
+        &mut self,
+        api_key: ApiKey,
+        version: i16,
+        frame: &[u8],
+        out: Buffer<'_>,
+    ) -> Result<Option<usize>, RewriteError> {
         let (_, body) = ResponseHeaderView::split(frame, api_key, version).map_err(DecodeError::closed)?;
         self.frame(frame, body, Message::of(api_key, MessageKind::Response), version, out)
     }
@@ -131,7 +164,7 @@ impl<E: Editor> Rewriter<E> {
         body: &[u8],
         message: Option<Message>,
         version: i16,
-        out: &mut [u8],
+        out: Buffer<'_>,
     ) -> Result<Option<usize>, RewriteError> {
         let Some(schema) = message.map(Message::schema) else { return Ok(None) };
         if schema.api_key == Some(ApiKey::API_VERSIONS) && !schema.has_version(version) {
@@ -145,7 +178,7 @@ impl<E: Editor> Rewriter<E> {
     }
 
     /// Appends a changed message body to `out`. Returns its length, or `None` if nothing was changed; `out` is unchanged then, and
-    /// after an error.
+    /// after an error. The editor sees each field once, however much the message grows.
     ///
     /// # Errors
     /// The errors of [`message`](Self::message), except for a buffer that is too small.
@@ -158,7 +191,7 @@ impl<E: Editor> Rewriter<E> {
         body: &[u8],
         out: &mut Vec<u8>,
     ) -> Result<Option<usize>, RewriteError> {
-        append_changed(out, body, |buf| self.message(schema, version, body, buf))
+        append_changed(out, |buf| self.write_message(schema, version, body, buf))
     }
 
     /// Appends a changed request to `out`, as [`append_message`](Self::append_message) appends a body.
@@ -168,7 +201,7 @@ impl<E: Editor> Rewriter<E> {
     #[cfg(feature = "alloc")]
     #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
     pub fn append_request(&mut self, frame: &[u8], out: &mut Vec<u8>) -> Result<Option<usize>, RewriteError> {
-        append_changed(out, frame, |buf| self.request(frame, buf))
+        append_changed(out, |buf| self.write_request(frame, buf))
     }
 
     /// Appends a changed response to `out`, as [`append_message`](Self::append_message) appends a body.
@@ -184,7 +217,7 @@ impl<E: Editor> Rewriter<E> {
         frame: &[u8],
         out: &mut Vec<u8>,
     ) -> Result<Option<usize>, RewriteError> {
-        append_changed(out, frame, |buf| self.response(api_key, version, frame, buf))
+        append_changed(out, |buf| self.write_response(api_key, version, frame, buf))
     }
 }
 
@@ -192,24 +225,16 @@ show!([E] Rewriter<E>, |rewriter| { entities });
 
 /// Appends the changed message that `write` returns, if it does.
 #[cfg(feature = "alloc")]
-#[expect(
-    clippy::arithmetic_side_effects,
-    reason = "the original is in memory, so this is far below the largest number"
-)]
 fn append_changed(
     out: &mut Vec<u8>,
-    original: &[u8],
-    mut write: impl FnMut(&mut [u8]) -> Result<Option<usize>, RewriteError>,
+    write: impl FnOnce(Buffer<'_>) -> Result<Option<usize>, RewriteError>,
 ) -> Result<Option<usize>, RewriteError> {
     let mut is_changed = false;
-    // Most messages grow by less than an eighth, so that one pass is enough.
-    let room = original.len() + original.len() / 8 + 64;
-    let write = |buf: &mut [u8]| {
-        let len = write(buf)?;
+    let len = append_with(out, |out| {
+        let len = write(Buffer::after(out, usize::MAX))?;
         is_changed = len.is_some();
-        Ok(len.unwrap_or(0))
-    };
-    let len = append(out, room, write, RewriteError::needed)?;
+        Ok::<_, RewriteError>(len.unwrap_or(0))
+    })?;
     Ok(is_changed.then_some(len))
 }
 
@@ -250,11 +275,11 @@ impl From<EncodeError> for RewriteError {
 
 impl fmt::Display for RewriteError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
+        padded(f, &|f| match self {
             RewriteError::Decode(error) => error.fmt(f),
             RewriteError::Encode(error) => error.fmt(f),
             RewriteError::WindowTooSmall { needed } => write!(f, "window too small: {needed} bytes are sufficient"),
-        }
+        })
     }
 }
 

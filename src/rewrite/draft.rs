@@ -8,7 +8,7 @@
 use crate::error::{EncodeError, EncodeErrorKind, FieldId, clamp};
 use crate::frame::PREFIX;
 use crate::window::{fill, shift};
-use crate::wire::Writer;
+use crate::wire::{Buffer, Writer};
 
 /// The length at which the copy stops growing. No buffer is longer, and the sum of two places does not overflow.
 const MAX_LEN: usize = isize::MAX as usize;
@@ -20,7 +20,7 @@ const MAX_LEN: usize = isize::MAX as usize;
 pub(super) struct Draft<'b> {
     /// The original. All positions named `at` count from its start.
     input: &'b [u8],
-    buf: &'b mut [u8],
+    buf: Buffer<'b>,
     /// The length of the copy so far, also of what did not fit.
     len: usize,
     /// The largest length from which a count or size got shorter. The bytes after it had to fit before they moved to the front.
@@ -59,7 +59,7 @@ pub(super) struct FieldContext {
 
 impl<'b> Draft<'b> {
     /// Leaves the first `start` bytes of the buffer free.
-    pub(super) fn new(input: &'b [u8], buf: &'b mut [u8], start: usize) -> Self {
+    pub(super) fn new(input: &'b [u8], buf: Buffer<'b>, start: usize) -> Self {
         Draft { input, buf, len: start, peak: 0, done: 0, is_changed: false, error: None }
     }
 
@@ -73,31 +73,45 @@ impl<'b> Draft<'b> {
         MAX_LEN.min(self.len + n)
     }
 
+    /// Makes room for a copy of `len` bytes, if the buffer can grow. Returns whether it did.
+    #[inline]
+    fn grow(&mut self, len: usize) -> bool {
+        // Most messages grow by less than an eighth, and need one allocation.
+        let with_slack = |len: usize| len + len / 8 + 64;
+        len > self.buf.bytes().len() && self.buf.grow(with_slack(len.max(self.input.len())))
+    }
+
     /// Copies the original up to `at`.
     fn copy_to(&mut self, at: usize) {
         let bytes = self.input.get(self.done..at).unwrap_or_default();
-        let free = self.buf.get_mut(self.len..).unwrap_or_default();
-        fill(free, bytes);
-        self.len = self.place_after(bytes.len());
+        let end = self.place_after(bytes.len());
+        self.grow(end);
+        fill(self.buf.bytes().get_mut(self.len..).unwrap_or_default(), bytes);
+        self.len = end;
         self.done = self.done.max(at);
     }
 
     /// Writes something that the original does not have at this place.
     pub(super) fn write(&mut self, context: FieldContext, write: &mut dyn FnMut(&mut Writer<'_>)) {
         self.is_changed = true;
-        let free = self.buf.get_mut(self.len..).unwrap_or_default();
-        let mut w = Writer::new(free, context.version, context.is_flexible);
-        w.at(context.field.struct_id, context.field.field);
-        write(&mut w);
-        match w.count() {
-            Ok(written) => self.len = self.place_after(written.min(MAX_LEN)),
-            Err(error) => self.fail(error.kind, error.field),
-        }
+        self.len = loop {
+            let free = self.buf.bytes().get_mut(self.len..).unwrap_or_default();
+            let mut w = Writer::new(free, context.version, context.is_flexible);
+            w.at(context.field.struct_id, context.field.field);
+            write(&mut w);
+            let end = match w.count() {
+                Ok(written) => self.place_after(written.min(MAX_LEN)),
+                Err(error) => return self.fail(error.kind, error.field),
+            };
+            if !self.grow(end) {
+                break end;
+            }
+        };
     }
 
     /// The bytes from `place` on. `None` if they did not fit.
-    pub(super) fn written_from(&self, place: usize) -> Option<&[u8]> {
-        self.buf.get(place..self.len)
+    pub(super) fn written_from(&mut self, place: usize) -> Option<&[u8]> {
+        self.buf.bytes().get(place..self.len)
     }
 
     /// Whether the original was not changed from its byte `at` on.
@@ -142,13 +156,18 @@ impl<'b> Draft<'b> {
         let new_end = length.place + size;
         let counted = self.len.saturating_sub(old_end);
         if new_end != old_end {
-            shift(self.buf, old_end, new_end, counted);
+            self.grow(MAX_LEN.min(new_end + counted));
+            shift(self.buf.bytes(), old_end, new_end, counted);
+            // An error moves with its field. Otherwise, replacing the field that takes its place would clear it.
+            if let Some(error) = self.error.as_mut().filter(|error| error.offset >= clamp(old_end)) {
+                error.offset = clamp((error.offset as usize).saturating_sub(old_end) + new_end);
+            }
         }
         if new_end < old_end {
             self.peak = self.peak.max(self.len);
         }
         self.len = MAX_LEN.min(new_end + counted);
-        fill(self.buf.get_mut(length.place..new_end).unwrap_or_default(), new);
+        fill(self.buf.bytes().get_mut(length.place..new_end).unwrap_or_default(), new);
     }
 
     /// Keeps an error, unless there is an earlier one.
@@ -169,8 +188,8 @@ impl<'b> Draft<'b> {
         }
         self.copy_to(self.input.len());
         let needed = self.len.max(self.peak);
-        if needed > self.buf.len() {
-            return Err(buffer_too_small(needed, self.buf.len()));
+        if needed > self.buf.bytes().len() {
+            return Err(buffer_too_small(needed, self.buf.bytes().len()));
         }
         Ok(Some(self.len))
     }
@@ -182,7 +201,7 @@ impl<'b> Draft<'b> {
             // Both have at most 31 bits, so the sum fits into 32.
             let length = self.place_of(end) - PREFIX + rest;
             match i32::try_from(length) {
-                Ok(length) => fill(self.buf, &length.to_be_bytes()),
+                Ok(length) => fill(self.buf.bytes(), &length.to_be_bytes()),
                 Err(_) => self.fail(EncodeErrorKind::TooLong, FieldId::default()),
             }
         }

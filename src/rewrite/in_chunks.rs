@@ -15,6 +15,7 @@ use crate::messages::header::RequestHeaderView;
 use crate::schema::{ChunkedSkip, MessageKind, Rest, Schema};
 use crate::show::DebugBytes;
 use crate::window::Window;
+use crate::wire::Buffer;
 use core::fmt;
 
 /// Changes a frame that arrives in chunks, and may be larger than memory.
@@ -136,6 +137,8 @@ impl defmt::Format for Piece<'_> {
 impl ChunkedRewrite {
     /// A request whose frame starts with these bytes, its length included. `limit` is the largest content to accept.
     ///
+    /// The bytes are only peeked. The window has to receive the frame from its first byte, before or after this call.
+    ///
     /// # Errors
     /// The errors of [`frame::length`] and [`RequestHeaderView::split`]. [`Incomplete`](crate::DecodeErrorKind::Incomplete) if the header has
     /// not arrived: try again with more bytes.
@@ -161,7 +164,7 @@ impl ChunkedRewrite {
 
     fn new(message: Option<Message>, version: i16, header_len: usize, len: usize) -> Self {
         let schema = message.map(Message::schema).filter(|schema| schema.has_version(version));
-        let phase = if schema.is_some() { Phase::Start { wanted: 0 } } else { Phase::Rest };
+        let phase = if schema.is_some() { Phase::Start { wanted: PREFIX + header_len } } else { Phase::Rest };
         ChunkedRewrite { schema, version, header_len, at: 0, len, phase }
     }
 
@@ -271,7 +274,7 @@ impl ChunkedRewrite {
         }
         let content = bytes.get(PREFIX..).unwrap_or_default();
         let body = content.get(self.header_len..).unwrap_or_default();
-        let mut draft = Draft::new(content, out, PREFIX);
+        let mut draft = Draft::new(content, Buffer::Fixed(out), PREFIX);
         let pass = Pass::new(&mut rewriter.editor, &mut draft, schema, self.version, self.header_len);
         let rest = match bytes.len() == left {
             true => pass.run(body, rewriter.entities).map(|()| Rest::Others),
@@ -280,9 +283,10 @@ impl ChunkedRewrite {
         let body_start = PREFIX + self.header_len;
         let mut next = Phase::Rest;
         let end = match rest.map_err(|error| in_frame(error, bytes, left, body_start))? {
-            Rest::Others => content.len(),
+            // If the header was only peeked, the window may be too small for it.
+            Rest::Others if bytes.len() >= PREFIX => content.len(),
             Rest::Addresses { at, from, field }
-                if at <= body.len() && left > capacity && self.ends_with_hints(schema) =>
+                if body_start.saturating_add(at) <= bytes.len() && left > capacity && self.ends_with_hints(schema) =>
             {
                 let skip = ChunkedSkip::new(schema, self.version, from, field);
                 next = Phase::Before { field, skip, skipped: 0, has_ended: false };
@@ -325,7 +329,7 @@ impl ChunkedRewrite {
         let Some(buf) = out.get_mut(..bytes.len()) else { return Err(buffer_too_small(bytes.len(), out.len()).into()) };
         let at = self.at;
         let mut change = |editor: &mut dyn super::Editor| -> Result<bool, RewriteError> {
-            let mut draft = Draft::new(bytes, buf, 0);
+            let mut draft = Draft::new(bytes, Buffer::Fixed(buf), 0);
             let pass = Pass::new(editor, &mut draft, schema, self.version, 0);
             pass.run_end(field, bytes, rewriter.entities).map_err(|error| error.closed().shifted(at))?;
             let Some(len) = draft.finish()? else { return Ok(false) };

@@ -255,15 +255,16 @@ impl<'p, 'b> Pass<'p, 'b> {
     /// Other kinds of groups have other bytes there, which stay as they are.
     fn embedded(&mut self, found: &Found<'_>, bytes: &'b [u8], entities: Entities) -> Result<(), DecodeError> {
         let (start, end) = (self.position(found.start), self.position(found.end));
-        let schema = match self.schema.field(found.field).and_then(schema::Field::entity) {
-            Some(Entity::ConsumerSubscription) => ConsumerProtocolSubscriptionView::SCHEMA,
-            Some(Entity::ConsumerAssignment) => ConsumerProtocolAssignmentView::SCHEMA,
+        let (schema, fallback) = match self.schema.field(found.field).and_then(schema::Field::entity) {
+            // The coordinator reads a subscription as version 0, whichever version it declares.
+            Some(Entity::ConsumerSubscription) => (ConsumerProtocolSubscriptionView::SCHEMA, Some(0)),
+            Some(Entity::ConsumerAssignment) => (ConsumerProtocolAssignmentView::SCHEMA, None),
             _ => return Ok(()),
         };
-        let Ok((version, body)) = schema.split_version(bytes) else { return Ok(()) };
-        if schema::skip(schema, body, version).is_err() {
-            return Ok(());
-        }
+        let declared = schema.split_version(bytes).ok().map(|(version, _)| version);
+        let body = bytes.get(size_of::<i16>()..).unwrap_or_default();
+        let decodes = |&version: &i16| schema::skip(schema, body, version).is_ok();
+        let Some(version) = declared.filter(decodes).or_else(|| fallback.filter(decodes)) else { return Ok(()) };
         let content = end - bytes.len();
         let length = self.length(start, content);
         let place = self.draft.place_of(content);

@@ -7,12 +7,14 @@ use crate::support::values;
 use crate::support::vectors;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::Message;
+use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka_view::messages::fetch::{FetchResponse, FetchResponseView, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::{RequestHeader, ResponseHeader};
+use kafka_view::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use kafka_view::messages::produce::NodeEndpoint;
-use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
+use kafka_view::rewrite::{Array, ChunkedRewrite, Editor, Field, Piece, RewriteError, Rewriter};
 use kafka_view::schema::{Entity, MessageKind, Select, Value};
-use kafka_view::{ApiKey, Decode, Encode, EncodeErrorKind, Window};
+use kafka_view::{ApiKey, Decode, Encode, EncodeErrorKind, Str, Window};
 use proptest::prelude::*;
 
 /// A body of any message: a message, a version and its bytes.
@@ -170,7 +172,7 @@ proptest! {
 }
 
 /// Rewrites a frame that arrives in chunks of this size, through a window of this capacity. Checks that the length in front is right, and
-/// that nothing changes if bytes that pass go without the window.
+/// that nothing changes if the header is only peeked, and bytes that pass go without the window.
 fn in_chunks<F: FnMut(&mut Field<'_, '_>)>(
     rewriter: &mut Rewriter<F>,
     frame: &[u8],
@@ -200,7 +202,7 @@ fn in_chunks_with<F: FnMut(&mut Field<'_, '_>)>(
         window.filled(n);
     };
     let mut rewrite = loop {
-        let start = window.unread();
+        let start = if without_window { frame } else { window.unread() };
         let rewrite = match response {
             Some((api_key, version)) => ChunkedRewrite::response(api_key, version, start, 1 << 30),
             None => ChunkedRewrite::request(start, 1 << 30),
@@ -270,6 +272,12 @@ fn chunks_give_the_same_frames() {
             false => rewriter.response(api_key, version, &content, &mut whole),
         };
         let expected = len.unwrap().map_or(&bytes[..], |len| &whole[..len]);
+        let mut appended = b"before".to_vec();
+        let appended_len = match is_request {
+            true => rewriter.append_request(&content, &mut appended),
+            false => rewriter.append_response(api_key, version, &content, &mut appended),
+        };
+        assert_eq!((appended_len, appended), (len, [b"before", &whole[..len.unwrap().unwrap_or(0)]].concat()));
         let response = (!is_request).then_some((api_key, version));
         for (capacity, chunk) in
             [(bytes.len(), usize::MAX), (bytes.len(), 1), (header.len() + 60, 7), (header.len() + 30, 999)]
@@ -347,5 +355,91 @@ fn addresses_at_the_end_change_within_the_length() {
             let found = in_chunks(&mut rewriter, &bytes, Some((ApiKey::FETCH, 17)), (200, 64)).unwrap_err();
             assert_eq!(found, expected.shifted(4).into(), "{cut}");
         }
+    }
+}
+
+#[test]
+fn nothing_is_sent_before_it_is_in_the_window() {
+    let topics = vec![FetchableTopicResponse::default(); 20];
+    let mut bytes = Vec::new();
+    frame::append_response(&FetchResponse { responses: topics[..].into(), ..Default::default() }, 17, 1, &mut bytes)
+        .unwrap();
+    for entity in [Entity::Host, Entity::GroupId] {
+        let mut rewriter = Rewriter::new(&[entity], |_| {});
+        let mut rewrite = ChunkedRewrite::response(ApiKey::FETCH, 17, &bytes, 1000).unwrap();
+        assert_eq!(rewrite.next(&mut rewriter, &mut Window::new(&mut [0; 64]), &mut []), Ok(Piece::More));
+        assert_eq!(rewrite.left(), bytes.len());
+        for chunk in 1..12 {
+            assert_eq!(in_chunks(&mut rewriter, &bytes, Some((ApiKey::FETCH, 17)), (64, chunk)).unwrap(), bytes);
+        }
+    }
+}
+
+fn heartbeat(names: &[Str<'_>]) -> Vec<u8> {
+    let (subscribed_topic_names, subscribed_topic_regex) = (Some(names.into()), Some("r".into()));
+    encoded(&ConsumerGroupHeartbeatRequest { subscribed_topic_names, subscribed_topic_regex, ..Default::default() }, 1)
+}
+
+#[test]
+fn an_error_survives_a_shorter_count() {
+    for len in [126, 127, 128, 16_383] {
+        let mut names = vec![Str::from("t"); len];
+        (names[0], names[len - 1]) = ("first".into(), "last".into());
+        let mut rewriter = Rewriter::new(&[Entity::TopicName, Entity::TopicPattern], |field| match field.value() {
+            Value::String(name) if name == "first" => field.remove_element(),
+            Value::String(name) if name == "last" => field.replace(Value::Null),
+            Value::String(name) if name == "r" => field.replace("other"),
+            _ => {}
+        });
+        let mut out = b"before".to_vec();
+        let result = rewriter.append_message(ConsumerGroupHeartbeatRequest::SCHEMA, 1, &heartbeat(&names), &mut out);
+        let Err(RewriteError::Encode(error)) = result else { panic!("{len}: {result:?}") };
+        let offset = heartbeat(&names[1..]).windows(5).position(|bytes| bytes == b"\x05last").unwrap();
+        assert_eq!(
+            (error.kind, error.offset as usize, &out[..]),
+            (EncodeErrorKind::NullNotInVersion, offset, &b"before"[..])
+        );
+    }
+}
+
+#[test]
+fn appending_calls_the_editor_once() {
+    struct Drains {
+        names: Vec<Str<'static>>,
+        fields: usize,
+    }
+    impl Editor for Drains {
+        fn field(&mut self, _: &mut Field<'_, '_>) {
+            self.fields += 1;
+        }
+        fn end_of_array(&mut self, array: &mut Array<'_, '_>) {
+            self.names.drain(..).for_each(|name| array.push(&name));
+        }
+    }
+    // With one byte per name, the buffer is full at every possible moment, also when the count gets longer.
+    for len in (2..400).chain([20_000]) {
+        let names = vec![Str::from(""); len];
+        let mut rewriter =
+            Rewriter::with_editor(&[Entity::TopicName], Drains { names: names[1..].to_vec(), fields: 0 });
+        let mut out = Vec::new();
+        let result =
+            rewriter.append_message(ConsumerGroupHeartbeatRequest::SCHEMA, 1, &heartbeat(&names[..1]), &mut out);
+        assert_eq!((result, rewriter.editor().fields), (Ok(Some(out.len())), 1), "{len}");
+        assert_eq!(out, heartbeat(&names));
+    }
+}
+
+#[test]
+fn subscriptions_fall_back_to_version_0() {
+    for declared in [-1_i16, 0, 1, 3, 99] {
+        let join = |topic: &[u8]| {
+            let metadata =
+                [&declared.to_be_bytes()[..], &[0, 0, 0, 1, 0, topic.len() as u8], topic, &[0xff; 4], b"?"].concat();
+            let protocols = [JoinGroupRequestProtocol { metadata: &metadata, ..Default::default() }];
+            encoded(&JoinGroupRequest { protocols: (&protocols).into(), ..Default::default() }, 5)
+        };
+        let mut rewriter = Rewriter::new(&[Entity::TopicName], |field| field.replace("tenant.t"));
+        let message = Message::from_name("JoinGroupRequest").unwrap();
+        assert_eq!(rewrite(&mut rewriter, message, 5, &join(b"t")), Ok(Some(join(b"tenant.t"))), "{declared}");
     }
 }

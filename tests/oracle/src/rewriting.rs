@@ -105,7 +105,9 @@ fn expected(original: &Input) -> BTreeMap<String, Json> {
 fn embedded(entity: Entity, bytes: &[u8]) -> Option<Vec<u8>> {
     let name = if entity == EMBEDDED[0] { "ConsumerProtocolSubscription" } else { "ConsumerProtocolAssignment" };
     let message = Message::from_name(name)?;
-    let (version, body) = message.schema().split_version(bytes).ok()?;
-    kafka_view::schema::skip(message.schema(), body, version).ok()?;
+    let declared = message.schema().split_version(bytes).ok().map(|(version, _)| version);
+    let mut versions = declared.into_iter().chain((entity == EMBEDDED[0]).then_some(0));
+    let body = bytes.get(2..)?;
+    let version = versions.find(|&version| kafka_view::schema::skip(message.schema(), body, version).is_ok())?;
     Some([&bytes[..bytes.len() - body.len()], &changed(message, version, body)].concat())
 }

@@ -128,7 +128,8 @@ fn embedded(entity: Entity, bytes: &[u8]) -> Option<(Message, i16, usize)> {
     })?;
     let (version, body) = bytes.split_first_chunk()?;
     let version = i16::from_be_bytes(*version).min(*message.schema().versions().end());
-    schema::skip(message.schema(), body, version).ok().map(|len| (message, version, len))
+    let read = |version| schema::skip(message.schema(), body, version).ok().map(|len| (message, version, len));
+    read(version).or_else(|| read(0).filter(|_| entity == Entity::ConsumerSubscription))
 }
 
 /// Changes a body by its tree. A name to be left out that is in no array is an error.
@@ -231,6 +232,24 @@ fn check_names(message: Message, version: i16, bytes: &[u8], of: &[Entity]) -> b
         });
         let stripped = rewrite(&mut strips, message, version, prefixed).unwrap().unwrap();
         assert_eq!(shortest(&stripped), hex::encode(&original), "{}", context());
+
+        // One invalid change is an error, although the lengths around it shrink and the following fields are replaced.
+        let (mut index, invalid) = (0, bytes.len() % seen);
+        let mut breaks = Rewriter::new(&ENTITIES, |field| {
+            match field.value() {
+                _ if index == invalid => field.replace(true),
+                Value::String(_) => field.replace(""),
+                Value::Bytes(_) => {}
+                value => field.replace(value),
+            }
+            index += 1;
+        });
+        let result = rewrite(&mut breaks, message, version, prefixed);
+        assert!(
+            matches!(result, Err(RewriteError::Encode(EncodeError { kind: EncodeErrorKind::WrongType, .. }))),
+            "{result:?}: {}",
+            context()
+        );
     }
 
     // Some elements are left out.
