@@ -15,7 +15,7 @@ use crate::error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, F
 use crate::message::append_encoded;
 use crate::message::{Decode, Encode, Request, Response};
 use crate::messages::api_versions::ApiVersionsResponseView;
-use crate::messages::header::{PlainRequestHeader, RequestPreamble, ResponseHeader, ResponseHeaderView};
+use crate::messages::header::{PlainRequestHeader, RequestHeader, RequestPreamble, ResponseHeader, ResponseHeaderView};
 use crate::schema::Schema;
 use crate::window::fill;
 use crate::wire::{Pieces, Str, Writer};
@@ -192,6 +192,51 @@ pub fn append_request(
     out: &mut Vec<u8>,
 ) -> Result<usize, EncodeError> {
     append_encoded(out, |buf| encode_request(request, version, correlation_id, client_id, buf))
+}
+
+/// Writes a request as [`encode_request`] does, but with this header, including its tagged fields. The
+/// version of the request is the one in the header. A proxy uses it to forward a request that it has decoded and changed.
+///
+/// ```
+/// use kafka_view::messages::{header::RequestHeaderView, heartbeat::*};
+/// use kafka_view::{Decode, frame};
+///
+/// let (header, body) = RequestHeaderView::split(b"\0\x0c\0\0\0\0\0\x07\0\x02me\0\x01g\0\0\0\x01\0\0")?;
+/// let (request, _) = HeartbeatRequestView::decode_prefix(body, header.request_api_version)?;
+/// let changed = HeartbeatRequest { group_id: "new".into(), ..request.into() };
+/// let mut buf = [0; 64];
+/// let n = frame::encode_request_with_header(&changed, &header.into(), &mut buf)?;
+/// assert_eq!(buf[..n], *b"\0\0\0\x17\0\x0c\0\0\0\0\0\x07\0\x02me\0\x03new\0\0\0\x01\0\0");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// # Errors
+/// The errors of [`encode_request`], and [`WrongType`](EncodeErrorKind::WrongType) if the header names another API.
+pub fn encode_request_with_header<R: Request>(
+    request: &R,
+    header: &RequestHeader<'_>,
+    buf: &mut [u8],
+) -> Result<usize, EncodeError> {
+    if header.request_api_key != R::API_KEY {
+        return Err(EncodeError { kind: EncodeErrorKind::WrongType, field: FieldId::default(), offset: 0 });
+    }
+    let version = header.request_api_version;
+    let header_version = R::API_KEY.request_header_version(version).ok_or(EncodeError::unsupported_version())?;
+    encode(header, header_version, request, version, buf)
+}
+
+/// Appends a request with this header to `out`, and returns its length. After an error, `out` is unchanged.
+///
+/// # Errors
+/// The errors of [`encode_request_with_header`], except for a buffer that is too small.
+#[cfg(feature = "alloc")]
+#[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+pub fn append_request_with_header(
+    request: &impl Request,
+    header: &RequestHeader<'_>,
+    out: &mut Vec<u8>,
+) -> Result<usize, EncodeError> {
+    append_encoded(out, |buf| encode_request_with_header(request, header, buf))
 }
 
 /// The number of bytes that [`encode_request`] writes.

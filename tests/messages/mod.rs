@@ -3,6 +3,8 @@
 mod chunks;
 mod clients;
 mod entities;
+mod headers;
+mod padding;
 mod error_codes;
 mod facts;
 mod inputs;
