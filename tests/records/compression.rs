@@ -372,10 +372,11 @@ fn a_million_changes_each() {
     }
 }
 
-/// Writes seeds for the codecs' fuzz targets into the folder `KAFKA_VIEW_SEEDS`, if that is set.
+/// Writes seeds for the codecs' fuzz targets into the folder `KAFKA_VIEW_SEEDS`.
 #[test]
+#[ignore = "needs KAFKA_VIEW_SEEDS"]
 fn fuzz_seeds() {
-    let Some(folder) = std::env::var_os("KAFKA_VIEW_SEEDS").map(PathBuf::from) else { return };
+    let folder = PathBuf::from(std::env::var_os("KAFKA_VIEW_SEEDS").expect("KAFKA_VIEW_SEEDS names a folder"));
     for (i, way) in ways().iter().enumerate() {
         let folder = folder.join(way.codec.to_string());
         std::fs::create_dir_all(&folder).unwrap();
