@@ -235,6 +235,8 @@ impl ApiKey {
     /// The highest version that is both between `min` and `max`, as a broker lists them in its ApiVersions response, and
     /// supported by this crate. `None` if there is no such version, or if the API is unknown.
     ///
+    /// That version may drop topic names, so use [`Request::best_version`](crate::Request::best_version) to send a request.
+    ///
     /// ```
     /// use kafka_view::ApiKey;
     ///

@@ -13,28 +13,29 @@
 //! # let stream = b"\0\0\0\x29\0\0\0\x07\0\0\0\0\0\x02\x02g\x02\x02t\x02\0\0\0\x05\0\0\0\0\0\0\0\x2a\0\0\0\x01\x01\0\0\0\0\0\0\0\0";
 //! let (content, rest) = frame::split(stream, frame::FrameKind::Response, 100 << 20)?;
 //! let (correlation_id, response) = frame::decode_response::<OffsetFetchRequest>(content, 9)?;
-//! for group in response.groups {
-//!     for topic in group.topics {
-//!         for partition in topic.partitions {
-//!             println!("{} {} {}: {}", group.group_id, topic.name, partition.partition_index, partition.committed_offset);
-//! #           assert_eq!((correlation_id, partition.committed_offset, rest.len()), (7, 42, 0));
-//!         }
+//! for committed in response.committed_offsets() {
+//!     let committed = committed?; // the request or the group may have failed
+//!     match committed.offset? {
+//!         Some(offset) => println!("partition {} resumes at {offset}", committed.partition_index),
+//!         None => println!("partition {} has no offset", committed.partition_index),
 //!     }
+//! #   assert_eq!((correlation_id, committed.offset, rest.len()), (7, Ok(Some(42)), 0));
 //! }
-//! # Ok::<(), kafka_view::DecodeError>(())
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! To send a request, fill a plain struct and encode it as a frame:
+//! A request is a plain struct. Build it, choose one of the broker's versions, and encode it as a frame:
 //!
 //! ```
-//! use kafka_view::{frame, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
+//! use kafka_view::{Request, frame, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
 //!
-//! let groups = [OffsetFetchRequestGroup { group_id: "g".into(), topics: None, ..Default::default() }];
-//! let request = OffsetFetchRequest { groups: (&groups).into(), ..Default::default() };
+//! let groups = [OffsetFetchRequestGroup::all_topics("g")];
+//! let request = OffsetFetchRequest::new(&groups);
+//! let version = request.best_version(1..=10)?; // 9, the last one with topic names
 //! let mut buf = [0; 64];
-//! let n = frame::encode_request(&request, 9, 7, Some("me".into()), &mut buf)?;
-//! assert_eq!(buf[..n], *b"\0\0\0\x19\0\x09\0\x09\0\0\0\x07\0\x02me\0\x02\x02g\0\xff\xff\xff\xff\0\0\0\0");
-//! # Ok::<(), kafka_view::EncodeError>(())
+//! let n = frame::encode_request(&request, version, 7, Some("me".into()), &mut buf)?;
+//! assert_eq!(buf[..n], *b"\0\0\0\x19\0\x09\0\x09\0\0\0\x07\0\x02me\0\x02\x02g\0\xff\xff\xff\xff\0\0\x01\0");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
 //! # Where to find what
@@ -43,6 +44,8 @@
 //! |---|---|
 //! | decode or encode a message | [`messages`], one module per API |
 //! | send a [`Request`] and decode its response | [`frame`] |
+//! | choose the version of a request | [`Request::best_version`] |
+//! | read and acknowledge the records of a share group | [`share`] |
 //! | send records without copying them | [`frame::request_pieces`] |
 //! | change names, IDs and addresses in any message on its way | [`rewrite`] |
 //! | change a field of one message and pass on the rest | [`Items`] |
@@ -62,7 +65,7 @@
 //!
 //! # Features
 //!
-//! All features are off by default and additive.
+//! All features are additive. Only `storage` is on by default; without it the crate builds faster.
 //!
 //! | feature | effect |
 //! |---|---|
@@ -94,6 +97,7 @@
 //! | [`frame::request_pieces`] | two passes over everything but the records |
 //! | [`records`] | one pass, and another for a checksum |
 //! | [`compression`] | linear in input and output; the output has a limit |
+//! | [`share`] | as [`records`], and each acknowledgement looks at no more than `N` ranges, whatever their width |
 //! | [`in_flight`] | each response looks at the requests in flight, at most `N` |
 //! | [`records::ReadCommitted`] | each transactional batch looks at the aborted transactions |
 
@@ -129,6 +133,7 @@ mod show;
 #[macro_use]
 mod message;
 mod api_key;
+mod broker_error;
 mod checksum;
 mod codec;
 pub mod compression;
@@ -145,6 +150,7 @@ mod read_error;
 pub mod records;
 pub mod rewrite;
 pub mod schema;
+pub mod share;
 #[cfg(all(feature = "storage", not(test)))] // unit tests have few messages: see messages.rs
 #[cfg_attr(docsrs, doc(cfg(feature = "storage")))]
 pub mod storage;
@@ -153,11 +159,12 @@ mod window;
 mod wire;
 
 pub use api_key::ApiKey;
+pub use broker_error::{BrokerError, ErrorScope};
 pub use error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, FieldId};
 pub use error_code::{ErrorAction, ErrorCode};
 pub use events::{ChunkedEvents, Events};
 pub use message::{
-    Decode, Encode, NamedDecodeError, NamedEncodeError, Part, Request, Response, Visit, Visitor, WithLifetime,
+    Decode, Encode, NamedDecodeError, NamedEncodeError, Part, Request, Response, VersionError, Visit, Visitor, WithLifetime,
 };
 pub use read_error::ReadError;
 pub use schema::{Names, Schema};

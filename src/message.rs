@@ -7,7 +7,7 @@
 //! ```text
 //! message! {
 //!     /// What the message is for.
-//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker {
+//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker [; topics METHOD] {
 //!         /// What the field means.
 //!         KafkaName rust_name: TYPE [nullable[(VERSIONS)]] [@(VERSIONS)] [= DEFAULT]
 //!             [, has_records] [, ignorable] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
@@ -22,6 +22,8 @@
 //!
 //! - `request` may also be `response`, `header` or `data`. A request and its response are in one module, which makes them a
 //!   pair ([`Request`]).
+//! - `topics` is for a request that drops topic names or IDs in some versions. The method says whether a version still
+//!   identifies every topic of a value, for [`Request::best_version`].
 //! - `flexible none` is a message without flexible versions.
 //! - VERSIONS are `1..`, `..=7` or `2..=7`. A field without them is in all versions of the message.
 //! - A TYPE is one of Kafka's: `bool`, `int8`, `int16`, `int32`, `int64`, `uint16`, `uint32`, `float64`, `uuid`,
@@ -41,11 +43,14 @@ mod named_error;
 mod part;
 #[cfg(test)]
 mod tests;
+mod version;
 mod visitor;
 
 pub use named_error::{NamedDecodeError, NamedEncodeError};
 pub(crate) use part::{CHUNKED, IN_PARTS, PartEnd, PartReader, WHOLE};
 pub use part::{MessageStruct, Part, ReadEvent, StructId};
+pub use version::VersionError;
+pub(crate) use version::is_identified;
 pub(crate) use visitor::Fields;
 pub use visitor::{FieldValue, Visit, Visitor};
 
@@ -56,6 +61,7 @@ use crate::wire::{Pieces, Read, Write};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
 use core::fmt;
+use core::ops::RangeInclusive;
 
 /// What the code of a declared struct uses.
 pub(crate) mod emitted {
@@ -219,6 +225,46 @@ pub trait Request: Encode {
     type Response<'a>: Decode<'a, Value: Response> + WithLifetime;
     /// The API.
     const API_KEY: ApiKey;
+
+    /// Returns the highest of a broker's versions that can hold this request and keeps what identifies its topics.
+    ///
+    /// Newer versions of Produce, Fetch, OffsetFetch and others have a topic ID in place of the name, and encoding drops
+    /// the one that the version lacks. An OffsetFetch for all topics gets a version whose response has their names.
+    ///
+    /// ```
+    /// use kafka_view::messages::produce::{ProduceRequest, TopicProduceData};
+    /// use kafka_view::{Request, Uuid};
+    ///
+    /// let by_name = TopicProduceData { name: "orders".into(), ..Default::default() };
+    /// assert_eq!(ProduceRequest::new(&[by_name]).best_version(3..=13), Ok(12));
+    /// let with_id = TopicProduceData { topic_id: Uuid([7; 16]), ..by_name };
+    /// assert_eq!(ProduceRequest::new(&[with_id]).best_version(3..=13), Ok(13));
+    /// ```
+    ///
+    /// Each version that it tries takes a pass over the request, without its records. It does not see the topics of an
+    /// `Array::encode_with`, which exist only while they are encoded.
+    ///
+    /// # Errors
+    /// Why no version fits.
+    fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
+        let known = Self::SCHEMA.versions();
+        let (min, max) = (*supported.start().max(known.start()), *supported.end().min(known.end()));
+        let mut failure = if min > max { VersionError::Unsupported } else { VersionError::TopicLost };
+        for version in (min..max.saturating_add(1)).rev().filter(|version| self.keeps_topics(*version)) {
+            match (self.encoded_len(version), failure) {
+                (Ok(_), _) => return Ok(version),
+                (Err(error), VersionError::TopicLost) => failure = VersionError::Encode(error),
+                (Err(_), _) => {}
+            }
+        }
+        Err(failure)
+    }
+
+    /// Whether a version identifies every topic of this request.
+    #[doc(hidden)]
+    fn keeps_topics(&self, _version: i16) -> bool {
+        true
+    }
 }
 
 /// A response, which knows its API. Every value of a response implements it.

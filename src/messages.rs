@@ -3,6 +3,9 @@
 //! Every message has two types: `XView<'a>` is decoded bytes, and `X<'a>` is what you encode. Nested structs are in the
 //! same module. [`Message`] is for code that only knows at run time which message it has.
 //!
+//! `Default` has the defaults of Kafka's schemas, which often do not suit a client: a default Produce request gets no
+//! response. Where a request has a constructor, start from that: `ProduceRequest { acks: 1, ..ProduceRequest::new(&topics) }`.
+//!
 //! The last line of a field's docs has Kafka's name, the type, and the versions with the field. In other versions, decoding
 //! returns the default, which is zero, false or empty if the line names no other. Encoding leaves the field out there: the
 //! line says whether it ignores the value, or fails with
@@ -214,6 +217,7 @@ messages! {
     fetch: FetchRequestView, FetchResponseView;
     find_coordinator: FindCoordinatorRequestView, FindCoordinatorResponseView;
     api_versions: ApiVersionsRequestView, ApiVersionsResponseView;
+    share_fetch: ShareFetchRequestView, ShareFetchResponseView;
     consumer_protocol_assignment: ConsumerProtocolAssignmentView;
     consumer_protocol_subscription: ConsumerProtocolSubscriptionView;
     control_record: ControlRecordTypeSchemaView, EndTxnMarkerView;

@@ -73,6 +73,9 @@ type Halt = window::Halt<ReadError>;
 /// # Ok::<(), kafka_view::ReadError>(())
 /// ```
 ///
+/// This prints every record in the response. A share consumer passes the events to a
+/// [`ChunkedAcquired`](crate::share::ChunkedAcquired), which finds the ones that it may process.
+///
 /// # Events
 ///
 /// The events and errors are the same as with [`Events`](super::Events), regardless of the chunks, except that a struct is also

@@ -11,14 +11,14 @@
 macro_rules! message {
     ($(#[doc = $about:literal])* $kind:ident $name:ident, $view:ident, $event:ident :
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
-        $(, listeners $($listener:ident)+)? { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
+        $(, listeners $($listener:ident)+)? $(; topics $check:ident)? { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
      $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? { $($sfields:tt)* }
         $(tagged { $($stagged:tt)* })? )*
      $( uses $uname:ident, $uview:ident; )*) => {
         message_struct! { [$($about)*] $name, $view { $($fields)* $($($tagged)*)? } }
         $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
-        message_pair! { $kind $name, $view $(, $key)? }
+        message_pair! { $kind $name, $view $(, $key)? $(, $check)? }
 
         const _: () = {
             use $crate::message::{Decode, Encode, MessageStruct, StructId, WithLifetime};
@@ -57,10 +57,11 @@ macro_rules! message {
 
 /// Makes the request and the response of a module a pair.
 macro_rules! message_pair {
-    (request $name:ident, $view:ident, $key:literal) => {
+    (request $name:ident, $view:ident, $key:literal $(, $check:ident)?) => {
         impl $crate::message::Request for $name<'_> {
             type Response<'a> = Response<'a>;
             const API_KEY: $crate::ApiKey = $crate::ApiKey($key);
+            $( fn keeps_topics(&self, version: i16) -> bool { self.$check(version) } )?
         }
     };
     (response $name:ident, $view:ident, $key:literal) => {

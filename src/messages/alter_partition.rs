@@ -1,10 +1,12 @@
 //! AlterPartition: changes the in-sync replicas of a partition (KIP-497).
 
+use crate::message::is_identified;
+
 message! {
     /// Changes the in-sync replicas of partitions; their leader sends it to the controller (KIP-497). Version 2
     /// replaces topic names with topic IDs (KIP-841). Version 3 adds the broker epochs of the replicas (KIP-903).
     request AlterPartitionRequest, AlterPartitionRequestView, AlterPartitionRequestEvent:
-        key 56, versions 0..=3, flexible 0.., listeners controller {
+        key 56, versions 0..=3, flexible 0.., listeners controller; topics identified_in {
         /// Broker ID of the leader.
         BrokerId    broker_id:    int32, entity(brokerId);
         /// The broker epoch, set at registration; a stale one is rejected.
@@ -82,5 +84,11 @@ message! {
         LeaderRecoveryState leader_recovery_state: int8 @(1..), ignorable;
         /// The partition epoch, for the next change.
         PartitionEpoch      partition_epoch:       int32;
+    }
+}
+
+impl AlterPartitionRequest<'_> {
+    fn identified_in(&self, version: i16) -> bool {
+        self.topics.iter().all(|topic| is_identified(topic.topic_name, topic.topic_id, version >= 2))
     }
 }

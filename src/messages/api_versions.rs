@@ -51,7 +51,7 @@
 //! # Ok::<(), EncodeError>(())
 //! ```
 
-use crate::{ApiKey, Decode, DecodeError, ErrorCode, TaggedFields};
+use crate::{ApiKey, Decode, DecodeError, ErrorCode, Request, Str, TaggedFields, VersionError};
 
 message! {
     /// Lists the versions of each API that a broker supports (KIP-35).
@@ -120,20 +120,34 @@ message! {
     }
 }
 
+impl<'a> ApiVersionsRequest<'a> {
+    /// Names the client software. Both strings consist of letters and digits, with `.` and `-` between them.
+    ///
+    /// The default has empty strings, which the broker refuses from version 3.
+    #[must_use]
+    pub fn new(software_name: impl Into<Str<'a>>, software_version: impl Into<Str<'a>>) -> Self {
+        Self {
+            client_software_name: software_name.into(),
+            client_software_version: software_version.into(),
+            ..Default::default()
+        }
+    }
+}
+
 impl<'a> ApiVersionView<'a> {
     /// This API with the versions that both the broker and this crate support. `None` if there are none.
     ///
     /// The [module](self) shows how a proxy uses it.
     #[must_use]
     pub fn narrowed(&self) -> Option<ApiVersion<'a>> {
-        let (min_version, max_version) =
-            self.api_key.common_versions(self.min_version, self.max_version)?.into_inner();
+        let (min_version, max_version) = self.api_key.common_versions(self.min_version, self.max_version)?.into_inner();
         Some(ApiVersion { min_version, max_version, ..(*self).into() })
     }
 
     /// The highest version of this API that both the broker and this crate support. `None` if there is none.
+    /// That version may drop topic names, so use [`Request::best_version`] to send a request.
     ///
-    /// A client can therefore read the response one API at a time:
+    /// A program can read the response one API at a time:
     ///
     /// ```
     /// use kafka_view::messages::api_versions::{ApiVersionsResponseEvent, ApiVersionsResponseView};
@@ -175,7 +189,17 @@ impl ApiVersionsResponse<'static> {
 }
 
 impl<'a> ApiVersionsResponseView<'a> {
-    /// Returns the highest version of an API that both the broker and this crate support.
+    /// Returns the version in which to send `request` to this broker: see [`Request::best_version`].
+    ///
+    /// # Errors
+    /// Why no version fits. [`Unsupported`](VersionError::Unsupported) if the broker lacks the API.
+    pub fn version_for<R: Request>(&self, request: &R) -> Result<i16, VersionError> {
+        let api = self.api_keys.iter().find(|api| api.api_key == R::API_KEY).ok_or(VersionError::Unsupported)?;
+        request.best_version(api.min_version..=api.max_version)
+    }
+
+    /// Returns the highest version of an API that both the broker and this crate support. That version may drop topic
+    /// names, so use [`version_for`](Self::version_for) to send a request.
     ///
     /// Returns `None` if they have no version in common, or if either does not know the API.
     ///

@@ -1,5 +1,7 @@
 //! CreatePartitions: adds partitions to topics (KIP-195).
 
+use crate::{Items, Str};
+
 message! {
     /// Adds partitions to existing topics (KIP-195). Since version 3, a quota may reject the request (KIP-599).
     request CreatePartitionsRequest, CreatePartitionsRequestView, CreatePartitionsRequestEvent:
@@ -44,5 +46,25 @@ message! {
         ErrorCode    error_code:    error_code;
         /// The error as text; null if there is none.
         ErrorMessage error_message: string nullable = null, our_entity(errorMessage);
+    }
+}
+
+impl<'a> CreatePartitionsRequest<'a> {
+    /// A request that waits up to 30 seconds.
+    ///
+    /// The default timeout is 0, which leaves the broker no time to finish.
+    #[must_use]
+    pub fn new(topics: impl Into<Items<'a, CreatePartitionsTopic<'a>, CreatePartitionsTopicView<'a>>>) -> Self {
+        Self { topics: topics.into(), timeout_ms: 30_000, ..Default::default() }
+    }
+}
+
+impl<'a> CreatePartitionsTopic<'a> {
+    /// Grows a topic to `count` partitions, on brokers that the controller chooses.
+    ///
+    /// The default has an empty list of assignments, which the controller refuses.
+    #[must_use]
+    pub fn new(name: impl Into<Str<'a>>, count: i32) -> Self {
+        Self { name: name.into(), count, assignments: None, ..Default::default() }
     }
 }

@@ -1,5 +1,7 @@
 //! DeleteRecords: deletes the oldest records of partitions (KIP-107).
 
+use crate::Items;
+
 message! {
     /// Deletes all records before an offset, by moving the log start offset (KIP-107).
     request DeleteRecordsRequest, DeleteRecordsRequestView, DeleteRecordsRequestEvent:
@@ -49,5 +51,15 @@ message! {
         LowWatermark   low_watermark:   int64;
         /// The error for this partition.
         ErrorCode      error_code:      error_code;
+    }
+}
+
+impl<'a> DeleteRecordsRequest<'a> {
+    /// A request that waits up to 30 seconds for the replicas.
+    ///
+    /// The default timeout is 0, which leaves the broker no time to finish.
+    #[must_use]
+    pub fn new(topics: impl Into<Items<'a, DeleteRecordsTopic<'a>, DeleteRecordsTopicView<'a>>>) -> Self {
+        Self { topics: topics.into(), timeout_ms: 30_000, ..Default::default() }
     }
 }

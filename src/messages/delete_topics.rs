@@ -1,10 +1,12 @@
 //! DeleteTopics: deletes topics (KIP-4).
 
+use crate::{Items, Str};
+
 message! {
     /// Deletes topics, with all their records (KIP-4). Since version 5, a quota may reject the request (KIP-599). Since
     /// version 6, topics can be identified by topic ID (KIP-516).
     request DeleteTopicsRequest, DeleteTopicsRequestView, DeleteTopicsRequestEvent:
-        key 20, versions 0..=6, flexible 4.., listeners broker controller {
+        key 20, versions 0..=6, flexible 4.., listeners broker controller; topics identified_in {
         /// The topics, each by name or by ID (KIP-516).
         Topics     topics:      [DeleteTopicState, DeleteTopicStateView] @(6..);
         /// The topic names; replaced by `topics` in version 6.
@@ -40,5 +42,19 @@ message! {
         ErrorCode    error_code:    error_code;
         /// The error as text; null if there is none.
         ErrorMessage error_message: string nullable @(5..) = null, ignorable, our_entity(errorMessage);
+    }
+}
+
+impl<'a> DeleteTopicsRequest<'a> {
+    /// Deletes topics by name, and waits up to 30 seconds. For versions up to 5.
+    ///
+    /// The default timeout is 0, which leaves the broker no time to finish.
+    #[must_use]
+    pub fn new(names: impl Into<Items<'a, Str<'a>>>) -> Self {
+        Self { topic_names: names.into(), timeout_ms: 30_000, ..Default::default() }
+    }
+
+    fn identified_in(&self, version: i16) -> bool {
+        version <= 5 || self.topics.len() >= self.topic_names.len()
     }
 }

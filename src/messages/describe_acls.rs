@@ -62,3 +62,23 @@ message! {
         PermissionType permission_type: int8;
     }
 }
+
+impl DescribeAclsRequest<'_> {
+    /// Matches every ACL; set fields to narrow it. Needs version 1.
+    ///
+    /// The default has empty filters, which match only empty names, and types that the broker refuses.
+    #[must_use]
+    pub fn all() -> Self {
+        const ANY: i8 = 1;
+        Self {
+            resource_type_filter: ANY,
+            resource_name_filter: None,
+            pattern_type_filter: ANY,
+            principal_filter: None,
+            host_filter: None,
+            operation: ANY,
+            permission_type: ANY,
+            ..Default::default()
+        }
+    }
+}

@@ -59,3 +59,11 @@ message! {
         PrincipalName principal_name: string;
     }
 }
+
+impl DescribeDelegationTokenRequest<'_> {
+    /// Asks for all tokens that the user may see. The default asks for none.
+    #[must_use]
+    pub fn all_owners() -> Self {
+        Self { owners: None, ..Default::default() }
+    }
+}

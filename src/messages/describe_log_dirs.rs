@@ -61,3 +61,11 @@ message! {
         IsFutureKey    is_future_key:   bool;
     }
 }
+
+impl DescribeLogDirsRequest<'_> {
+    /// Asks for all topics. The default asks for none.
+    #[must_use]
+    pub fn all_topics() -> Self {
+        Self { topics: None, ..Default::default() }
+    }
+}

@@ -1,5 +1,7 @@
 //! DescribeShareGroupOffsets: returns the start offsets of share groups (KIP-932).
 
+use crate::Str;
+
 message! {
     /// Returns the start offsets of one or more share groups (KIP-932).
     request DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestView,
@@ -71,5 +73,13 @@ message! {
         ErrorCode      error_code:      error_code;
         /// The error as text; null if there is none.
         ErrorMessage   error_message:   string nullable = null, our_entity(errorMessage);
+    }
+}
+
+impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
+    /// Asks for all offsets of a group. The default asks for none.
+    #[must_use]
+    pub fn all_topics(group_id: impl Into<Str<'a>>) -> Self {
+        Self { group_id: group_id.into(), topics: None, ..Default::default() }
     }
 }

@@ -49,3 +49,11 @@ message! {
         ErrorMessage error_message: string nullable, our_entity(errorMessage);
     }
 }
+
+impl ElectLeadersRequest<'_> {
+    /// Elects the preferred leader of every partition. The default elects none.
+    #[must_use]
+    pub fn all_partitions() -> Self {
+        Self { topic_partitions: None, ..Default::default() }
+    }
+}

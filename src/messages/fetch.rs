@@ -2,11 +2,14 @@
 
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
+use crate::Items;
+use crate::message::is_identified;
+
 message! {
     /// Fetches records, for consumers, followers and replicas of the metadata log. Version 7 adds sessions, in which
     /// only changes are sent (KIP-227). Version 13 replaces topic names with topic IDs (KIP-516).
     request FetchRequest, FetchRequestView, FetchRequestEvent:
-        key 1, versions 0..=18, flexible 12.., listeners broker controller {
+        key 1, versions 0..=18, flexible 12.., listeners broker controller; topics identified_in {
         /// Broker ID of the follower; -1 for a consumer. Replaced by `replica_state` in version 15.
         ReplicaId           replica_id:            int32 @(..=14) = -1, entity(brokerId);
         /// How long to wait for `min_bytes`, in milliseconds.
@@ -165,4 +168,51 @@ message! {
         FirstOffset first_offset: int64;
     }
     uses NodeEndpoint, NodeEndpointView;
+}
+
+impl<'a> FetchRequest<'a> {
+    /// A consumer's request, without a session. It waits up to 500 ms for a record, and asks for at most 50 MiB.
+    ///
+    /// The default does not wait, so a loop around it spins.
+    #[must_use]
+    pub fn new(
+        isolation_level: IsolationLevel,
+        topics: impl Into<Items<'a, FetchTopic<'a>, FetchTopicView<'a>>>,
+    ) -> Self {
+        Self {
+            max_wait_ms: 500,
+            min_bytes: 1,
+            max_bytes: 50 << 20,
+            isolation_level: isolation_level.0,
+            topics: topics.into(),
+            ..Default::default()
+        }
+    }
+
+    fn identified_in(&self, version: i16) -> bool {
+        self.topics.iter().all(|topic| is_identified(topic.topic, topic.topic_id, version >= 13))
+            && self.forgotten_topics_data.iter().all(|topic| is_identified(topic.topic, topic.topic_id, version >= 13))
+    }
+}
+
+impl FetchPartition<'_> {
+    /// Asks for up to 1 MiB from `fetch_offset` on.
+    ///
+    /// With the default limit of 0 bytes, the whole response has at most one batch.
+    #[must_use]
+    pub fn new(partition: i32, fetch_offset: i64) -> Self {
+        Self { partition, fetch_offset, partition_max_bytes: 1 << 20, ..Default::default() }
+    }
+}
+
+/// How far a consumer reads while transactions are open (KIP-98).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct IsolationLevel(pub i8);
+
+impl IsolationLevel {
+    /// Up to the high watermark.
+    pub const READ_UNCOMMITTED: Self = Self(0);
+    /// Up to the last stable offset. Skip aborted batches with [`ReadCommitted`](crate::records::ReadCommitted).
+    pub const READ_COMMITTED: Self = Self(1);
 }

@@ -1,5 +1,7 @@
 //! FindCoordinator: finds the coordinator of a group or transactional ID.
 
+use crate::{BrokerError, ErrorCode, ErrorScope, Str};
+
 message! {
     /// Finds the coordinator of a group or, since version 1, of a transactional ID (KIP-98). Version 4 adds lookups of
     /// several keys at once (KIP-699), version 6 share coordinators (KIP-932).
@@ -49,3 +51,74 @@ message! {
         ErrorMessage error_message: string nullable, ignorable, our_entity(errorMessage);
     }
 }
+
+/// What a key identifies: the `key_type` of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct CoordinatorType(pub i8);
+
+impl CoordinatorType {
+    /// A group of any kind, including a share group.
+    pub const GROUP: Self = Self(0);
+    /// A transactional ID.
+    pub const TRANSACTION: Self = Self(1);
+    /// The state of a share-partition, which only brokers look up.
+    pub const SHARE: Self = Self(2);
+}
+
+impl<'a> FindCoordinatorRequest<'a> {
+    /// Looks up one key, in the field that `version` has for it.
+    #[must_use]
+    pub fn new(key_type: CoordinatorType, key: &'a Str<'a>, version: i16) -> Self {
+        let request = Self { key_type: key_type.0, ..Default::default() };
+        match version {
+            ..=3 => Self { key: *key, ..request },
+            _ => Self { coordinator_keys: core::slice::from_ref(key).into(), ..request },
+        }
+    }
+}
+
+impl<'a> FindCoordinatorResponseView<'a> {
+    /// The coordinator for a request with one key, in any version.
+    ///
+    /// Prefer this to the fields: from version 4, `error_code` and `node_id` read as `NONE` and 0 even after a failure.
+    ///
+    /// # Errors
+    /// The broker's error, or `COORDINATOR_NOT_AVAILABLE` if the response has no result.
+    pub fn coordinator(&self) -> Result<CoordinatorNode<'a>, BrokerError> {
+        let missing = BrokerError { code: ErrorCode::COORDINATOR_NOT_AVAILABLE, scope: ErrorScope::Coordinator };
+        self.results().next().map_or(Err(missing), |(_, result)| result)
+    }
+
+    /// Iterates over the keys, each with its coordinator or its error, in any version.
+    ///
+    /// Up to version 3 there is one result, and its key is `None`, because the response does not repeat it.
+    pub fn results(
+        &self,
+    ) -> impl Iterator<Item = (Option<Str<'a>>, Result<CoordinatorNode<'a>, BrokerError>)> + use<'a> {
+        let result = |code, node_id, host, port| {
+            ErrorScope::Coordinator.check(code).map(|()| CoordinatorNode { node_id, host, port })
+        };
+        let has_single = !self.error_code.is_ok() || !self.host.is_empty();
+        let single = has_single.then(|| (None, result(self.error_code, self.node_id, self.host, self.port)));
+        let batched = self
+            .coordinators
+            .iter()
+            .map(move |found| (Some(found.key), result(found.error_code, found.node_id, found.host, found.port)));
+        single.into_iter().chain(batched)
+    }
+}
+
+/// The broker that coordinates a key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CoordinatorNode<'a> {
+    /// The broker ID.
+    pub node_id: i32,
+    /// The host name.
+    pub host: Str<'a>,
+    /// The port.
+    pub port: i32,
+}
+
+show!(CoordinatorNode<'_>, |node| { node_id, host, port });

@@ -1,5 +1,7 @@
 //! InitProducerId: assigns a producer ID and epoch (KIP-98).
 
+use crate::Str;
+
 message! {
     /// Requests a producer ID and epoch (KIP-98). With a transactional ID, this also fences older producers and ends
     /// the transaction that they left open. Version 3 can renew the epoch after an error (KIP-360). Version 6 adds
@@ -37,5 +39,21 @@ message! {
         OngoingTxnProducerId    ongoing_txn_producer_id:    int64 @(6..) = -1, entity(producerId);
         /// Producer epoch of the transaction left open; -1 if there is none (KIP-939).
         OngoingTxnProducerEpoch ongoing_txn_producer_epoch: int16 @(6..) = -1;
+    }
+}
+
+impl<'a> InitProducerIdRequest<'a> {
+    /// Asks for the ID of a producer without transactions.
+    ///
+    /// The default has an empty transactional ID instead of none, which the broker refuses.
+    #[must_use]
+    pub fn idempotent() -> Self {
+        Self { transactional_id: None, transaction_timeout_ms: i32::MAX, ..Default::default() }
+    }
+
+    /// Asks the transaction coordinator for the ID of a producer whose transactions may take 60 seconds.
+    #[must_use]
+    pub fn transactional(transactional_id: impl Into<Str<'a>>) -> Self {
+        Self { transactional_id: Some(transactional_id.into()), transaction_timeout_ms: 60_000, ..Default::default() }
     }
 }

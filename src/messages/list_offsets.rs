@@ -1,5 +1,8 @@
 //! ListOffsets: finds the first offset, the last offset or the offset for a timestamp.
 
+pub use super::fetch::IsolationLevel;
+use crate::Items;
+
 message! {
     /// Finds an offset in each partition: the earliest, the latest or the one for a timestamp.
     ///
@@ -68,5 +71,45 @@ message! {
         Offset          offset:            int64 @(1..) = -1;
         /// Leader epoch of the offset; -1 if unknown (KIP-320).
         LeaderEpoch     leader_epoch:      int32 @(4..) = -1;
+    }
+}
+
+/// The `timestamp` that asks for the offset after the last readable record.
+pub const LATEST: i64 = -1;
+/// The `timestamp` that asks for the first offset.
+pub const EARLIEST: i64 = -2;
+/// The `timestamp` that asks for the record with the largest timestamp, from version 7.
+pub const MAX_TIMESTAMP: i64 = -3;
+/// The `timestamp` that asks for the first offset on the broker's own disk, from version 8.
+pub const EARLIEST_LOCAL: i64 = -4;
+/// The `timestamp` that asks for the last offset in tiered storage, from version 9.
+pub const LATEST_TIERED: i64 = -5;
+/// The `timestamp` that asks for the first offset that is not yet in tiered storage, from version 11.
+pub const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+impl<'a> ListOffsetsRequest<'a> {
+    /// A consumer's request, which waits up to 30 seconds for tiered storage.
+    ///
+    /// The default has `replica_id` 0. The broker takes that for a follower, and ignores the isolation level.
+    #[must_use]
+    pub fn new(
+        isolation_level: IsolationLevel,
+        topics: impl Into<Items<'a, ListOffsetsTopic<'a>, ListOffsetsTopicView<'a>>>,
+    ) -> Self {
+        Self {
+            replica_id: -1,
+            isolation_level: isolation_level.0,
+            topics: topics.into(),
+            timeout_ms: 30_000,
+            ..Default::default()
+        }
+    }
+}
+
+impl ListOffsetsPartition<'_> {
+    /// Asks for [`EARLIEST`], [`LATEST`], or the first record at or after a time in milliseconds since 1970.
+    #[must_use]
+    pub fn new(partition_index: i32, timestamp: i64) -> Self {
+        Self { partition_index, timestamp, ..Default::default() }
     }
 }

@@ -1,9 +1,11 @@
 //! Metadata: lists the brokers, and the partitions of topics with their leaders.
 
+use crate::{Items, Str, Uuid};
+
 message! {
     /// Requests the brokers, and topics with their partitions.
     request MetadataRequest, MetadataRequestView, MetadataRequestEvent:
-        key 3, versions 0..=13, flexible 9.., listeners broker {
+        key 3, versions 0..=13, flexible 9.., listeners broker; topics identified_in {
         /// The topics; null for all. In version 0, empty means all and null is invalid.
         Topics                             topics:                                [MetadataRequestTopic, MetadataRequestTopicView] nullable(1..);
         /// Whether the broker may create missing topics, if its config allows that.
@@ -83,5 +85,38 @@ message! {
         IsrNodes        isr_nodes:        [int32], entity(brokerId);
         /// Broker IDs of the offline replicas (KIP-112).
         OfflineReplicas offline_replicas: [int32] @(5..), ignorable, entity(brokerId);
+    }
+}
+
+impl<'a> MetadataRequest<'a> {
+    /// Asks for these topics. Needs version 4.
+    ///
+    /// The default lets the broker create a topic that does not exist.
+    #[must_use]
+    pub fn new(topics: impl Into<Items<'a, MetadataRequestTopic<'a>, MetadataRequestTopicView<'a>>>) -> Self {
+        Self { topics: Some(topics.into()), allow_auto_topic_creation: false, ..Default::default() }
+    }
+
+    /// Asks for all topics. The default asks for none. Needs version 1.
+    #[must_use]
+    pub fn all_topics() -> Self {
+        Self { topics: None, ..Default::default() }
+    }
+
+    fn identified_in(&self, version: i16) -> bool {
+        self.topics.unwrap_or_default().iter().all(|topic| match version {
+            ..=9 => topic.topic_id == Uuid::ZERO || topic.name.is_some_and(|name| !name.is_empty()),
+            // These versions have the field, but brokers refuse an ID in it.
+            10 | 11 => topic.topic_id == Uuid::ZERO,
+            _ => true,
+        })
+    }
+}
+
+impl<'a> MetadataRequestTopic<'a> {
+    /// The topic with this name.
+    #[must_use]
+    pub fn new(name: impl Into<Str<'a>>) -> Self {
+        Self { name: Some(name.into()), ..Default::default() }
     }
 }

@@ -1,12 +1,14 @@
 //! OffsetCommit: commits offsets for a consumer group.
 
+use crate::message::is_identified;
+
 message! {
     /// Commits offsets for a consumer group.
     ///
     /// Version 0 stored them in ZooKeeper. Version 9 supports the group protocol of KIP-848, and version 10 replaces
     /// topic names with topic IDs (KIP-848).
     request OffsetCommitRequest, OffsetCommitRequestView, OffsetCommitRequestEvent:
-        key 8, versions 0..=10, flexible 8.., listeners broker {
+        key 8, versions 0..=10, flexible 8.., listeners broker; topics identified_in {
         /// The group ID.
         GroupId                   group_id:                      string, entity(groupId);
         /// The group generation or, with KIP-848, the member epoch; -1 outside a group.
@@ -70,5 +72,11 @@ message! {
         PartitionIndex partition_index: int32;
         /// The error for this partition.
         ErrorCode      error_code:      error_code;
+    }
+}
+
+impl OffsetCommitRequest<'_> {
+    fn identified_in(&self, version: i16) -> bool {
+        self.topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 10))
     }
 }

@@ -1,9 +1,12 @@
 //! OffsetFetch: reads the committed offsets of consumer groups.
 
+use crate::message::is_identified;
+use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
+
 message! {
     /// Reads the committed offsets of consumer groups: of one up to version 7, of several since version 8 (KIP-709).
     request OffsetFetchRequest, OffsetFetchRequestView, OffsetFetchRequestEvent:
-        key 9, versions 0..=10, flexible 6.., listeners broker {
+        key 9, versions 0..=10, flexible 6.., listeners broker; topics identified_in {
         /// The group ID.
         GroupId       group_id:       string @(..=7), entity(groupId);
         /// The topics; null for all topics with committed offsets.
@@ -106,4 +109,150 @@ message! {
         /// The error for this partition.
         ErrorCode            error_code:             error_code;
     }
+}
+
+impl<'a> OffsetFetchRequest<'a> {
+    /// Asks for the offsets of groups. Needs version 8.
+    ///
+    /// It sets `require_stable`, so that a consumer does not resume from an offset that a transaction is replacing.
+    #[must_use]
+    pub fn new(groups: impl Into<Items<'a, OffsetFetchRequestGroup<'a>, OffsetFetchRequestGroupView<'a>>>) -> Self {
+        Self { groups: groups.into(), require_stable: true, ..Default::default() }
+    }
+
+    /// Asks for the offsets of one group in a `version` up to 7, with `require_stable` if the version has it.
+    ///
+    /// `None` asks for all topics, from version 2. The default asks for none.
+    #[must_use]
+    pub fn single_group(
+        group_id: impl Into<Str<'a>>,
+        topics: Option<&'a [OffsetFetchRequestTopic<'a>]>,
+        version: i16,
+    ) -> Self {
+        Self {
+            group_id: group_id.into(),
+            topics: topics.map(Items::from),
+            require_stable: version >= 7,
+            ..Default::default()
+        }
+    }
+
+    fn identified_in(&self, version: i16) -> bool {
+        self.groups.iter().all(|group| match group.topics {
+            Some(topics) => topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 10)),
+            // The response would have only IDs, of topics that the client may not know.
+            None => version < 10,
+        })
+    }
+}
+
+impl<'a> OffsetFetchRequestGroup<'a> {
+    /// Asks for the offsets of a group in these topics.
+    #[must_use]
+    pub fn new(
+        group_id: impl Into<Str<'a>>,
+        topics: impl Into<Items<'a, OffsetFetchRequestTopics<'a>, OffsetFetchRequestTopicsView<'a>>>,
+    ) -> Self {
+        Self { group_id: group_id.into(), topics: Some(topics.into()), ..Default::default() }
+    }
+
+    /// Asks for all offsets of a group. The default asks for none.
+    #[must_use]
+    pub fn all_topics(group_id: impl Into<Str<'a>>) -> Self {
+        Self { group_id: group_id.into(), topics: None, ..Default::default() }
+    }
+}
+
+impl<'a> OffsetFetchResponseView<'a> {
+    /// Iterates over the partitions of all groups and topics, in any version. The [crate's tour](crate#tour) has an
+    /// example.
+    ///
+    /// A request or a group that failed is one `Err` in place of its partitions, and other groups follow. The error of
+    /// a partition is in its [`offset`](CommittedOffset::offset). Brokers report a failure of the group for the request
+    /// in versions 2 to 7, and for each partition before that.
+    pub fn committed_offsets(&self) -> impl Iterator<Item = Result<CommittedOffset<'a>, BrokerError>> + use<'a> {
+        let single = self.topics.iter().flat_map(|topic| {
+            topic
+                .partitions
+                .iter()
+                .map(move |partition| CommittedOffset::new(None, topic.name, Uuid::ZERO, &partition.batched()))
+        });
+        let batched = self.groups.iter().enumerate().flat_map(|(position, group)| {
+            let offsets = group.topics.iter().flat_map(move |topic| {
+                let offset =
+                    move |partition| CommittedOffset::new(Some(group.group_id), topic.name, topic.topic_id, &partition);
+                topic.partitions.iter().map(offset)
+            });
+            unless_failed(ErrorScope::Group(position).check(group.error_code), offsets)
+        });
+        unless_failed(ErrorScope::Request.check(self.error_code), single).chain(batched)
+    }
+}
+
+/// What a group has committed for a partition.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CommittedOffset<'a> {
+    /// The group ID; `None` up to version 7, where it is the one group of the request.
+    pub group_id: Option<Str<'a>>,
+    /// The topic name; `None` from version 10.
+    pub topic_name: Option<Str<'a>>,
+    /// The topic ID; `None` up to version 9.
+    pub topic_id: Option<Uuid>,
+    /// The partition index.
+    pub partition_index: i32,
+    /// The offset of the next record to consume, or `Ok(None)` if the group has committed none. After an error the
+    /// offset is unknown, so a consumer must not reset its position.
+    pub offset: Result<Option<i64>, BrokerError>,
+    /// The leader epoch of the last consumed record, if known (KIP-320).
+    pub leader_epoch: Option<i32>,
+    /// Metadata that the client stored with the offset.
+    pub metadata: Option<Str<'a>>,
+}
+
+impl<'a> CommittedOffset<'a> {
+    fn new(
+        group_id: Option<Str<'a>>,
+        name: Str<'a>,
+        id: Uuid,
+        partition: &OffsetFetchResponsePartitionsView<'a>,
+    ) -> Self {
+        let (offset, epoch) = (partition.committed_offset, partition.committed_leader_epoch);
+        let status = ErrorScope::Partition(partition.partition_index).check(partition.error_code);
+        CommittedOffset {
+            group_id,
+            topic_name: (!name.is_empty()).then_some(name),
+            topic_id: (id != Uuid::ZERO).then_some(id),
+            partition_index: partition.partition_index,
+            offset: status.map(|()| (offset >= 0).then_some(offset)),
+            leader_epoch: (epoch >= 0).then_some(epoch),
+            metadata: partition.metadata,
+        }
+    }
+}
+
+show!(CommittedOffset<'_>, |committed| {
+    group_id, topic_name, topic_id, partition_index, offset, leader_epoch, metadata,
+});
+
+impl<'a> OffsetFetchResponsePartitionView<'a> {
+    /// The same fields in the struct that replaces this one in version 8.
+    fn batched(&self) -> OffsetFetchResponsePartitionsView<'a> {
+        OffsetFetchResponsePartitionsView {
+            partition_index: self.partition_index,
+            committed_offset: self.committed_offset,
+            committed_leader_epoch: self.committed_leader_epoch,
+            metadata: self.metadata,
+            error_code: self.error_code,
+            ..Default::default()
+        }
+    }
+}
+
+/// Yields the error of `status` if it has one, and otherwise the items.
+fn unless_failed<T>(
+    status: Result<(), BrokerError>,
+    items: impl Iterator<Item = T>,
+) -> impl Iterator<Item = Result<T, BrokerError>> {
+    status.err().map(Err).into_iter().chain(items.take_while(move |_| status.is_ok()).map(Ok))
 }

@@ -1,5 +1,7 @@
 //! OffsetForLeaderEpoch: finds the offset at which a leader epoch ends (KIP-101).
 
+use crate::Items;
+
 message! {
     /// Finds the offset at which a leader epoch ends, to tell where two logs diverge.
     ///
@@ -55,5 +57,13 @@ message! {
         LeaderEpoch leader_epoch: int32 @(1..) = -1, ignorable;
         /// The offset after the last record of `leader_epoch`; -1 if unknown.
         EndOffset   end_offset:   int64 = -1;
+    }
+}
+
+impl<'a> OffsetForLeaderEpochRequest<'a> {
+    /// A consumer's request. The default has the `replica_id` of a debugging client.
+    #[must_use]
+    pub fn new(topics: impl Into<Items<'a, OffsetForLeaderTopic<'a>, OffsetForLeaderTopicView<'a>>>) -> Self {
+        Self { replica_id: -1, topics: topics.into(), ..Default::default() }
     }
 }

@@ -1,12 +1,15 @@
 //! Produce: appends records to partitions.
 
+use crate::Items;
+use crate::message::is_identified;
+
 message! {
     /// Appends records to partitions. Producers send it to the partition leaders.
     ///
     /// Version 3 adds transactions and the current batch format (KIP-98). Since version 12, it also adds the partitions
     /// to the transaction (KIP-890). Version 13 replaces topic names with topic IDs (KIP-516).
     request ProduceRequest, ProduceRequestView, ProduceRequestEvent:
-        key 0, versions 0..=13, flexible 9.., listeners broker {
+        key 0, versions 0..=13, flexible 9.., listeners broker; topics identified_in {
         /// The transactional ID; null outside transactions (KIP-98).
         TransactionalId transactional_id: string nullable @(3..) = null, entity(transactionalId);
         /// 0 no response, 1 wait for the leader, -1 wait for all in-sync replicas.
@@ -104,5 +107,19 @@ shared! {
         Port   port:    int32, our_entity(port);
         /// The rack; null if unknown.
         Rack   rack:    string nullable = null;
+    }
+}
+
+impl<'a> ProduceRequest<'a> {
+    /// A request that waits up to 30 seconds for all in-sync replicas.
+    ///
+    /// The default has `acks` 0, to which the broker sends no response.
+    #[must_use]
+    pub fn new(topics: impl Into<Items<'a, TopicProduceData<'a>, TopicProduceDataView<'a>>>) -> Self {
+        Self { acks: -1, timeout_ms: 30_000, topic_data: topics.into(), ..Default::default() }
+    }
+
+    fn identified_in(&self, version: i16) -> bool {
+        self.topic_data.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 13))
     }
 }

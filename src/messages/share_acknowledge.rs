@@ -2,6 +2,9 @@
 
 pub use super::share_fetch::{AcknowledgementBatch, AcknowledgementBatchView, NodeEndpoint, NodeEndpointView};
 
+use super::share_fetch::renews;
+use crate::{Items, Str, Uuid};
+
 message! {
     /// Acknowledges records for a share group member, without fetching more (KIP-932). Version 2 can renew their locks
     /// (KIP-1222).
@@ -79,4 +82,50 @@ message! {
         LeaderEpoch leader_epoch: int32;
     }
     uses NodeEndpoint, NodeEndpointView;
+}
+
+impl<'a> ShareAcknowledgeRequest<'a> {
+    /// A request in an open session. It sets `is_renew_ack` if `topics` renews a lock, as the broker requires.
+    #[must_use]
+    pub fn new(
+        group_id: impl Into<Str<'a>>,
+        member_id: impl Into<Str<'a>>,
+        share_session_epoch: i32,
+        topics: impl Into<Items<'a, AcknowledgeTopic<'a>, AcknowledgeTopicView<'a>>>,
+    ) -> Self {
+        let topics = topics.into();
+        let is_renew_ack = topics
+            .iter()
+            .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
+        Self {
+            group_id: Some(group_id.into()),
+            member_id: Some(member_id.into()),
+            share_session_epoch,
+            is_renew_ack,
+            topics,
+            ..Default::default()
+        }
+    }
+}
+
+impl<'a> AcknowledgeTopic<'a> {
+    /// The partitions of a topic.
+    #[must_use]
+    pub fn new(
+        topic_id: Uuid,
+        partitions: impl Into<Items<'a, AcknowledgePartition<'a>, AcknowledgePartitionView<'a>>>,
+    ) -> Self {
+        Self { topic_id, partitions: partitions.into(), ..Default::default() }
+    }
+}
+
+impl<'a> AcknowledgePartition<'a> {
+    /// A partition with its [`Acknowledgements`](crate::share::Acknowledgements).
+    #[must_use]
+    pub fn new(
+        partition_index: i32,
+        acks: impl Into<Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>>,
+    ) -> Self {
+        Self { partition_index, acknowledgement_batches: acks.into(), ..Default::default() }
+    }
 }

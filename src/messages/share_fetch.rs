@@ -2,6 +2,8 @@
 
 pub use super::produce::{NodeEndpoint, NodeEndpointView};
 
+use crate::{BrokerError, ErrorScope, Items, Str, Uuid};
+
 message! {
     /// Fetches records for a share group member, and acknowledges earlier ones (KIP-932).
     request ShareFetchRequest, ShareFetchRequestView, ShareFetchRequestEvent:
@@ -96,7 +98,7 @@ message! {
         AcknowledgeErrorMessage acknowledge_error_message: string nullable = null, our_entity(errorMessage);
         /// The current leader, if not this broker.
         CurrentLeader           current_leader:            (LeaderIdAndEpoch, LeaderIdAndEpochView);
-        /// Whole record batches. They may start before and end after the acquired records.
+        /// Record batches, which may include records that are not acquired. The last batch may be truncated.
         Records                 records:                   records nullable(..=0);
         /// The records that the member has acquired and may process.
         AcquiredRecords         acquired_records:          [AcquiredRecords, AcquiredRecordsView];
@@ -130,4 +132,102 @@ shared! {
         /// 0 gap, 1 accept, 2 release, 3 reject, 4 renew (KIP-1222). One type for the whole range, or one per offset.
         AcknowledgeTypes acknowledge_types: [int8];
     }
+}
+
+/// The `share_session_epoch` that opens a session. Such a request cannot acknowledge records.
+pub const OPEN_SESSION: i32 = 0;
+/// The `share_session_epoch` that closes a session, and releases the records that the member still holds.
+pub const CLOSE_SESSION: i32 = -1;
+
+/// The `share_acquire_mode` in which the broker may exceed `max_records` to finish a batch.
+pub const BATCH_OPTIMIZED: i8 = 0;
+/// The `share_acquire_mode` in which `max_records` is strict. Versions below 2 ignore it.
+pub const RECORD_LIMIT: i8 = 1;
+
+impl<'a> ShareFetchRequest<'a> {
+    /// A request that waits up to 500 ms for a record, and asks for 500 records in at most 50 MiB. Needs version 1.
+    ///
+    /// If `topics` renews a lock, the request says so and all limits are 0, as the broker requires.
+    ///
+    /// The default has `max_records` 0, which acquires nothing.
+    #[must_use]
+    pub fn new(
+        group_id: impl Into<Str<'a>>,
+        member_id: impl Into<Str<'a>>,
+        share_session_epoch: i32,
+        topics: impl Into<Items<'a, FetchTopic<'a>, FetchTopicView<'a>>>,
+    ) -> Self {
+        let topics = topics.into();
+        let is_renew_ack = topics
+            .iter()
+            .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
+        let limit = |value| if is_renew_ack { 0 } else { value };
+        Self {
+            group_id: Some(group_id.into()),
+            member_id: Some(member_id.into()),
+            share_session_epoch,
+            max_wait_ms: limit(500),
+            min_bytes: limit(1),
+            max_bytes: limit(50 << 20),
+            max_records: limit(500),
+            batch_size: limit(500),
+            is_renew_ack,
+            topics,
+            ..Default::default()
+        }
+    }
+}
+
+impl<'a> FetchTopic<'a> {
+    /// The partitions of a topic.
+    #[must_use]
+    pub fn new(topic_id: Uuid, partitions: impl Into<Items<'a, FetchPartition<'a>, FetchPartitionView<'a>>>) -> Self {
+        Self { topic_id, partitions: partitions.into(), ..Default::default() }
+    }
+}
+
+impl<'a> FetchPartition<'a> {
+    /// A partition with its [`Acknowledgements`](crate::share::Acknowledgements), or `&[]` for none.
+    #[must_use]
+    pub fn new(
+        partition_index: i32,
+        acks: impl Into<Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>>,
+    ) -> Self {
+        Self { partition_index, acknowledgement_batches: acks.into(), ..Default::default() }
+    }
+}
+
+impl<'a> ShareFetchResponseView<'a> {
+    /// Iterates over the partitions of all topics, each with its topic ID. [`PartitionDataView::acquired`] reads their
+    /// records.
+    ///
+    /// # Errors
+    /// The error for the whole request, which would otherwise look like a response without records.
+    pub fn partitions(&self) -> Result<impl Iterator<Item = (Uuid, PartitionDataView<'a>)> + use<'a>, BrokerError> {
+        ErrorScope::Request.check(self.error_code)?;
+        Ok(self.responses.iter().flat_map(|topic| topic.partitions.iter().map(move |data| (topic.topic_id, data))))
+    }
+}
+
+/// What a member reports about an acquired offset: an element of `acknowledge_types`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct AcknowledgeType(pub i8);
+
+impl AcknowledgeType {
+    /// The offset has no record for applications.
+    pub const GAP: Self = Self(0);
+    /// The record was processed.
+    pub const ACCEPT: Self = Self(1);
+    /// The record is delivered again, up to the group's delivery limit.
+    pub const RELEASE: Self = Self(2);
+    /// The record cannot be processed, and is not delivered again.
+    pub const REJECT: Self = Self(3);
+    /// The record is still being processed, and its lock starts again (KIP-1222).
+    pub const RENEW: Self = Self(4);
+}
+
+/// Whether any of the acknowledgements renews a lock.
+pub(super) fn renews<'a>(batches: Items<'a, AcknowledgementBatch<'a>, AcknowledgementBatchView<'a>>) -> bool {
+    batches.iter().any(|batch| batch.acknowledge_types.iter().any(|kind| kind == AcknowledgeType::RENEW.0))
 }

@@ -1,11 +1,13 @@
 //! TxnOffsetCommit: commits offsets of a consumer group in a transaction (KIP-98).
 
+use crate::message::is_identified;
+
 message! {
     /// Commits offsets that take effect when the transaction commits (KIP-98). Version 3 identifies the group member
     /// (KIP-447). Version 5 makes AddOffsetsToTxn unnecessary (KIP-890). Version 6 replaces topic names with topic IDs
     /// (KIP-1319).
     request TxnOffsetCommitRequest, TxnOffsetCommitRequestView, TxnOffsetCommitRequestEvent:
-        key 28, versions 0..=6, flexible 3.., listeners broker {
+        key 28, versions 0..=6, flexible 3.., listeners broker; topics identified_in {
         /// The transactional ID.
         TransactionalId           transactional_id:              string, entity(transactionalId);
         /// The group ID.
@@ -70,5 +72,11 @@ message! {
         PartitionIndex partition_index: int32;
         /// The error for this partition.
         ErrorCode      error_code:      error_code;
+    }
+}
+
+impl TxnOffsetCommitRequest<'_> {
+    fn identified_in(&self, version: i16) -> bool {
+        self.topics.iter().all(|topic| is_identified(topic.name, topic.topic_id, version >= 6))
     }
 }

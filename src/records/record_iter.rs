@@ -53,7 +53,13 @@ impl<'a> RecordIter<'a> {
         RecordIter { bytes: set.bytes, at: 0, left: 0, is_legacy: true, base, start, count_error }
     }
 
-    fn rest(&self) -> &'a [u8] {
+    /// The same position in other bytes. With empty ones, the position can be stored without a borrow.
+    pub(crate) fn with_bytes<'b>(&self, bytes: &'b [u8]) -> RecordIter<'b> {
+        let RecordIter { at, left, is_legacy, base, start, count_error, .. } = *self;
+        RecordIter { bytes, at, left, is_legacy, base, start, count_error }
+    }
+
+    pub(crate) fn rest(&self) -> &'a [u8] {
         self.bytes.get(self.at..).unwrap_or_default()
     }
 

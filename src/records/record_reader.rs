@@ -2,7 +2,7 @@
 
 use super::batch::RecordBatch;
 use super::batch_header::{Base, BatchHeader, COUNT_AT, HeaderFields, MAGIC_AT};
-use super::record::{Record, needed, record_size};
+use super::record::{Record, RecordNumbers, needed, record_size};
 use crate::compression::{DecompressError, DecompressErrorKind, Decompressor};
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
@@ -49,12 +49,43 @@ impl<'a, 'w> RecordReader<'a, 'w> {
     /// - [`UnsupportedMagic`](Kind::UnsupportedMagic) below magic 2, where the offsets depend on the last message. Use
     ///   [`RecordBatch::decompress`] instead.
     pub fn new(batch: &RecordBatch<'a>, decompressor: &'a mut Decompressor<'w>) -> Result<Self, ReadError> {
+        let mut reader = Self::idle(decompressor);
+        reader.start(batch)?;
+        Ok(reader)
+    }
+
+    /// A reader that has no batch yet.
+    pub(crate) fn idle(decompressor: &'a mut Decompressor<'w>) -> Self {
+        let records = RecordsToCome { left: 0, base: Base::ZERO, payload: 0 };
+        RecordReader { payload: Input::new(&[], 0), records, decompressor, has_failed: true }
+    }
+
+    /// Moves on to another batch.
+    pub(crate) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
         if batch.magic() < 2 {
             return Err(batch.error(Kind::UnsupportedMagic(batch.magic()), MAGIC_AT).into());
         }
-        let mut records = RecordsToCome::new(batch)?;
-        records.payload = decompressor.start_payload(batch.payload_codec())?;
-        Ok(RecordReader { payload: Input::new(batch.payload(), 0), records, decompressor, has_failed: false })
+        self.records = RecordsToCome::new(batch)?;
+        self.records.payload = self.decompressor.start_payload(batch.payload_codec())?;
+        (self.payload, self.has_failed) = (Input::new(batch.payload(), 0), false);
+        Ok(())
+    }
+
+    pub(crate) fn decompressor(&mut self) -> &mut Decompressor<'w> {
+        self.decompressor
+    }
+
+    /// Returns the offset of the next record, without taking the record.
+    pub(crate) fn peek_offset(&mut self) -> Result<Option<i64>, ReadError> {
+        let size = self.records.fill(&mut self.payload, self.decompressor);
+        let Some(size) = size.map_err(|halt| halt.into_error(self.payload.end()))? else { return Ok(None) };
+        let unread = self.decompressor.unread();
+        let (start, _) = record_size(unread).unwrap_or_default();
+        match RecordNumbers::read(&mut unread.get(start..size).unwrap_or_default(), &self.records.base) {
+            Ok(numbers) => Ok(Some(numbers.offset)),
+            // Reading the record gives the error with its position.
+            Err(_) => self.next_record().map(|_| None),
+        }
     }
 
     /// Returns the next record. `None` after the last one, and after an error.
@@ -103,33 +134,49 @@ impl RecordsToCome {
         input: &mut Input<'_>,
         decompressor: &'x mut Decompressor<'_>,
     ) -> Result<Option<Record<'x>>, Halt<ReadError>> {
-        if !decompressor.has_payload(self.payload) {
-            return Err(DecompressError::new(DecompressErrorKind::Interrupted, input.at()).into());
-        }
-        let start = usize::try_from(decompressor.position()).unwrap_or(usize::MAX);
-        let fault = |kind, at| Halt::Error(ReadError::Decompressed(DecodeError::new(kind, at).shifted(start)));
-        let mut wanted = 1;
-        let size = loop {
-            let is_there = decompressor.fill_to(wanted, input).map_err(|halt| halt.map(ReadError::Decompress))?;
-            let unread = decompressor.unread();
-            if self.left == 0 || unread.is_empty() {
-                return if self.left == 0 && !is_there { Ok(None) } else { Err(fault(Kind::RecordCount, 0)) };
-            }
-            match record_size(unread) {
-                _ if !is_there => return Err(fault(Kind::InvalidLength, 0)),
-                Ok((_, size)) if size <= unread.len() => break size,
-                Ok(_) | Err(Kind::Incomplete) => wanted = needed(unread),
-                Err(kind) => return Err(fault(kind, 0)),
-            }
-        };
+        let Some(size) = self.fill(input, decompressor)? else { return Ok(None) };
+        let start = decompressor.position();
         match Record::read(decompressor.take_record(size), &self.base) {
             Ok((record, _)) => {
                 self.left = self.left.saturating_sub(1);
                 Ok(Some(record))
             }
-            Err((kind, at)) => Err(fault(kind, at)),
+            Err((kind, at)) => Err(fault(kind, start, at)),
         }
     }
+
+    /// Decompresses `input` up to the end of the next record, and returns its size. `None` at the end of the payload.
+    #[inline]
+    fn fill(
+        &self,
+        input: &mut Input<'_>,
+        decompressor: &mut Decompressor<'_>,
+    ) -> Result<Option<usize>, Halt<ReadError>> {
+        if !decompressor.has_payload(self.payload) {
+            return Err(DecompressError::new(DecompressErrorKind::Interrupted, input.at()).into());
+        }
+        let start = decompressor.position();
+        let mut wanted = 1;
+        loop {
+            let is_there = decompressor.fill_to(wanted, input).map_err(|halt| halt.map(ReadError::Decompress))?;
+            let unread = decompressor.unread();
+            if self.left == 0 || unread.is_empty() {
+                return if self.left == 0 && !is_there { Ok(None) } else { Err(fault(Kind::RecordCount, start, 0)) };
+            }
+            match record_size(unread) {
+                _ if !is_there => return Err(fault(Kind::InvalidLength, start, 0)),
+                Ok((_, size)) if size <= unread.len() => return Ok(Some(size)),
+                Ok(_) | Err(Kind::Incomplete) => wanted = needed(unread),
+                Err(kind) => return Err(fault(kind, start, 0)),
+            }
+        }
+    }
+}
+
+/// An error at byte `at` of the record at position `start` of the decompressed bytes.
+fn fault(kind: Kind, start: u64, at: usize) -> Halt<ReadError> {
+    let start = usize::try_from(start).unwrap_or(usize::MAX);
+    Halt::Error(ReadError::Decompressed(DecodeError::new(kind, at).shifted(start)))
 }
 
 show!(RecordReader<'_, '_>, |reader| { left: reader.records.left, decompressor: reader.decompressor });

@@ -345,7 +345,13 @@ pub(super) enum Elements<'a, T, V> {
     },
 }
 
-impl<T, V> Items<'_, T, V> {
+impl<'a, T, V> Items<'a, T, V> {
+    /// Elements in wire format, for a struct that has the same flexible layout in every version.
+    pub(crate) fn encoded(bytes: &'a [u8], count: usize) -> Self {
+        let array = Array::new(bytes, crate::error::clamp(count), 0, true);
+        Items(Elements::Array { array, transcode: |r, _, w| w.raw(r.rest()) })
+    }
+
     /// The number of elements.
     #[must_use]
     pub const fn len(&self) -> usize {

@@ -18,3 +18,4 @@ mod records;
 mod remote_log;
 mod schemas;
 mod segments;
+mod share;

@@ -1,1 +1,211 @@
+//! Committed offsets, coordinators, constructors and the choice of a version. `tests/kafka/share` tries them on a broker.
 
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse, ApiVersionsResponseView};
+use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ForgottenTopic, IsolationLevel};
+use kafka_view::messages::find_coordinator::*;
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::offset_fetch::*;
+use kafka_view::messages::produce::{ProduceRequest, TopicProduceData};
+use kafka_view::messages::{
+    alter_partition, delete_topics, describe_delegation_token, init_producer_id, list_offsets, offset_commit,
+    share_fetch, txn_offset_commit,
+};
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode, ErrorScope, Request, Str, Uuid, VersionError};
+
+const ID: Uuid = Uuid([7; 16]);
+const ANY: std::ops::RangeInclusive<i16> = i16::MIN..=i16::MAX;
+
+fn view<V: Decode<'static>>(value: &impl Encode, version: i16) -> V {
+    let mut body = Vec::new();
+    value.append_to(version, &mut body).unwrap();
+    V::decode(body.leak(), version).unwrap()
+}
+
+/// A group with this error, and partitions with an offset, without one, and with an error. From version 8, a second group
+/// has the same partitions and no error.
+fn offsets(version: i16, error_code: ErrorCode) -> OffsetFetchResponseView<'static> {
+    let results =
+        [(0, 0, 5, ErrorCode::NONE), (1, -1, -1, ErrorCode::NONE), (2, -1, -1, ErrorCode::UNSTABLE_OFFSET_COMMIT)];
+    let (name, metadata) = ("t".into(), Some("m".into()));
+    if version <= 7 {
+        let partitions = results.map(|(partition_index, committed_offset, committed_leader_epoch, error_code)| {
+            OffsetFetchResponsePartition {
+                partition_index,
+                committed_offset,
+                committed_leader_epoch,
+                metadata,
+                error_code,
+                ..Default::default()
+            }
+        });
+        let topics = [OffsetFetchResponseTopic { name, partitions: (&partitions).into(), ..Default::default() }];
+        return view(&OffsetFetchResponse { topics: (&topics).into(), error_code, ..Default::default() }, version);
+    }
+    let partitions = results.map(|(partition_index, committed_offset, committed_leader_epoch, error_code)| {
+        OffsetFetchResponsePartitions {
+            partition_index,
+            committed_offset,
+            committed_leader_epoch,
+            metadata,
+            error_code,
+            ..Default::default()
+        }
+    });
+    let topics =
+        [OffsetFetchResponseTopics { name, topic_id: ID, partitions: (&partitions).into(), ..Default::default() }];
+    let groups = [("g", error_code), ("h", ErrorCode::NONE)].map(|(id, error_code)| OffsetFetchResponseGroup {
+        group_id: id.into(),
+        topics: (&topics).into(),
+        error_code,
+        ..Default::default()
+    });
+    view(&OffsetFetchResponse { groups: (&groups).into(), ..Default::default() }, version)
+}
+
+#[test]
+fn no_offset_differs_from_an_error_in_every_version() {
+    for version in OffsetFetchResponse::SCHEMA.versions() {
+        let found: Vec<_> = offsets(version, ErrorCode::NONE).committed_offsets().map(Result::unwrap).collect();
+        assert_eq!(found.len(), if version >= 8 { 6 } else { 3 });
+        assert_eq!((found[0].offset, found[1].offset), (Ok(Some(0)), Ok(None)));
+        assert_eq!(found[2].offset.unwrap_err().to_string(), "partition 2 failed with UNSTABLE_OFFSET_COMMIT");
+        assert_eq!((found[0].leader_epoch, found[1].leader_epoch), ((version >= 5).then_some(5), None));
+        assert_eq!((found[2].group_id, found[2].metadata), ((version >= 8).then_some("g".into()), Some("m".into())));
+        let topic = if version >= 10 { (None, Some(ID)) } else { (Some("t".into()), None) };
+        assert_eq!((found[2].topic_name, found[2].topic_id), topic);
+    }
+}
+
+#[test]
+fn a_failed_request_or_group_hides_only_its_own_partitions() {
+    for version in OffsetFetchResponse::SCHEMA.versions().skip(2) {
+        let mut found = offsets(version, ErrorCode::NOT_COORDINATOR).committed_offsets();
+        let error = found.next().unwrap().unwrap_err();
+        let (scope, others) = if version >= 8 { (ErrorScope::Group(0), 3) } else { (ErrorScope::Request, 0) };
+        assert_eq!((error.code, error.scope), (ErrorCode::NOT_COORDINATOR, scope));
+        assert!(found.map(|other| other.unwrap().group_id).eq(vec![Some("h".into()); others]));
+    }
+}
+
+#[test]
+fn a_failed_lookup_is_never_node_0() {
+    let (key, host) = (Str::from("g"), Str::from("kafka"));
+    for version in FindCoordinatorResponse::SCHEMA.versions() {
+        let request = FindCoordinatorRequest::new(CoordinatorType::GROUP, &key, version);
+        assert_eq!(request.best_version(0..=version), Ok(version));
+        for error_code in [ErrorCode::NONE, ErrorCode::GROUP_AUTHORIZATION_FAILED] {
+            let found = [Coordinator { key, error_code, node_id: 3, host, port: 9, ..Default::default() }; 2];
+            let (response, keys) = match version {
+                ..=3 => (
+                    FindCoordinatorResponse { error_code, node_id: 3, host, port: 9, ..Default::default() },
+                    vec![None],
+                ),
+                _ => (
+                    FindCoordinatorResponse { coordinators: (&found).into(), ..Default::default() },
+                    vec![Some(key); 2],
+                ),
+            };
+            let response: FindCoordinatorResponseView<'_> = view(&response, version);
+            let result =
+                response.coordinator().map(|node| (node.node_id, node.host, node.port)).map_err(|error| error.code);
+            assert_eq!(result, if error_code.is_ok() { Ok((3, host, 9)) } else { Err(error_code) });
+            assert!(response.results().map(|(key, _)| key).eq(keys));
+        }
+        let empty: FindCoordinatorResponseView<'_> = view(&FindCoordinatorResponse::default(), version);
+        assert_eq!(empty.coordinator().unwrap_err().code, ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    }
+}
+
+/// The choice must be the highest version whose bytes contain the name or the ID, whatever the broker's highest is.
+fn assert_keeps_topic<R: Request>(request: &R) {
+    let mut highest = None;
+    for version in R::SCHEMA.versions() {
+        let mut body = Vec::new();
+        if request.append_to(version, &mut body).is_ok()
+            && body.windows(6).any(|bytes| bytes == b"orders" || bytes == [7; 6])
+        {
+            highest = Some(version);
+        }
+        assert_eq!(request.best_version(0..=version).ok(), highest, "{} up to {version}", R::API_KEY);
+    }
+    assert_eq!(request.best_version(ANY), Ok(highest.unwrap()));
+}
+
+#[test]
+fn the_best_version_keeps_the_topic() {
+    for (name, topic_id) in [("orders".into(), Uuid::ZERO), (Str::default(), ID), ("orders".into(), ID)] {
+        assert_keeps_topic(&ProduceRequest::new(&[TopicProduceData { name, topic_id, ..Default::default() }]));
+        let topics = [FetchTopic { topic: name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &topics));
+        let topics = [ForgottenTopic { topic: name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&FetchRequest { forgotten_topics_data: (&topics).into(), ..Default::default() });
+        let topics = [OffsetFetchRequestTopics { name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::new("g", &topics)]));
+        let topics = [offset_commit::OffsetCommitRequestTopic { name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&offset_commit::OffsetCommitRequest { topics: (&topics).into(), ..Default::default() });
+        let topics = [txn_offset_commit::TxnOffsetCommitRequestTopic { name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&txn_offset_commit::TxnOffsetCommitRequest {
+            topics: (&topics).into(),
+            ..Default::default()
+        });
+        let topics = [alter_partition::RequestTopicData { topic_name: name, topic_id, ..Default::default() }];
+        assert_keeps_topic(&alter_partition::AlterPartitionRequest { topics: (&topics).into(), ..Default::default() });
+    }
+    assert_keeps_topic(&delete_topics::DeleteTopicsRequest::new(&[Str::from("orders")]));
+    assert_keeps_topic(&MetadataRequest::new(&[MetadataRequestTopic::new("orders")]));
+    let by_id = [MetadataRequestTopic { topic_id: ID, ..Default::default() }];
+    assert_eq!(
+        [11, 12].map(|max| MetadataRequest::new(&by_id).best_version(0..=max)),
+        [Err(VersionError::TopicLost), Ok(12)]
+    );
+    assert_eq!(OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("g")]).best_version(ANY), Ok(9));
+}
+
+/// A request that gains such a field needs `topics` in its declaration, and a case in the test above.
+#[test]
+fn no_other_request_can_drop_a_topic() {
+    let mut unchecked = Vec::new();
+    for file in std::fs::read_dir(crate::support::project("src/messages")).unwrap().map(Result::unwrap) {
+        let text = std::fs::read_to_string(file.path()).unwrap();
+        let Some((request, _)) = text.split_once("\n    response ") else { continue };
+        let can_drop = |field: &str| ["@(", "ignorable", "entity(topic"].iter().all(|part| field.contains(part));
+        if request.split(';').any(can_drop) && !request.contains("; topics ") {
+            unchecked.push(file.file_name());
+        }
+    }
+    unchecked.sort();
+    // These have a topic name in every version, in one struct or another.
+    assert_eq!(unchecked, ["leader_and_isr.rs", "update_metadata.rs"]);
+}
+
+#[test]
+fn the_error_says_why_no_version_fits() {
+    let apis = [(ApiKey::PRODUCE, 3, 13), (ApiKey::OFFSET_FETCH, 1, 7), (ApiKey::METADATA, 90, 99)].map(
+        |(api_key, min_version, max_version)| ApiVersion { api_key, min_version, max_version, ..Default::default() },
+    );
+    let broker: ApiVersionsResponseView<'_> =
+        view(&ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() }, 0);
+    let mixed = [
+        TopicProduceData { name: "t".into(), ..Default::default() },
+        TopicProduceData { topic_id: ID, ..Default::default() },
+    ];
+    assert_eq!(broker.version_for(&ProduceRequest::new(&mixed[..1])), Ok(12));
+    assert_eq!(broker.version_for(&ProduceRequest::new(&mixed)), Err(VersionError::TopicLost));
+    assert_eq!(broker.version_for(&MetadataRequest::all_topics()), Err(VersionError::Unsupported));
+    assert_eq!(broker.version_for(&FetchRequest::default()), Err(VersionError::Unsupported));
+    let result = broker.version_for(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("g")]));
+    let Err(VersionError::Encode(error)) = result else { panic!("{result:?}") };
+    assert_eq!(OffsetFetchRequest::NAMES.field(error.field), Some(("OffsetFetchRequest", "Groups")));
+}
+
+#[test]
+fn constructors_replace_the_defaults_that_mislead() {
+    let request = list_offsets::ListOffsetsRequest::new(IsolationLevel::READ_COMMITTED, &[]);
+    assert_eq!((request.replica_id, request.isolation_level), (-1, 1));
+    assert_eq!(share_fetch::ShareFetchRequest::new("g", "m", 0, &[]).max_records, 500);
+    assert_eq!(OffsetFetchRequestGroup::all_topics("g").topics, None);
+    assert_eq!(init_producer_id::InitProducerIdRequest::idempotent().transactional_id, None);
+    assert_eq!(ProduceRequest::new(&[]).acks, -1);
+    assert!(!MetadataRequest::new(&[]).allow_auto_topic_creation);
+    assert_eq!(describe_delegation_token::DescribeDelegationTokenRequest::all_owners().owners, None);
+}

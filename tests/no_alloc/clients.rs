@@ -1,1 +1,141 @@
+//! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
+use crate::armed;
+use kafka_view::compression::{Codec, Decompressor};
+use kafka_view::events::{ChunkedEvents, Next};
+use kafka_view::messages::fetch::IsolationLevel;
+use kafka_view::messages::share_fetch::ShareFetchResponseView;
+use kafka_view::messages::*;
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+use kafka_view::{Decode, Request, Str, Uuid, Window};
+use std::fmt::Debug;
+use std::hint::black_box;
+use std::io::Write as _;
+use test_support::chunks::{Chunks, Peer};
+use test_support::vectors::{bodies, bytes_of, rows, version_of};
+
+fn show(value: impl Debug) {
+    write!(&mut [0; 16 << 10][..], "{value:?}").unwrap();
+}
+
+fn send(request: impl Request) {
+    request.best_version(0..=99).unwrap();
+}
+
+#[test]
+fn acquired_records_do_not_allocate() {
+    let (mut memory, mut window, mut total) = (vec![0; 1 << 17], [0; 256], 0);
+    for row in rows("share.jsonl") {
+        let (body, version) = (bytes_of(&row), version_of(&row));
+        total += armed(|| {
+            let (_, partition) =
+                ShareFetchResponseView::decode(&body, version).unwrap().partitions().unwrap().next().unwrap();
+            if partition.records.unwrap().batches().flatten().any(|batch| batch.codec() == Codec::Zstd) {
+                return 0;
+            }
+            let (mut decompressor, mut acks) = (Decompressor::new(&mut memory, 1 << 20), Acknowledgements::<16>::new());
+            let mut records = partition.acquired(&mut decompressor).unwrap();
+            while let Some(record) = records.next_record(&mut acks).unwrap() {
+                show(record);
+            }
+            show(records);
+
+            let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), version).unwrap();
+            let (mut window, mut peer) = (Window::new(&mut window), Peer::new(&body, Chunks::Of(9)));
+            let (mut acquired, mut count) = (ChunkedAcquired::<16>::new(), 0);
+            loop {
+                match events.next_with(&mut window, &mut decompressor).unwrap() {
+                    Next::More => peer.send(&mut window),
+                    Next::End => return count,
+                    next => show(acquired.observe(&next).unwrap()),
+                }
+                while let Some(range) = acquired.next_range(&mut acks) {
+                    show((&acquired, acquired.topic_id(), acquired.partition_index(), range));
+                    count += range.offsets().count();
+                }
+            }
+        });
+    }
+    assert!(total > 50, "{total}");
+}
+
+#[test]
+fn acknowledgements_do_not_allocate() {
+    armed(|| {
+        let mut acks = Acknowledgements::<4>::new();
+        acks.add(0..=0, AcknowledgeType::GAP).unwrap();
+        acks.accept(1).and(acks.release(2)).and(acks.reject(3)).and(acks.renew(4)).unwrap();
+        show(format_args!("{}", acks.accept(9).unwrap_err()));
+        assert_eq!((acks.len(), acks.iter().count()), (4, 4));
+        let partitions = [share_fetch::FetchPartition::new(0, &acks)];
+        let topics = [share_fetch::FetchTopic::new(Uuid::ZERO, &partitions)];
+        send(share_fetch::ShareFetchRequest::new("g", "m", 1, black_box(&topics)));
+        let partitions = [share_acknowledge::AcknowledgePartition::new(0, &acks)];
+        let topics = [share_acknowledge::AcknowledgeTopic::new(Uuid::ZERO, &partitions)];
+        send(share_acknowledge::ShareAcknowledgeRequest::new("g", "m", 1, black_box(&topics)));
+        show(&acks);
+        acks.clear();
+        assert!(acks.is_empty());
+    });
+}
+
+#[test]
+fn offsets_coordinators_and_versions_do_not_allocate() {
+    let mut counts = [0; 3];
+    for (message, version, body) in bodies() {
+        armed(|| match message.name() {
+            "OffsetFetchResponse" => {
+                let response = offset_fetch::OffsetFetchResponseView::decode(&body, version).unwrap();
+                counts[0] += response.committed_offsets().inspect(|committed| show(committed)).count();
+            }
+            "FindCoordinatorResponse" => {
+                let response = find_coordinator::FindCoordinatorResponseView::decode(&body, version).unwrap();
+                show(response.coordinator());
+                counts[1] += response.results().count();
+            }
+            "ApiVersionsResponse" => {
+                let response = api_versions::ApiVersionsResponseView::decode(&body, version).unwrap();
+                show(response.version_for(&produce::ProduceRequest::default()));
+                counts[2] += 1;
+            }
+            _ => {}
+        });
+    }
+    assert!(!counts.contains(&0), "{counts:?}");
+}
+
+#[test]
+fn constructors_do_not_allocate() {
+    let (name, version) = (Str::from("name"), 4);
+    armed(|| {
+        let level = IsolationLevel::READ_COMMITTED;
+        send(api_versions::ApiVersionsRequest::new(name, name));
+        send(create_partitions::CreatePartitionsRequest::new(&[create_partitions::CreatePartitionsTopic::new(
+            name, 2,
+        )]));
+        send(delete_records::DeleteRecordsRequest::new(&[]));
+        send(delete_topics::DeleteTopicsRequest::new(&[name]));
+        send(describe_acls::DescribeAclsRequest::all());
+        send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
+        send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
+        show(describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup::all_topics(name));
+        send(elect_leaders::ElectLeadersRequest::all_partitions());
+        send(fetch::FetchRequest::new(level, &[]));
+        show(fetch::FetchPartition::new(0, 0));
+        send(find_coordinator::FindCoordinatorRequest::new(find_coordinator::CoordinatorType::GROUP, &name, version));
+        send(init_producer_id::InitProducerIdRequest::idempotent());
+        send(init_producer_id::InitProducerIdRequest::transactional(name));
+        send(list_offsets::ListOffsetsRequest::new(level, &[]));
+        show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
+        send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::new(name)]));
+        send(metadata::MetadataRequest::all_topics());
+        send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
+        send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));
+        send(offset_fetch::OffsetFetchRequest::single_group(name, None, version));
+        send(offset_for_leader_epoch::OffsetForLeaderEpochRequest::new(&[]));
+        send(produce::ProduceRequest::new(&[]));
+        send(alter_partition::AlterPartitionRequest::default());
+        send(offset_commit::OffsetCommitRequest::default());
+        send(txn_offset_commit::TxnOffsetCommitRequest::default());
+    });
+}

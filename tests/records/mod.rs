@@ -5,4 +5,4 @@ mod builder;
 mod compress;
 mod compression;
 mod editing;
-mod share;
+pub mod share;

@@ -1,1 +1,429 @@
+//! Acquired records and their acknowledgements, from views and from chunks.
+//!
+//! A line of `tests/data/share.jsonl` has a response of Kafka 4.4 (`version`, `hex`), and the `records` and `gaps` that
+//! Kafka's Java share consumer finds in it. `tests/kafka/share/record` writes the file.
 
+use crate::support::chunks::{Chunks, Peer};
+use crate::support::rng::Rng;
+use crate::support::vectors::{bytes_of, record_json, rows, version_of};
+use kafka_view::compression::{Codec, Decompressor};
+use kafka_view::events::{ChunkedEvents, Next};
+use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
+use kafka_view::messages::share_fetch::{
+    AcknowledgementBatch, AcquiredRecords, FetchPartition, FetchTopic, PartitionData, ShareFetchRequest,
+    ShareFetchResponse, ShareFetchResponseEvent as Event, ShareFetchResponseView, ShareFetchableTopicResponse,
+};
+use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
+use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquired, ShareError};
+use kafka_view::{Decode, Encode, ErrorCode, Request, Uuid, Window};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+const MEMORY: usize = 1 << 17;
+const TOPIC: Uuid = Uuid([7; 16]);
+
+/// What a member that accepts every record makes of a response.
+#[derive(Debug, Default, PartialEq)]
+struct Outcome {
+    records: Vec<Value>,
+    acks: Vec<(RangeInclusive<i64>, Type)>,
+    errors: Vec<ShareError>,
+}
+
+impl Outcome {
+    fn deliver(&mut self, mut record: Value, delivery_count: i16) {
+        record["delivery_count"] = delivery_count.into();
+        self.records.push(record);
+    }
+
+    fn delivered(&self) -> Vec<i64> {
+        self.records.iter().map(|record| record["offset"].as_i64().unwrap()).collect()
+    }
+
+    fn acknowledged(&self, kind: Type) -> Vec<i64> {
+        self.acks.iter().filter(|ack| ack.1 == kind).flat_map(|ack| ack.0.clone()).collect()
+    }
+}
+
+fn by_view<const N: usize>(body: &[u8], version: i16, memory: usize) -> Outcome {
+    let (mut memory, mut outcome) = (vec![0; memory], Outcome::default());
+    let mut decompressor = Decompressor::new(&mut memory, 1 << 24);
+    for (_, partition) in ShareFetchResponseView::decode(body, version).unwrap().partitions().unwrap() {
+        let mut acks = Acknowledgements::<N>::new();
+        let records = partition.acquired(&mut decompressor);
+        let Ok(mut records) = records.map_err(|error| outcome.errors.push(error.into())) else { continue };
+        while let Some(record) = records.next_record(&mut acks).transpose() {
+            match record {
+                Ok(record) => {
+                    outcome.deliver(record_json(&record), record.delivery_count);
+                    acks.accept(record.offset).unwrap();
+                }
+                Err(error) => outcome.errors.push(error),
+            }
+        }
+        outcome.acks.extend(acks.iter());
+    }
+    outcome
+}
+
+/// A way to read a response in chunks.
+struct Chunked {
+    version: i16,
+    chunks: Chunks,
+    window: usize,
+    /// The memory of the decompressor, if there is one.
+    memory: Option<usize>,
+    /// Runs after each candidate.
+    interfere: fn(&mut ChunkedEvents<ShareFetchResponseView<'static>>),
+}
+
+const CHUNKED: Chunked =
+    Chunked { version: 1, chunks: Chunks::Any(1), window: 512, memory: Some(MEMORY), interfere: |_| () };
+
+impl Chunked {
+    fn read<const N: usize>(&self, body: &[u8]) -> Outcome {
+        let (mut window, mut memory) = (vec![0; self.window], vec![0; self.memory.unwrap_or(0)]);
+        let (mut window, mut decompressor) = (Window::new(&mut window), Decompressor::new(&mut memory, 1 << 24));
+        let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), self.version).unwrap();
+        let (mut acquired, mut acks) = (ChunkedAcquired::<N>::new(), Acknowledgements::<N>::new());
+        let (mut peer, mut candidates, mut outcome) =
+            (Peer::new(body, self.chunks), BTreeMap::new(), Outcome::default());
+        loop {
+            let next = match self.memory {
+                Some(_) => events.next_with(&mut window, &mut decompressor).unwrap(),
+                None => events.next(&mut window).unwrap(),
+            };
+            match acquired.observe(&next) {
+                Ok(Some(BatchEvent::Record(record))) => {
+                    candidates.insert(record.offset, record_json(&record));
+                    (self.interfere)(&mut events);
+                }
+                Ok(Some(BatchEvent::LargeRecord { numbers, .. })) => {
+                    candidates.insert(numbers.offset, json!({ "offset": numbers.offset, "large": true }));
+                }
+                Ok(other) => assert!(matches!(other, None | Some(BatchEvent::Piece { .. }))),
+                Err(error) => outcome.errors.push(error),
+            }
+            while let Some(range) = acquired.next_range(&mut acks) {
+                for (_, record) in candidates.range(range.offsets()) {
+                    outcome.deliver(record.clone(), range.delivery_count);
+                }
+                acks.add(range.offsets(), Type::ACCEPT).unwrap();
+            }
+            match next {
+                Next::Event(Event::PartitionData(partition)) if partition.is_end() => {
+                    outcome.acks.extend(std::mem::take(&mut acks).iter());
+                    candidates.clear();
+                }
+                Next::More => peer.send(&mut window),
+                Next::End => return outcome,
+                _ => {}
+            }
+        }
+    }
+}
+
+/// Reads a response in both ways, which must agree.
+fn read(body: &[u8]) -> Outcome {
+    let outcome = by_view::<99>(body, 1, MEMORY);
+    assert_eq!(CHUNKED.read::<99>(body), outcome);
+    outcome
+}
+
+fn encode(message: &impl Encode, version: i16) -> Vec<u8> {
+    let mut body = Vec::new();
+    message.append_to(version, &mut body).unwrap();
+    body
+}
+
+fn with_partitions(partitions: &[PartitionData<'_>]) -> Vec<u8> {
+    let topics = [ShareFetchableTopicResponse { topic_id: TOPIC, partitions: partitions.into(), ..Default::default() }];
+    encode(&ShareFetchResponse { responses: (&topics).into(), ..Default::default() }, 1)
+}
+
+/// A response whose ranges have the delivery counts 1, 2, 3 and so on.
+fn response(log: &[u8], ranges: &[(i64, i64)]) -> Vec<u8> {
+    let range = |(&(first_offset, last_offset), delivery_count)| AcquiredRecords {
+        first_offset,
+        last_offset,
+        delivery_count,
+        ..Default::default()
+    };
+    let ranges: Vec<_> = ranges.iter().zip(1..).map(range).collect();
+    with_partitions(&[PartitionData {
+        records: Some(log.into()),
+        acquired_records: (&ranges).into(),
+        ..Default::default()
+    }])
+}
+
+fn batch(offsets: &[i64], codec: Codec) -> Vec<u8> {
+    let (mut plain, mut compressed) = ([0; 1024], [0; 1024]);
+    let settings = BatchSettings { base_offset: Some(offsets[0]), ..Default::default() };
+    let mut batch = RecordBatchBuilder::new(&mut plain, settings).unwrap();
+    for offset in offsets {
+        let value = format!("{offset:70}");
+        batch.push(&NewRecord { offset: Some(*offset), value: Some(value.as_bytes()), ..Default::default() }).unwrap();
+    }
+    batch.finish().unwrap().compress(codec, &mut compressed).unwrap().as_bytes().to_vec()
+}
+
+/// Offsets 0 to 8 in three batches, of which the second has this codec.
+fn three_batches(codec: Codec) -> [Vec<u8>; 3] {
+    [batch(&[0, 1, 2], Codec::None), batch(&[3, 4, 5], codec), batch(&[6, 7, 8], Codec::None)]
+}
+
+/// Checks a line in the format of `share.jsonl`.
+pub fn assert_agrees_with_java(row: &Value) {
+    let (body, version, name) = (bytes_of(row), version_of(row), &row["name"]);
+    let outcome = by_view::<32>(&body, version, MEMORY);
+    assert_eq!(outcome.errors, [], "{name}");
+    assert_eq!(json!(outcome.records), row["records"], "{name}");
+    assert_eq!(json!(outcome.acknowledged(Type::GAP)), row["gaps"], "{name}");
+    assert!(outcome.acknowledged(Type::RELEASE).is_empty(), "{name}");
+    for chunks in [Chunks::All, Chunks::Of(1), Chunks::Any(5)] {
+        assert_eq!(Chunked { version, chunks, window: 160, ..CHUNKED }.read::<32>(&body), outcome, "{name}");
+    }
+}
+
+#[test]
+fn recorded_responses_yield_what_java_yields() {
+    let mut seen = BTreeSet::new();
+    for row in rows("share.jsonl") {
+        assert_agrees_with_java(&row);
+        let body = bytes_of(&row);
+        let (_, partition) =
+            ShareFetchResponseView::decode(&body, version_of(&row)).unwrap().partitions().unwrap().next().unwrap();
+        let ranges = partition.acquired_records;
+        seen.extend(ranges.iter().any(|range| range.delivery_count > 1).then(|| "redelivered".to_owned()));
+        let is_acquired =
+            |offset| ranges.iter().any(|range| (range.first_offset..=range.last_offset).contains(&offset));
+        seen.extend(partition.records.unwrap().batches().map(|batch| match batch {
+            Err(_) => "truncated".into(),
+            Ok(batch) if batch.is_control() => "marker".into(),
+            Ok(batch) if batch.records_count() <= Some(batch.last_offset_delta()) => "compacted".into(),
+            Ok(batch) if batch.is_transactional() && !is_acquired(batch.base_offset()) => "aborted".into(),
+            Ok(batch) if is_acquired(batch.base_offset()) != is_acquired(batch.last_offset()) => "partial".into(),
+            Ok(batch) => batch.codec().to_string(),
+        }));
+    }
+    let seen = Vec::from_iter(seen).join(" ");
+    assert_eq!(seen, "aborted compacted gzip lz4 marker none partial redelivered snappy truncated zstd");
+}
+
+#[test]
+fn random_logs_yield_their_acquired_offsets() {
+    let mut rng = Rng::new(932);
+    for _ in 0..300 {
+        let present: Vec<i64> = (0..40).filter(|offset| *offset == 39 || !rng.one_in(3)).collect();
+        let batches = present.chunks(1 + rng.below(8));
+        let log: Vec<_> =
+            batches.flat_map(|offsets| batch(offsets, *rng.pick(&[Codec::None, Codec::Lz4]).unwrap())).collect();
+        let bounds: Vec<i64> = (0..=40).filter(|_| rng.one_in(4)).collect();
+        let ranges: Vec<_> = bounds.windows(2).map(|pair| (pair[0], pair[1] - 1)).filter(|_| !rng.one_in(3)).collect();
+        let outcome = read(&response(&log, &ranges));
+        let expected = ranges.iter().flat_map(|range| range.0..=range.1).partition(|offset| present.contains(offset));
+        assert_eq!((outcome.delivered(), outcome.acknowledged(Type::GAP)), expected);
+        for (record, offset) in outcome.records.iter().zip(outcome.delivered()) {
+            assert_eq!(record["delivery_count"], 1 + ranges.partition_point(|range| range.1 < offset));
+        }
+    }
+}
+
+#[test]
+fn older_formats_are_read() {
+    let mut codecs = BTreeSet::new();
+    for row in rows("records/batches.jsonl") {
+        let Some([batch]) = row["expect"]["batches"].as_array().map(Vec::as_slice) else { continue };
+        let records = batch["records"].as_array().filter(|_| batch["magic"] != 2 && batch["last_offset"] != 0);
+        let Some(records) =
+            records.filter(|_| row["name"].as_str().unwrap().contains(batch["codec"].as_str().unwrap()))
+        else {
+            continue;
+        };
+        let mut expected = Outcome::default();
+        records[records.len() / 2..].iter().for_each(|record| expected.deliver(record.clone(), 1));
+        let body = response(&bytes_of(&row), &[(expected.delivered()[0], i64::MAX)]);
+        assert_eq!(by_view::<99>(&body, 1, 1 << 20).records, expected.records, "{}", row["name"]);
+        let chunked = Chunked { window: body.len(), ..CHUNKED }.read::<99>(&body);
+        if batch["codec"] == "none" {
+            assert_eq!(chunked.records, expected.records);
+        } else {
+            assert_eq!(
+                (chunked.acks, chunked.errors.len()),
+                (vec![(expected.delivered()[0]..=i64::MAX, Type::RELEASE)], 1)
+            );
+        }
+        codecs.insert(batch["codec"].to_string());
+    }
+    assert_eq!(codecs.len(), 4);
+}
+
+#[test]
+fn the_width_of_a_range_costs_nothing() {
+    let far = 1 << 60;
+    let outcome = read(&response(&batch(&[far], Codec::None), &[(0, i64::MAX), (i64::MAX, i64::MAX)]));
+    assert_eq!(
+        outcome.acks,
+        [(0..=far - 1, Type::GAP), (far..=far, Type::ACCEPT), (far + 1..=i64::MAX, Type::RELEASE)]
+    );
+}
+
+#[test]
+fn overlapping_ranges_deliver_once_and_invalid_ones_are_errors() {
+    let ranges = [(i64::MIN, 0), (1, 3), (2, 4), (6, 5), (0, 0), (8, 8)];
+    let outcome = read(&response(&three_batches(Codec::None).concat(), &ranges));
+    assert_eq!((outcome.delivered(), outcome.errors), (vec![1, 2, 3, 4, 8], vec![ShareError::InvalidRange; 3]));
+}
+
+#[test]
+fn offsets_in_a_truncated_batch_are_released() {
+    let [first, second, _] = three_batches(Codec::Lz4);
+    for len in 0..second.len() {
+        let outcome = read(&response(&[&first, &second[..len]].concat(), &[(0, 5)]));
+        assert_eq!((outcome.acks, outcome.errors), (vec![(0..=2, Type::ACCEPT), (3..=5, Type::RELEASE)], vec![]));
+    }
+}
+
+#[test]
+fn a_corrupt_batch_is_released_and_the_others_are_read() {
+    for codec in [Codec::None, Codec::Lz4] {
+        let batches = three_batches(codec);
+        let mut good = read(&response(&batches.concat(), &[(0, 8)])).records;
+        good.drain(3..6);
+        // The checksum does not cover the bytes before the magic.
+        for (at, bit) in (16..batches[1].len()).flat_map(|at| [(at, 2), (at, 8), (at, 32)]) {
+            let mut batches = batches.clone();
+            batches[1][at] ^= bit;
+            let body = response(&batches.concat(), &[(0, 8)]);
+            for outcome in [by_view::<8>(&body, 1, MEMORY), CHUNKED.read::<8>(&body)] {
+                assert_eq!(
+                    outcome.acks,
+                    [(0..=2, Type::ACCEPT), (3..=5, Type::RELEASE), (6..=8, Type::ACCEPT)],
+                    "{at}"
+                );
+                assert!(outcome.records == good && !outcome.errors.is_empty(), "{at}: {outcome:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_batch_that_does_not_fit_is_released() {
+    let log = three_batches(Codec::Snappy).concat();
+    let body = response(&log, &[(0, 8)]);
+    let [small, none] = [Some(9), None].map(|memory| Chunked { memory, ..CHUNKED }.read::<8>(&body));
+    for outcome in [by_view::<8>(&body, 1, 9), small, none] {
+        assert_eq!((outcome.delivered(), outcome.acknowledged(Type::RELEASE)), (vec![0, 1, 2, 6, 7, 8], vec![3, 4, 5]));
+        assert!(matches!(outcome.errors[..], [ShareError::Batch(_)]), "{outcome:?}");
+    }
+    assert_eq!(by_view::<8>(&response(&log, &[(0, 2), (6, 8)]), 1, 0).errors, [], "it is not acquired");
+}
+
+#[test]
+fn skipped_records_are_released_and_large_ones_confirmed() {
+    let body = response(&three_batches(Codec::None).concat(), &[(0, 7)]);
+    let outcome = Chunked { interfere: ChunkedEvents::skip_batch, ..CHUNKED }.read::<8>(&body);
+    assert_eq!((outcome.delivered(), outcome.acknowledged(Type::RELEASE)), (vec![0, 3, 6], vec![1, 2, 4, 5, 7]));
+    assert_eq!(Chunked { interfere: ChunkedEvents::skip, ..CHUNKED }.read::<8>(&body).acks, [(0..=7, Type::RELEASE)]);
+    let outcome = Chunked { window: 64, ..CHUNKED }.read::<8>(&body);
+    assert_eq!(outcome.records.iter().filter(|record| record["large"] == true).count(), 8);
+    assert_eq!(outcome.acks, [(0..=7, Type::ACCEPT)]);
+}
+
+#[test]
+fn one_range_is_enough_for_any_number_of_gaps() {
+    let log: Vec<_> = (0..100).flat_map(|n| batch(&[2 * n + 1], Codec::None)).collect();
+    let body = response(&log, &[(0, 199)]);
+    for outcome in [by_view::<1>(&body, 1, 0), CHUNKED.read::<1>(&body)] {
+        assert_eq!((outcome.records.len(), outcome.acks), (100, vec![(0..=199, Type::ACCEPT)]));
+    }
+}
+
+#[test]
+fn errors_of_the_broker_do_not_look_like_no_records() {
+    let body = encode(&ShareFetchResponse { error_code: ErrorCode::SHARE_SESSION_NOT_FOUND, ..Default::default() }, 1);
+    let error = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().err().unwrap();
+    assert_eq!(error.to_string(), "the request failed with SHARE_SESSION_NOT_FOUND");
+    assert_eq!(CHUNKED.read::<1>(&body).errors, [error.into()]);
+
+    let body = response(&batch(&[0, 1], Codec::None), &[(1, 1)]);
+    let (topic_id, good) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
+    let failed =
+        PartitionData { partition_index: 4, error_code: ErrorCode::NOT_LEADER_OR_FOLLOWER, ..Default::default() };
+    let outcome = read(&with_partitions(&[good.into(), failed, good.into()]));
+    assert_eq!((topic_id, outcome.delivered()), (TOPIC, vec![1, 1]));
+    assert_eq!(outcome.errors[0].to_string(), "partition 4 failed with NOT_LEADER_OR_FOLLOWER");
+}
+
+/// Compares with a map of single offsets. Returns how often there was no room.
+fn acknowledge_at_random<const N: usize>(rng: &mut Rng) -> usize {
+    let (mut acks, mut model, mut refused) = (Acknowledgements::<N>::new(), BTreeMap::new(), 0);
+    for _ in 0..30 {
+        let first = rng.below(24) as i64;
+        let (offsets, kind) = (first..=first + rng.below(6) as i64, Type(rng.below(5) as i8));
+        match acks.add(offsets.clone(), kind) {
+            Ok(()) => model.extend(offsets.map(|offset| (offset, kind))),
+            Err(error) => refused += usize::from(error == ShareError::Full),
+        }
+        let each: Vec<_> = acks.iter().flat_map(|(offsets, kind)| offsets.map(move |offset| (offset, kind))).collect();
+        assert!(each.iter().map(|(offset, _)| offset).eq(model.keys()));
+        for (offset, kind) in each {
+            let is_absorbed = N < 30 && model[&offset] == Type::GAP && [Type::ACCEPT, Type::RELEASE].contains(&kind);
+            assert!(kind == model[&offset] || is_absorbed, "{acks:?}");
+        }
+        for (one, next) in acks.iter().zip(acks.iter().skip(1)) {
+            assert!(one.1 != next.1 || one.0.end() + 1 < *next.0.start(), "fewer ranges would do: {acks:?}");
+        }
+    }
+    refused
+}
+
+#[test]
+fn acknowledgements_are_the_fewest_sorted_ranges() {
+    let mut rng = Rng::new(1222);
+    assert_eq!((0..200).map(|_| acknowledge_at_random::<30>(&mut rng)).sum::<usize>(), 0);
+    assert!((0..200).map(|_| acknowledge_at_random::<5>(&mut rng)).sum::<usize>() > 100);
+    assert_eq!(Acknowledgements::<0>::new().accept(0), Err(ShareError::Full));
+    for (first, last) in [(-1, 0), (i64::MIN, i64::MAX), (2, 1)] {
+        assert_eq!(Acknowledgements::<1>::new().add(first..=last, Type::ACCEPT), Err(ShareError::InvalidRange));
+    }
+}
+
+#[test]
+fn acknowledgements_encode_like_values_in_every_version() {
+    let mut acks = Acknowledgements::<4>::new();
+    acks.reject(3).and(acks.accept(1)).and(acks.release(2)).unwrap();
+    let values = [&[1], &[2], &[3]].map(|types: &[i8; 1]| AcknowledgementBatch {
+        first_offset: types[0].into(),
+        last_offset: types[0].into(),
+        acknowledge_types: types.into(),
+        ..Default::default()
+    });
+    for version in ShareFetchRequest::SCHEMA.versions() {
+        let [built, plain] = [FetchPartition::new(0, &acks), FetchPartition::new(0, &values)].map(|partition| {
+            encode(
+                &ShareFetchRequest { topics: (&[FetchTopic::new(TOPIC, &[partition])]).into(), ..Default::default() },
+                version,
+            )
+        });
+        assert_eq!(built, plain);
+    }
+    for version in ShareAcknowledgeRequest::SCHEMA.versions() {
+        let [built, plain] =
+            [AcknowledgePartition::new(0, &acks), AcknowledgePartition::new(0, &values)].map(|partition| {
+                encode(
+                    &ShareAcknowledgeRequest::new("g", "m", 1, &[AcknowledgeTopic::new(TOPIC, &[partition])]),
+                    version,
+                )
+            });
+        assert_eq!(built, plain);
+    }
+    acks.renew(4).unwrap();
+    let partitions = [FetchPartition::new(0, &acks)];
+    let topics = [FetchTopic::new(TOPIC, &partitions)];
+    let request = ShareFetchRequest::new("g", "m", 1, &topics);
+    assert_eq!((request.is_renew_ack, request.max_records, request.max_bytes), (true, 0, 0));
+    assert!(request.best_version(1..=1).is_err());
+}

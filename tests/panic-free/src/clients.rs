@@ -1,3 +1,117 @@
-//! What clients use: share consumers, committed offsets, coordinators and constructors of requests.
+//! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
-pub fn run() {}
+use crate::{Text, input, number, output, show};
+use core::error::Error;
+use core::fmt::{Debug, Write as _};
+use core::hint::black_box;
+use kafka_view::compression::Decompressor;
+use kafka_view::events::{ChunkedEvents, Next};
+use kafka_view::messages::fetch::IsolationLevel;
+use kafka_view::messages::share_fetch::ShareFetchResponseView;
+use kafka_view::messages::*;
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+use kafka_view::{Decode, Request, Str, Uuid, Window};
+
+pub fn run() {
+    acquired();
+    acquired_in_chunks();
+    acknowledgements();
+    responses();
+    requests(input().into(), number());
+}
+
+fn report(result: Result<impl Debug, impl Error>) {
+    show(&result);
+    if let Err(error) = result {
+        output((write!(Text, "{error}"), error.source()));
+    }
+}
+
+fn acquired() {
+    let Ok(response) = ShareFetchResponseView::decode(input(), number()) else { return };
+    let mut memory = [0; 64];
+    let mut decompressor = Decompressor::new(black_box(&mut memory[..]), black_box(0));
+    for (_, partition) in response.partitions().into_iter().flatten() {
+        let Ok(mut records) = partition.acquired(&mut decompressor) else { continue };
+        report(black_box(&mut records).next_record(black_box(&mut Acknowledgements::<4>::new())));
+        show(records);
+    }
+}
+
+fn acquired_in_chunks() {
+    let Ok(mut events) = ChunkedEvents::<ShareFetchResponseView<'_>>::new(black_box(0), number()) else { return };
+    let (mut memory, mut acquired) = ([0; 64], ChunkedAcquired::<4>::new());
+    let mut window = Window::new(&mut memory);
+    let next = events.next(black_box(&mut window)).unwrap_or(Next::End);
+    report(black_box(&mut acquired).observe(black_box(&next)));
+    while let Some(range) = acquired.next_range(black_box(&mut Acknowledgements::<4>::new())) {
+        output((range.offsets(), acquired.topic_id(), acquired.partition_index()));
+        show(range);
+    }
+    show(acquired);
+}
+
+fn acknowledgements() {
+    let (mut acks, offset) = (black_box(Acknowledgements::<4>::new()), || black_box(0));
+    report(acks.add(offset()..=offset(), black_box(AcknowledgeType::GAP)));
+    output((acks.accept(offset()), acks.release(offset()), acks.reject(offset()), acks.renew(offset())));
+    output((acks.len(), acks.is_empty()));
+    acks.iter().for_each(show);
+    let partitions = [share_fetch::FetchPartition::new(0, &acks)];
+    let topics = [share_fetch::FetchTopic::new(Uuid::ZERO, &partitions)];
+    send(share_fetch::ShareFetchRequest::new("g", "m", 1, black_box(&topics)));
+    let partitions = [share_acknowledge::AcknowledgePartition::new(0, &acks)];
+    let topics = [share_acknowledge::AcknowledgeTopic::new(Uuid::ZERO, &partitions)];
+    send(share_acknowledge::ShareAcknowledgeRequest::new("g", "m", 1, black_box(&topics)));
+    show(&acks);
+    acks.clear();
+}
+
+fn responses() {
+    if let Ok(response) = offset_fetch::OffsetFetchResponseView::decode(input(), number()) {
+        for committed in response.committed_offsets() {
+            report(committed);
+        }
+    }
+    if let Ok(response) = find_coordinator::FindCoordinatorResponseView::decode(input(), number()) {
+        report(response.coordinator());
+        response.results().for_each(output);
+    }
+    if let Ok(response) = api_versions::ApiVersionsResponseView::decode(input(), number()) {
+        report(response.version_for(&black_box(produce::ProduceRequest::default())));
+    }
+}
+
+fn send(request: impl Request) {
+    report(black_box(request).best_version(number()..=number()));
+}
+
+fn requests(name: Str<'_>, version: i16) {
+    let level = IsolationLevel::READ_COMMITTED;
+    send(api_versions::ApiVersionsRequest::new(name, name));
+    send(create_partitions::CreatePartitionsRequest::new(&[create_partitions::CreatePartitionsTopic::new(name, 2)]));
+    send(delete_records::DeleteRecordsRequest::new(&[]));
+    send(delete_topics::DeleteTopicsRequest::new(&[name]));
+    send(describe_acls::DescribeAclsRequest::all());
+    send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
+    send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
+    show(describe_share_group_offsets::DescribeShareGroupOffsetsRequestGroup::all_topics(name));
+    send(elect_leaders::ElectLeadersRequest::all_partitions());
+    send(fetch::FetchRequest::new(level, &[]));
+    show(fetch::FetchPartition::new(0, 0));
+    send(find_coordinator::FindCoordinatorRequest::new(find_coordinator::CoordinatorType::GROUP, &name, version));
+    send(init_producer_id::InitProducerIdRequest::idempotent());
+    send(init_producer_id::InitProducerIdRequest::transactional(name));
+    send(list_offsets::ListOffsetsRequest::new(level, &[]));
+    show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
+    send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::new(name)]));
+    send(metadata::MetadataRequest::all_topics());
+    send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
+    send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));
+    send(offset_fetch::OffsetFetchRequest::single_group(name, None, version));
+    send(offset_for_leader_epoch::OffsetForLeaderEpochRequest::new(&[]));
+    send(produce::ProduceRequest::new(&[]));
+    send(alter_partition::AlterPartitionRequest::default());
+    send(offset_commit::OffsetCommitRequest::default());
+    send(txn_offset_commit::TxnOffsetCommitRequest::default());
+}

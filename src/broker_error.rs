@@ -1,0 +1,53 @@
+//! An error code from a response, with what it applies to.
+
+use crate::error_code::ErrorCode;
+use core::fmt;
+
+/// An error that a broker reported in a response. [`ErrorCode::action`] says what to do about it.
+///
+/// It borrows nothing from the response, so `?` can pass it on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct BrokerError {
+    /// The error; never [`ErrorCode::NONE`].
+    pub code: ErrorCode,
+    /// What failed.
+    pub scope: ErrorScope,
+}
+
+/// The part of a request that a [`BrokerError`] applies to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum ErrorScope {
+    /// The whole request.
+    Request,
+    /// The group at this position in the `groups` of the response.
+    Group(usize),
+    /// The partition with this index.
+    Partition(i32),
+    /// The lookup of one coordinator.
+    Coordinator,
+}
+
+impl ErrorScope {
+    /// Turns any code but `NONE` into an error.
+    pub(crate) fn check(self, code: ErrorCode) -> Result<(), BrokerError> {
+        if code.is_ok() { Ok(()) } else { Err(BrokerError { code, scope: self }) }
+    }
+}
+
+impl fmt::Display for BrokerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.scope {
+            ErrorScope::Request => f.write_str("the request"),
+            ErrorScope::Group(position) => write!(f, "groups[{position}]"),
+            ErrorScope::Partition(index) => write!(f, "partition {index}"),
+            ErrorScope::Coordinator => f.write_str("the coordinator lookup"),
+        }?;
+        write!(f, " failed with {}", self.code)
+    }
+}
+
+impl core::error::Error for BrokerError {}

@@ -1,0 +1,39 @@
+//! What choosing the version of a request needs.
+
+use crate::error::EncodeError;
+use crate::wire::{Str, Uuid};
+use core::fmt;
+
+/// Why [`Request::best_version`](crate::Request::best_version) found no version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum VersionError {
+    /// The broker and this crate have no version of the API in common.
+    Unsupported,
+    /// Every common version needs a name or an ID that one of the topics lacks.
+    TopicLost,
+    /// No version that keeps the topics can hold the request. This is the error of the highest one.
+    Encode(EncodeError),
+}
+
+impl fmt::Display for VersionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            VersionError::Unsupported => f.write_str("no version in common with the broker"),
+            VersionError::TopicLost => f.write_str("a topic lacks the name or ID that the broker's versions need"),
+            VersionError::Encode(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for VersionError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        if let VersionError::Encode(error) = self { Some(error) } else { None }
+    }
+}
+
+/// Whether a topic has what a version identifies it by: its ID, or else its name.
+pub(crate) fn is_identified(name: Str<'_>, id: Uuid, by_id: bool) -> bool {
+    if by_id { id != Uuid::ZERO } else { !name.is_empty() }
+}

@@ -1,0 +1,152 @@
+//! Reads the acquired records of a partition that is in memory.
+
+use super::acknowledgements::Acknowledgements;
+use super::batch_cursor::BatchCursor;
+use super::range_cursor::RangeCursor;
+use super::share_error::ShareError;
+use crate::broker_error::{BrokerError, ErrorScope};
+use crate::compression::Decompressor;
+use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView, PartitionDataView};
+use crate::read_error::ReadError;
+use crate::records::{Batches, Record};
+use crate::wire::ArrayIter;
+use core::ops::Deref;
+
+impl<'a> PartitionDataView<'a> {
+    /// Reads the records that the member has acquired. The [`share`](crate::share) module has an example.
+    ///
+    /// Only compressed batches use `decompressor`. This [table](crate::compression#memory) shows how much memory it
+    /// needs; a compressed message of magic 0 or 1 has to fit as a whole.
+    ///
+    /// # Errors
+    /// The partition's `error_code`. Check `acknowledge_error_code` separately: it concerns earlier records.
+    pub fn acquired<'w>(&self, decompressor: &'a mut Decompressor<'w>) -> Result<AcquiredReader<'a, 'w>, BrokerError> {
+        ErrorScope::Partition(self.partition_index).check(self.error_code)?;
+        Ok(AcquiredReader {
+            ranges: self.acquired_records.iter(),
+            range: RangeCursor::new(),
+            batches: self.records.unwrap_or_default().batches(),
+            records: BatchCursor::new(decompressor),
+            state: State::BETWEEN_BATCHES,
+        })
+    }
+}
+
+/// Reads the acquired records of a partition in order, with any codec. [`PartitionDataView::acquired`] creates it.
+///
+/// It verifies the checksum of a batch before it returns a record from it, and does not decompress batches without
+/// acquired offsets. It is not an [`Iterator`], because a decompressed record is only valid until the next call.
+pub struct AcquiredReader<'a, 'w> {
+    ranges: ArrayIter<'a, AcquiredRecordsView<'a>>,
+    range: RangeCursor,
+    batches: Batches<'a>,
+    records: BatchCursor<'a, 'w>,
+    state: State,
+}
+
+struct State {
+    /// The last offset of the batch that is being read, if any.
+    last_offset: Option<i64>,
+    /// How to acknowledge the offsets before the next record.
+    missing: AcknowledgeType,
+}
+
+impl State {
+    const BETWEEN_BATCHES: Self = State { last_offset: None, missing: AcknowledgeType::GAP };
+    /// No more batches follow, so nothing is known about the remaining offsets.
+    const END: Self = State { last_offset: Some(i64::MAX), missing: AcknowledgeType::RELEASE };
+
+    /// Gives up the batch. Its header may be wrong, so any offset before the next good record may have been in it.
+    fn fail(&mut self, error: ReadError) -> ShareError {
+        *self = State { last_offset: None, missing: AcknowledgeType::RELEASE };
+        ShareError::Batch(error)
+    }
+}
+
+impl AcquiredReader<'_, '_> {
+    /// Returns the next acquired record, or `None` after the last one.
+    ///
+    /// It adds the [offsets without a record](crate::share#offsets-without-a-record) that it passes to `acks`, so read
+    /// up to `None`. The record itself stays locked until you acknowledge it. A program that only observes traffic can
+    /// pass `Acknowledgements::<0>`.
+    ///
+    /// # Errors
+    /// [`Batch`](ShareError::Batch) or [`InvalidRange`](ShareError::InvalidRange). Neither ends the partition: the next
+    /// call releases what could not be read, and continues after it. A truncated last batch is not an error.
+    pub fn next_record<const N: usize>(
+        &mut self,
+        acks: &mut Acknowledgements<N>,
+    ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
+        let Some(offset) = self.seek(acks)? else { return Ok(None) };
+        let record = self.records.take().map_err(|error| self.state.fail(error))?;
+        self.range.take_through(offset);
+        Ok(record.map(|record| AcquiredRecord { record, delivery_count: self.range.delivery_count }))
+    }
+
+    /// Moves to the next acquired record, and returns its offset. Each step passes a range, a batch or a record, or the
+    /// offsets before one.
+    fn seek<const N: usize>(&mut self, acks: &mut Acknowledgements<N>) -> Result<Option<i64>, ShareError> {
+        loop {
+            let Some(wanted) = self.range.peek() else {
+                let Some(range) = self.ranges.next() else { return Ok(None) };
+                self.range.start(&range)?;
+                continue;
+            };
+            let Some(last_offset) = self.state.last_offset else {
+                self.next_batch(wanted).map_err(|error| self.state.fail(error))?;
+                continue;
+            };
+            let found = if wanted > last_offset { Ok(None) } else { self.records.peek() };
+            let found = found.map_err(|error| self.state.fail(error))?;
+            let last_missing = found.map_or(last_offset, |offset| offset.saturating_sub(1).min(last_offset));
+            if let Some(offsets) = self.range.take_through(last_missing) {
+                let _ = acks.add(offsets, self.state.missing); // without room, their lock expires
+                continue;
+            }
+            self.state.missing = AcknowledgeType::GAP;
+            match found {
+                Some(offset) if offset == wanted => return Ok(found),
+                Some(_) => _ = self.records.take().map_err(|error| self.state.fail(error))?,
+                None => self.state = State::BETWEEN_BATCHES,
+            }
+        }
+    }
+
+    fn next_batch(&mut self, wanted: i64) -> Result<(), ReadError> {
+        self.records.clear();
+        match self.batches.next() {
+            Some(Ok(batch)) => {
+                batch.verify_crc()?;
+                self.state.last_offset = Some(batch.last_offset());
+                if !batch.is_control() && wanted <= batch.last_offset() {
+                    self.records.start(&batch)?;
+                }
+            }
+            Some(Err(error)) if !error.is_incomplete() => return Err(error.into()),
+            _ => self.state = State::END,
+        }
+        Ok(())
+    }
+}
+
+show!(AcquiredReader<'_, '_>, |reader| { next_offset: reader.range.peek(), batches });
+
+/// A record that the member has acquired. It dereferences to the [`Record`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AcquiredRecord<'a> {
+    /// The record.
+    pub record: Record<'a>,
+    /// The number of deliveries so far, including this one.
+    pub delivery_count: i16,
+}
+
+impl<'a> Deref for AcquiredRecord<'a> {
+    type Target = Record<'a>;
+
+    fn deref(&self) -> &Record<'a> {
+        &self.record
+    }
+}
+
+show!(AcquiredRecord<'_>, |acquired| { record, delivery_count });

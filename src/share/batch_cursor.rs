@@ -1,0 +1,101 @@
+//! Reads the records of a batch of any format and codec, with a look at the next offset.
+
+use crate::compression::Decompressor;
+use crate::error::DecodeErrorKind as Kind;
+use crate::read_error::ReadError;
+use crate::records::{Record, RecordBatch, RecordIter, RecordReader};
+
+/// The unread records of a batch.
+///
+/// A decompressed record borrows from the cursor. So the caller decides by [`peek`](Self::peek) whether it will return
+/// the record or skip it, and only then calls [`take`](Self::take).
+pub(super) struct BatchCursor<'a, 'w> {
+    reader: RecordReader<'a, 'w>,
+    source: Source<'a>,
+}
+
+enum Source<'a> {
+    Empty,
+    /// Uncompressed records, which are not copied.
+    Plain {
+        records: RecordIter<'a>,
+        peeked: Option<Record<'a>>,
+    },
+    /// A compressed batch, which `reader` decompresses record by record.
+    Compressed,
+    /// A compressed message of magic 0 or 1. Its offsets depend on its last record, so all of it is decompressed first.
+    /// `position` applies to the first `len` bytes in the decompressor.
+    Legacy {
+        position: RecordIter<'static>,
+        len: usize,
+    },
+}
+
+impl<'a, 'w> BatchCursor<'a, 'w> {
+    pub(super) fn new(decompressor: &'a mut Decompressor<'w>) -> Self {
+        BatchCursor { reader: RecordReader::idle(decompressor), source: Source::Empty }
+    }
+
+    /// Drops the unread records.
+    pub(super) fn clear(&mut self) {
+        self.source = Source::Empty;
+    }
+
+    pub(super) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
+        self.source = match batch.records() {
+            Ok(records) => Source::Plain { records, peeked: None },
+            Err(error) if !matches!(error.kind, Kind::Compressed(_)) => return Err(error.into()),
+            Err(_) if batch.magic() >= 2 => {
+                self.reader.start(batch)?;
+                Source::Compressed
+            }
+            Err(_) => {
+                let (decompressor, mut payload) = (self.reader.decompressor(), batch.payload());
+                decompressor.start_with_magic(batch.magic(), batch.codec())?;
+                while decompressor.fill(&mut payload)? {}
+                let records = batch.records_in(decompressor.unread()).map_err(ReadError::Decompressed)?;
+                Source::Legacy { position: records.with_bytes(&[]), len: records.rest().len() }
+            }
+        };
+        Ok(())
+    }
+
+    /// The offset of the next record; `None` at the end of the batch.
+    pub(super) fn peek(&mut self) -> Result<Option<i64>, ReadError> {
+        match &mut self.source {
+            Source::Empty => Ok(None),
+            Source::Plain { records, peeked } => {
+                if peeked.is_none() {
+                    *peeked = records.next().transpose()?;
+                }
+                Ok(peeked.as_ref().map(|record| record.offset))
+            }
+            Source::Compressed => self.reader.peek_offset(),
+            Source::Legacy { position, len } => {
+                let record = next_message(&mut position.clone(), *len, self.reader.decompressor())?;
+                Ok(record.map(|record| record.offset))
+            }
+        }
+    }
+
+    /// Takes the record that [`peek`](Self::peek) found.
+    pub(super) fn take(&mut self) -> Result<Option<Record<'_>>, ReadError> {
+        match &mut self.source {
+            Source::Empty => Ok(None),
+            Source::Plain { peeked, .. } => Ok(peeked.take()),
+            Source::Compressed => self.reader.next_record(),
+            Source::Legacy { position, len } => next_message(position, *len, self.reader.decompressor()),
+        }
+    }
+}
+
+fn next_message<'x>(
+    position: &mut RecordIter<'static>,
+    len: usize,
+    decompressor: &'x Decompressor<'_>,
+) -> Result<Option<Record<'x>>, ReadError> {
+    let mut records = position.with_bytes(decompressor.unread().get(..len).unwrap_or_default());
+    let record = records.next();
+    *position = records.with_bytes(&[]);
+    record.transpose().map_err(ReadError::Decompressed)
+}

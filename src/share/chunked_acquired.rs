@@ -1,0 +1,292 @@
+//! Finds the acquired records in a response that arrives in chunks.
+
+use super::acknowledgements::Acknowledgements;
+use super::range_cursor::RangeCursor;
+use super::share_error::ShareError;
+use crate::broker_error::ErrorScope;
+use crate::error::DecodeErrorKind as Kind;
+use crate::events::Next;
+use crate::messages::share_fetch::{AcknowledgeType, ShareFetchResponseEvent as Event};
+use crate::read_error::ReadError;
+use crate::records::{BatchEvent, BatchHeader};
+use crate::wire::Uuid;
+use core::ops::RangeInclusive;
+
+/// Finds the acquired records among the [`ChunkedEvents`](crate::ChunkedEvents) of a ShareFetch response.
+///
+/// Kafka sends the acquired offsets of a partition **after** its records. So reading in one pass takes two steps:
+///
+/// 1. [`observe`](Self::observe) returns candidates. Keep what you need of each, but do not act on it: it may belong to
+///    another member, an aborted transaction or a corrupt batch.
+/// 2. [`next_range`](Self::next_range) confirms the candidates that are acquired and intact. Act on those and
+///    acknowledge them. Drop the others at the end of the partition.
+///
+/// ```
+/// use kafka_view::events::{ChunkedEvents, Next};
+/// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
+/// use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+/// use kafka_view::{Window, records::BatchEvent};
+/// # use std::{collections::BTreeMap, io::Read};
+///
+/// # let mut socket = &include_bytes!("../../examples/data/share-fetch-response.bin")[9..];
+/// # let (body_len, mut sent) = (socket.len(), Vec::new());
+/// # let mut queue = |_, _, acks: Acknowledgements<16>| sent.extend(acks.iter());
+/// let mut memory = [0; 128];
+/// let mut window = Window::new(&mut memory);
+/// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?;
+/// let (mut acquired, mut acks) = (ChunkedAcquired::<16>::new(), Acknowledgements::<16>::new());
+/// let mut timestamps = BTreeMap::new();
+/// loop {
+///     let next = events.next(&mut window)?;
+///     match acquired.observe(&next)? {
+///         Some(BatchEvent::Record(record)) => _ = timestamps.insert(record.offset, record.timestamp),
+///         Some(BatchEvent::LargeRecord { numbers, .. }) => _ = timestamps.insert(numbers.offset, numbers.timestamp),
+///         _ => {}
+///     }
+///     while let Some(range) = acquired.next_range(&mut acks) {
+///         for (offset, timestamp) in timestamps.range(range.offsets()) {
+///             println!("{offset}, delivery {}: {timestamp}", range.delivery_count);
+///         }
+///         acks.add(range.offsets(), AcknowledgeType::ACCEPT)?;
+///     }
+///     match next {
+///         Next::Event(Event::PartitionData(partition)) if partition.is_end() => {
+///             queue(acquired.topic_id(), acquired.partition_index(), core::mem::take(&mut acks));
+///             timestamps.clear();
+///         }
+///         Next::More => match socket.read(window.space())? {
+///             0 => return Err("the connection was closed".into()),
+///             n => window.filled(n),
+///         },
+///         Next::End => break,
+///         _ => {}
+///     }
+/// }
+/// # assert_eq!(sent, [(0..=7, AcknowledgeType::ACCEPT)]);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
+/// `N` unreadable batches, the rest of the partition may be released instead of confirmed.
+///
+/// Records that you make the events skip are released. So are compressed messages of magic 0 and 1, with an error: only
+/// an [`AcquiredReader`](super::AcquiredReader) reads those.
+pub struct ChunkedAcquired<const N: usize> {
+    topic_id: Uuid,
+    partition_index: i32,
+    /// Candidates as `ACCEPT`, and offsets without a record as `GAP`. Nothing is known about other offsets.
+    runs: Acknowledgements<N>,
+    /// The last offset that has passed.
+    seen: i64,
+    /// The same, without a large record whose pieces may still turn out to be invalid.
+    complete: i64,
+    /// The same, at the last checksum that matched.
+    verified: i64,
+    /// Whether records may have been missed after `seen`.
+    has_missed: bool,
+    batch: Batch,
+    range: RangeCursor,
+}
+
+/// The batch that is being read.
+struct Batch {
+    last_offset: i64,
+    records_left: i32,
+    is_control: bool,
+    has_failed: bool,
+    /// Whether the current record is a candidate.
+    in_candidate: bool,
+}
+
+impl Batch {
+    const NONE: Self =
+        Batch { last_offset: -1, records_left: 0, is_control: false, has_failed: false, in_candidate: false };
+
+    fn new(header: &BatchHeader<'_>) -> Self {
+        let records_left = header.records_count().unwrap_or(1);
+        Batch { last_offset: header.last_offset(), records_left, is_control: header.is_control(), ..Self::NONE }
+    }
+}
+
+impl<const N: usize> ChunkedAcquired<N> {
+    /// Starts a response.
+    #[must_use]
+    pub const fn new() -> Self {
+        const { assert!(N > 0, "confirming records takes room for at least one run") };
+        ChunkedAcquired {
+            topic_id: Uuid::ZERO,
+            partition_index: -1,
+            runs: Acknowledgements::new(),
+            seen: -1,
+            complete: -1,
+            verified: -1,
+            has_missed: false,
+            batch: Batch::NONE,
+            range: RangeCursor::new(),
+        }
+    }
+
+    /// The ID of the current topic; zero before the first one.
+    #[must_use]
+    pub const fn topic_id(&self) -> Uuid {
+        self.topic_id
+    }
+
+    /// The index of the current partition; -1 before the first one.
+    #[must_use]
+    pub const fn partition_index(&self) -> i32 {
+        self.partition_index
+    }
+
+    /// Takes each event of the response. Returns it if it belongs to a candidate: a [`Record`](BatchEvent::Record), or a
+    /// [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
+    ///
+    /// # Errors
+    /// [`Broker`](ShareError::Broker), [`Batch`](ShareError::Batch) or [`InvalidRange`](ShareError::InvalidRange). You
+    /// can continue with the next event after each. A truncated last batch is not an error.
+    pub fn observe<'x>(&mut self, next: &Next<'x, Event<'x>>) -> Result<Option<BatchEvent<'x>>, ShareError> {
+        match next {
+            Next::Event(Event::ShareFetchResponse(response)) => {
+                ErrorScope::Request.check(response.error_code().unwrap_or_default())?;
+            }
+            Next::Event(Event::ShareFetchableTopicResponse(topic)) => {
+                self.topic_id = topic.topic_id().unwrap_or(self.topic_id);
+            }
+            Next::Event(Event::PartitionData(partition)) => {
+                if let (Some(partition_index), Some(code)) = (partition.partition_index(), partition.error_code()) {
+                    *self = ChunkedAcquired { topic_id: self.topic_id, partition_index, ..Self::new() };
+                    ErrorScope::Partition(partition_index).check(code)?;
+                }
+            }
+            Next::Event(Event::AcquiredRecords(range)) => {
+                self.rewind(self.verified);
+                self.range.start(&range.fields)?;
+            }
+            Next::Records(Ok(event)) => return self.batch_event(*event).map_err(|error| self.fail(error)),
+            Next::Records(Err(ReadError::Decode(error))) if error.is_incomplete() => {}
+            Next::Records(Err(error)) => return Err(self.fail(*error)),
+            _ => {}
+        }
+        Ok(None)
+    }
+
+    /// Returns the next range of confirmed candidates. Call it up to `None` after each event.
+    ///
+    /// It adds the [offsets without a record](crate::share#offsets-without-a-record) that it passes to `acks`, which
+    /// must belong to the current partition. The range itself stays locked until you acknowledge it.
+    pub fn next_range<const M: usize>(&mut self, acks: &mut Acknowledgements<M>) -> Option<AcquiredRange> {
+        loop {
+            let wanted = self.range.peek()?;
+            let (last, kind) = match self.runs.iter().find(|(run, _)| *run.end() >= wanted) {
+                Some((run, kind)) if *run.start() <= wanted => (*run.end(), kind),
+                Some((run, _)) => (run.start().wrapping_sub(1), AcknowledgeType::RELEASE),
+                None => (i64::MAX, AcknowledgeType::RELEASE),
+            };
+            let offsets = self.range.take_through(last)?;
+            if kind == AcknowledgeType::ACCEPT {
+                let (first_offset, last_offset) = offsets.into_inner();
+                return Some(AcquiredRange { first_offset, last_offset, delivery_count: self.range.delivery_count });
+            }
+            let _ = acks.add(offsets, kind); // without room, their lock expires
+        }
+    }
+
+    fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ReadError> {
+        if let BatchEvent::Whole(batch) = event {
+            // Unless it is compressed, this is a single message of magic 0 or 1.
+            self.batch = Batch::new(&batch);
+            let Some(record) = batch.records()?.next() else { return Ok(None) };
+            event = BatchEvent::Record(record?);
+        }
+        match event {
+            BatchEvent::Begin(header) => self.batch = Batch::new(&header),
+            BatchEvent::Record(record) => {
+                self.begin_record(record.offset);
+                self.complete = self.seen;
+            }
+            BatchEvent::LargeRecord { numbers, .. } => self.begin_record(numbers.offset),
+            BatchEvent::End => self.end_batch(),
+            BatchEvent::Piece { .. } | BatchEvent::Whole(_) => {}
+        }
+        Ok(self.batch.in_candidate.then_some(event))
+    }
+
+    fn begin_record(&mut self, offset: i64) {
+        self.complete = self.seen;
+        self.batch.records_left = self.batch.records_left.saturating_sub(1);
+        // The checksum is not verified yet. A corrupt offset must not pass for one of another batch.
+        self.batch.in_candidate = !self.batch.is_control && self.seen < offset && offset <= self.batch.last_offset;
+        if self.batch.in_candidate {
+            self.pass_gap(offset.wrapping_sub(1));
+            self.pass(offset, AcknowledgeType::ACCEPT);
+        }
+    }
+
+    fn end_batch(&mut self) {
+        if self.batch.has_failed || (self.batch.records_left > 0 && !self.batch.is_control) {
+            self.rewind(self.complete);
+        } else {
+            self.pass_gap(self.batch.last_offset);
+        }
+        (self.complete, self.verified, self.batch) = (self.seen, self.seen, Batch::NONE);
+    }
+
+    /// Passes offsets for which no record came.
+    fn pass_gap(&mut self, last: i64) {
+        if core::mem::take(&mut self.has_missed) {
+            self.seen = self.seen.max(last);
+        }
+        self.pass(last, AcknowledgeType::GAP);
+    }
+
+    fn pass(&mut self, last: i64, kind: AcknowledgeType) {
+        if self.seen < last {
+            let _ = self.runs.add(self.seen.wrapping_add(1)..=last, kind); // without room, they are released
+            self.seen = last;
+        }
+    }
+
+    /// Records before an error are good, unless the error is the checksum, which covers the whole batch.
+    fn fail(&mut self, error: ReadError) -> ShareError {
+        let is_corrupt = matches!(error, ReadError::Decode(error) if matches!(error.kind, Kind::CrcMismatch));
+        self.rewind(if is_corrupt { self.verified } else { self.complete });
+        self.batch.has_failed = true;
+        ShareError::Batch(error)
+    }
+
+    /// Forgets the offsets after `last`.
+    fn rewind(&mut self, last: i64) {
+        self.runs.truncate(last);
+        (self.seen, self.complete, self.has_missed) = (last, last, true);
+    }
+}
+
+impl<const N: usize> Default for ChunkedAcquired<N> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+show!([const N: usize] ChunkedAcquired<N>, |acquired| { topic_id, partition_index, seen, verified });
+
+/// Offsets that the member has acquired, and whose records arrived intact.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AcquiredRange {
+    /// The first offset.
+    pub first_offset: i64,
+    /// The last offset, inclusive.
+    pub last_offset: i64,
+    /// The number of deliveries so far, including this one.
+    pub delivery_count: i16,
+}
+
+impl AcquiredRange {
+    /// The offsets, for [`Acknowledgements::add`].
+    #[must_use]
+    pub const fn offsets(&self) -> RangeInclusive<i64> {
+        self.first_offset..=self.last_offset
+    }
+}
+
+show!(AcquiredRange, |range| { first_offset, last_offset, delivery_count });

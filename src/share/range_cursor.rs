@@ -1,0 +1,41 @@
+//! Steps through the acquired offsets of a partition.
+
+use super::share_error::ShareError;
+use crate::messages::share_fetch::AcquiredRecordsView;
+use core::ops::RangeInclusive;
+
+/// A position in the current acquired range. It only moves forward, so overlapping ranges yield each offset once.
+pub(super) struct RangeCursor {
+    first: i64,
+    last: i64,
+    /// The last offset that was taken, from any range.
+    taken: i64,
+    pub(super) delivery_count: i16,
+}
+
+impl RangeCursor {
+    pub(super) const fn new() -> Self {
+        RangeCursor { first: 0, last: -1, taken: -1, delivery_count: 0 }
+    }
+
+    /// Moves on to the next range.
+    pub(super) fn start(&mut self, range: &AcquiredRecordsView<'_>) -> Result<(), ShareError> {
+        if range.first_offset < self.first || range.last_offset < range.first_offset {
+            return Err(ShareError::InvalidRange);
+        }
+        (self.first, self.last, self.delivery_count) = (range.first_offset, range.last_offset, range.delivery_count);
+        Ok(())
+    }
+
+    /// The next offset; `None` at the end of the range.
+    pub(super) fn peek(&self) -> Option<i64> {
+        (self.taken < self.last).then(|| self.first.max(self.taken.wrapping_add(1)))
+    }
+
+    /// Takes the offsets up to and including `last`, if the range has any.
+    pub(super) fn take_through(&mut self, last: i64) -> Option<RangeInclusive<i64>> {
+        let first = self.peek().filter(|first| *first <= last)?;
+        self.taken = last.min(self.last);
+        Some(first..=self.taken)
+    }
+}

@@ -1,0 +1,5 @@
+//! What a consumer sends and reads, against a real broker.
+
+mod connection;
+mod constructors;
+mod consume;
