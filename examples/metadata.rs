@@ -8,15 +8,14 @@
 use embedded_io::{Read, Write};
 use embedded_io_adapters::std::FromStd;
 use kafka_view::events::{ChunkedEvents, Next};
+use kafka_view::frame::{self, FrameKind};
+use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event, MetadataResponseView,
 };
-use kafka_view::{ApiKey, ErrorCode, Window, frame, io};
+use kafka_view::{ApiKey, ErrorCode, Window, io};
 use std::error::Error;
 use std::net::TcpStream;
-
-/// The version of request and response. A client for any broker would first ask for its versions (ApiVersions).
-const VERSION: i16 = 12;
 
 /// Larger responses are refused.
 const MAX_RESPONSE: usize = 1 << 30;
@@ -35,23 +34,24 @@ pub fn print_metadata<S: Read + Write<Error: 'static>>(
     topics: &[String],
     out: &mut impl std::io::Write,
 ) -> Result<(), Box<dyn Error>> {
-    let topics: Vec<_> = topics
-        .iter()
-        .map(|name| MetadataRequestTopic { name: Some(name.as_str().into()), ..Default::default() })
-        .collect();
-    let request = MetadataRequest {
-        topics: if topics.is_empty() { None } else { Some(topics.as_slice().into()) },
-        allow_auto_topic_creation: false,
-        ..Default::default()
-    };
-    let mut buf = [0; 1024];
-    let len = frame::encode_request(&request, VERSION, 1, Some("metadata".into()), &mut buf)?;
+    let (mut buf, mut memory) = ([0; 1024], [0; 1024]);
+    let mut window = Window::new(&mut memory);
+    let client_id = Some("metadata".into());
+
+    // Every broker supports version 0 of ApiVersions.
+    let len = frame::encode_request(&ApiVersionsRequest::new("metadata", "1"), 0, 0, client_id, &mut buf)?;
+    io::send(socket, &mut &buf[..len])?;
+    let content = io::read_frame(socket, &mut window, FrameKind::Response, MAX_RESPONSE)?;
+    let (_, supported) = frame::decode_response::<ApiVersionsRequest>(content, 0)?;
+
+    let topics: Vec<_> = topics.iter().map(|name| MetadataRequestTopic::new(name.as_str())).collect();
+    let request = if topics.is_empty() { MetadataRequest::all_topics() } else { MetadataRequest::new(&topics[..]) };
+    let version = supported.version_for(&request)?;
+    let len = frame::encode_request(&request, version, 1, client_id, &mut buf)?;
     io::send(socket, &mut &buf[..len])?;
 
-    let mut memory = [0; 1024];
-    let mut window = Window::new(&mut memory);
-    let preamble = io::read_response_preamble(socket, &mut window, ApiKey::METADATA, VERSION, MAX_RESPONSE)?;
-    let mut events = ChunkedEvents::<MetadataResponseView>::new(preamble.body_len, VERSION)?;
+    let preamble = io::read_response_preamble(socket, &mut window, ApiKey::METADATA, version, MAX_RESPONSE)?;
+    let mut events = ChunkedEvents::<MetadataResponseView>::new(preamble.body_len, version)?;
     loop {
         match events.next(&mut window)? {
             Next::More => {

@@ -18,6 +18,7 @@ use std::collections::HashMap;
 use std::error::Error;
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::ops::RangeInclusive;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -50,10 +51,7 @@ fn main() -> ExitCode {
 pub fn produce(broker: &str, topic: &str, values: &[String]) -> Result<i64, Box<dyn Error>> {
     // Any broker knows the partitions and their leaders.
     let mut connection = Connection::open(broker)?;
-    let topics = [MetadataRequestTopic { name: Some(topic.into()), ..Default::default() }];
-    let request =
-        MetadataRequest { topics: Some((&topics).into()), allow_auto_topic_creation: false, ..Default::default() };
-    let metadata = connection.ask(&request)?;
+    let metadata = connection.ask(&MetadataRequest::new(&[MetadataRequestTopic::new(topic)]))?;
     let found = metadata.topics.iter().next().ok_or("the broker did not answer for the topic")?;
     match found.error_code {
         ErrorCode::NONE => {}
@@ -79,9 +77,8 @@ pub fn produce(broker: &str, topic: &str, values: &[String]) -> Result<i64, Box<
     // The topic has a name up to version 12, and an ID in later ones.
     let topics =
         [TopicProduceData { name: topic.into(), topic_id, partition_data: (&partitions).into(), ..Default::default() }];
-    let request = ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data: (&topics).into(), ..Default::default() };
     let mut connection = Connection::open(&leader)?;
-    let response = connection.ask(&request)?;
+    let response = connection.ask(&ProduceRequest::new(&topics))?;
     let result = response.responses.iter().flat_map(|topic| topic.partition_responses).next();
     let result = result.ok_or("the broker did not answer for the partition")?;
     match result.error_code {
@@ -96,8 +93,8 @@ pub fn produce(broker: &str, topic: &str, values: &[String]) -> Result<i64, Box<
 /// A connection to a broker.
 struct Connection {
     socket: TcpStream,
-    /// The highest version of each API that the broker and this crate support.
-    versions: HashMap<ApiKey, i16>,
+    /// The versions of each API that the broker supports.
+    versions: HashMap<ApiKey, RangeInclusive<i16>>,
     correlation_id: i32,
     response: Vec<u8>,
 }
@@ -108,18 +105,19 @@ impl Connection {
         socket.set_nodelay(true)?; // a request is sent in several pieces
         socket.set_read_timeout(Some(Duration::from_secs(30)))?;
         // Every broker supports version 0 of this API.
-        let versions = HashMap::from([(ApiKey::API_VERSIONS, 0)]);
+        let versions = HashMap::from([(ApiKey::API_VERSIONS, 0..=0)]);
         let mut connection = Connection { socket, versions, correlation_id: 0, response: Vec::new() };
-        let supported = connection.ask(&ApiVersionsRequest::default())?;
+        let supported = connection.ask(&ApiVersionsRequest::new("produce", "1"))?;
         let apis = supported.api_keys.iter();
-        connection.versions = apis.filter_map(|api| Some((api.api_key, api.common_version()?))).collect();
+        connection.versions = apis.map(|api| (api.api_key, api.min_version..=api.max_version)).collect();
         Ok(connection)
     }
 
     /// Sends a request and returns the response.
     fn ask<R: Request>(&mut self, request: &R) -> Result<R::Response<'_>, Box<dyn Error>> {
         let api = R::API_KEY;
-        let version = *self.versions.get(&api).ok_or_else(|| format!("the broker does not support {api}"))?;
+        let supported = self.versions.get(&api).ok_or_else(|| format!("the broker does not support {api}"))?;
+        let version = request.best_version(supported.clone())?;
         self.correlation_id += 1;
         let mut buf = [0; 1024];
         for piece in frame::request_pieces(request, version, self.correlation_id, Some("produce".into()), &mut buf)? {

@@ -13,7 +13,7 @@
 
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::{InFlight, Received, Sent};
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::rewrite::{Editor, Rewriter};
 use kafka_view::schema::{Entity, Value};
@@ -234,11 +234,7 @@ fn hide_unknown_api_versions(frame: &mut [u8]) {
 fn append_known_versions(response: &[u8], version: i16, out: &mut Vec<u8>) -> Result<Option<usize>> {
     let (correlation_id, response) = frame::decode_response::<ApiVersionsRequest>(response, version)?;
     let shown = response.api_keys.iter().filter(|api| api.api_key != ApiKey::DESCRIBE_TOPIC_PARTITIONS);
-    let known = shown.filter_map(|api| {
-        let max_version = api.common_version()?;
-        Some(ApiVersion { max_version, ..api.into() })
-    });
-    let known: Vec<_> = known.collect();
+    let known: Vec<_> = shown.filter_map(|api| api.narrowed()).collect();
     let response = ApiVersionsResponse { api_keys: (&known).into(), ..response.into() };
     Ok(Some(frame::append_response(&response, version, correlation_id, out)?))
 }

@@ -4,16 +4,27 @@
 use embedded_io_async::{Read, Write};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseEvent as Event, ShareFetchResponseView};
-use kafka_view::records::{BatchEvent, Record};
-use kafka_view::{ApiKey, EncodeError, ErrorCode, ReadError, Window, frame, io};
+use kafka_view::records::BatchEvent;
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquired, ShareError};
+use kafka_view::{ApiKey, EncodeError, ReadError, Uuid, Window, frame, io};
 
-/// The version of request and response.
-const VERSION: i16 = 1;
+/// How many ranges of offsets a partition can acknowledge.
+pub const RANGES: usize = 16;
 
 /// Larger responses are refused. This costs no memory: a response is never in memory as a whole.
 const MAX_RESPONSE: usize = 50 << 20;
 
-/// Why a fetch failed. After `Broker` and `Batch` the connection remains usable: the response was read to its end.
+/// Processes records in two steps, because a response lists the acquired offsets after the records.
+pub trait Worker {
+    /// Keeps what is needed of a record, or of a piece of a large one, without acting on it.
+    fn stage(&mut self, event: BatchEvent<'_>);
+    /// Acts on the staged records in a range, which this member has acquired.
+    fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType;
+    /// Drops the other staged records, and keeps the acknowledgements for the next request.
+    fn finish(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<RANGES>);
+}
+
+/// Why a fetch failed. After `Share` the connection remains usable: the response was read to its end.
 #[allow(dead_code, reason = "the details are for callers that print them")]
 #[derive(Debug)]
 pub enum FetchError<E> {
@@ -25,10 +36,8 @@ pub enum FetchError<E> {
     Response(ReadError),
     /// The response belongs to another request.
     CorrelationId,
-    /// The broker reported an error for the request or for one of its partitions.
-    Broker(ErrorCode),
-    /// A batch is damaged, or compressed and too large for the device. Release the records instead of accepting them.
-    Batch(ReadError),
+    /// The broker reported an error, or a batch was damaged or compressed. Such a batch is released.
+    Share(ShareError),
 }
 
 impl<E> From<EncodeError> for FetchError<E> {
@@ -49,55 +58,47 @@ impl<E> From<ReadError> for FetchError<E> {
     }
 }
 
-/// Sends a request, and calls `each` with every record and its partition. Returns the number of records.
-///
-/// A batch's checksum can only be verified after its records: trust them only once `fetch` has returned `Ok`.
+/// Sends a request, and passes the records of the response to `worker`.
 pub async fn fetch<S: Read + Write>(
     socket: &mut S,
     window: &mut Window<'_>,
     request: &ShareFetchRequest<'_>,
+    version: i16,
     correlation_id: i32,
-    mut each: impl FnMut(i32, &Record<'_>),
-) -> Result<usize, FetchError<S::Error>> {
+    worker: &mut impl Worker,
+) -> Result<(), FetchError<S::Error>> {
     let mut buf = [0; 256];
-    let len = frame::encode_request(request, VERSION, correlation_id, Some("device".into()), &mut buf)?;
+    let len = frame::encode_request(request, version, correlation_id, Some("device".into()), &mut buf)?;
     io::send_async(socket, &mut buf.get(..len).unwrap_or_default()).await?;
 
-    let preamble = io::read_response_preamble_async(socket, window, ApiKey::SHARE_FETCH, VERSION, MAX_RESPONSE).await?;
+    let preamble = io::read_response_preamble_async(socket, window, ApiKey::SHARE_FETCH, version, MAX_RESPONSE).await?;
     if preamble.correlation_id != correlation_id {
         return Err(FetchError::CorrelationId);
     }
     let mut events =
-        ChunkedEvents::<ShareFetchResponseView<'_>>::new(preamble.body_len, VERSION).map_err(ReadError::Decode)?;
-    let (mut partition, mut records) = (-1, 0);
+        ChunkedEvents::<ShareFetchResponseView<'_>>::new(preamble.body_len, version).map_err(ReadError::Decode)?;
+    let (mut acquired, mut acks) = (ChunkedAcquired::<RANGES>::new(), Acknowledgements::new());
     let mut result = Ok(());
     loop {
-        match events.next(window)? {
+        let next = events.next(window)?;
+        match acquired.observe(&next) {
+            Ok(Some(event)) => worker.stage(event),
+            Ok(None) => {}
+            Err(error) => result = result.and(Err(error)),
+        }
+        while let Some(range) = acquired.next_range(&mut acks) {
+            let kind = worker.commit(acquired.partition_index(), range);
+            result = result.and(acks.add(range.offsets(), kind));
+        }
+        match next {
             Next::More => {
                 io::fill_async(socket, window).await?;
             }
-            Next::Event(Event::ShareFetchResponse(response)) => {
-                result = result.and(check(response.error_code()));
+            Next::Event(Event::PartitionData(data)) if data.is_end() => {
+                worker.finish(acquired.topic_id(), acquired.partition_index(), core::mem::take(&mut acks));
             }
-            Next::Event(Event::PartitionData(data)) => {
-                partition = data.partition_index().unwrap_or(partition);
-                result = result.and(check(data.error_code()));
-            }
-            Next::Records(Ok(BatchEvent::Record(record))) => {
-                records += 1;
-                each(partition, &record);
-            }
-            Next::Records(Err(error)) => result = result.and(Err(FetchError::Batch(error))),
-            Next::End => return result.map(|()| records),
+            Next::End => return result.map_err(FetchError::Share),
             _ => {}
         }
-    }
-}
-
-/// Checks the error code of an event, if it has one.
-fn check<E>(code: Option<ErrorCode>) -> Result<(), FetchError<E>> {
-    match code {
-        Some(code) if !code.is_ok() => Err(FetchError::Broker(code)),
-        _ => Ok(()),
     }
 }

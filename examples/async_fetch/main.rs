@@ -8,8 +8,10 @@
 mod device;
 
 use embedded_io_async::{ErrorType, Read, Write};
-use kafka_view::Window;
 use kafka_view::messages::share_fetch::ShareFetchRequest;
+use kafka_view::records::{BatchEvent, RecordPart};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange};
+use kafka_view::{Request, Str, Uuid, VersionError, Window};
 use std::convert::Infallible;
 use std::future::Future;
 use std::pin::pin;
@@ -18,18 +20,51 @@ use std::task::{Context, Poll, Waker};
 /// The correlation id of the recorded response.
 const CORRELATION_ID: i32 = 159;
 
-fn main() {
+fn main() -> Result<(), VersionError> {
     let mut socket = Replay(include_bytes!("../data/share-fetch-response.bin"));
     let mut memory = [0; 128];
     let mut window = Window::new(&mut memory);
-    let request = ShareFetchRequest { group_id: Some("group".into()), ..Default::default() };
-    let fetched = block_on(device::fetch(&mut socket, &mut window, &request, CORRELATION_ID, |partition, record| {
-        let value = String::from_utf8_lossy(record.value.unwrap_or_default());
-        println!("partition {partition}, offset {}: {value}", record.offset);
-    }));
-    match fetched {
-        Ok(records) => println!("{records} records"),
+    // A request in an open session need not repeat its partitions.
+    let request = ShareFetchRequest::new("group", "S2Fma2EtVmlldy1EZXZpYw", 1, &[]);
+    let version = request.best_version(1..=1)?; // the version of the recording
+    let mut printer = Printer::default();
+    match block_on(device::fetch(&mut socket, &mut window, &request, version, CORRELATION_ID, &mut printer)) {
+        Ok(()) => println!("{} records", printer.printed),
         Err(error) => println!("failed: {error:?}"),
+    }
+    Ok(())
+}
+
+/// Prints the values of acquired records. A device would stage them in a fixed buffer or in flash.
+#[derive(Default)]
+struct Printer {
+    staged: Vec<(i64, Vec<u8>)>,
+    printed: usize,
+}
+
+impl device::Worker for Printer {
+    fn stage(&mut self, event: BatchEvent<'_>) {
+        match (event, self.staged.last_mut()) {
+            (BatchEvent::Record(record), _) => {
+                self.staged.push((record.offset, record.value.unwrap_or_default().into()))
+            }
+            (BatchEvent::LargeRecord { numbers, .. }, _) => self.staged.push((numbers.offset, Vec::new())),
+            (BatchEvent::Piece { part: RecordPart::Value, bytes, .. }, Some((_, value))) => value.extend(bytes),
+            _ => {}
+        }
+    }
+
+    fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType {
+        for (offset, value) in self.staged.iter().filter(|(offset, _)| range.offsets().contains(offset)) {
+            println!("partition {partition}, offset {offset}: {}", Str::from(&value[..]));
+            self.printed += 1;
+        }
+        AcknowledgeType::ACCEPT
+    }
+
+    /// The recording ends here, so there is no next request for the acknowledgements.
+    fn finish(&mut self, _: Uuid, _: i32, _: Acknowledgements<{ device::RANGES }>) {
+        self.staged.clear();
     }
 }
 

@@ -4,7 +4,7 @@ use embedded_io_adapters::std::FromStd;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::io::{self, IoError};
-use kafka_view::messages::api_versions::ApiVersionsRequest;
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::controlled_shutdown::ControlledShutdownRequest;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::messages::metadata::{
@@ -16,10 +16,12 @@ use kafka_view::messages::offset_fetch::{
 };
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::messages::share_fetch::ShareFetchRequest;
-use kafka_view::records::Record;
+use kafka_view::records::BatchEvent;
 use kafka_view::schema::MessageKind;
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
 use kafka_view::{
-    ApiKey, Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, ErrorCode, ReadError, Request, Response, Window,
+    ApiKey, Decode, DecodeErrorKind as Kind, Encode, EncodeErrorKind, ErrorCode, ReadError, Request, Response, Uuid,
+    Window,
 };
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -468,10 +470,13 @@ fn the_metadata_example_prints_every_topic() {
         },
     ];
     let response = MetadataResponse { brokers: (&brokers).into(), topics: (&topics).into(), ..Default::default() };
-    let mut buf = [0; 500];
-    let len = frame::encode_response(&response, 12, 1, &mut buf).unwrap();
+    let apis = [ApiVersion { api_key: ApiKey::METADATA, max_version: 12, ..Default::default() }];
+    let versions = ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() };
+    let mut input = Vec::new();
+    frame::append_response(&versions, 0, 0, &mut input).unwrap();
+    frame::append_response(&response, 12, 1, &mut input).unwrap();
 
-    let mut socket = Slow::new(&buf[..len], 7);
+    let mut socket = Slow::new(&input, 7);
     let mut printed = Vec::new();
     metadata::print_metadata(&mut socket, &["orders".into(), "ordres".into()], &mut printed).unwrap();
     let expected = "broker 1 at kafka:9092\ntopic orders: 3 partitions\ntopic ordres: UNKNOWN_TOPIC_OR_PARTITION\n";
@@ -481,17 +486,41 @@ fn the_metadata_example_prints_every_topic() {
 #[path = "../../examples/async_fetch/device.rs"]
 mod device;
 
+#[derive(Default)]
+struct Offsets {
+    staged: Vec<i64>,
+    committed: Vec<(i32, i64)>,
+    acks: Acknowledgements<{ device::RANGES }>,
+}
+
+impl device::Worker for Offsets {
+    fn stage(&mut self, event: BatchEvent<'_>) {
+        let BatchEvent::Record(record) = event else { panic!("{event:?}") };
+        self.staged.push(record.offset);
+    }
+
+    fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType {
+        let offsets = self.staged.iter().filter(|offset| range.offsets().contains(offset));
+        self.committed.extend(offsets.map(|offset| (partition, *offset)));
+        AcknowledgeType::ACCEPT
+    }
+
+    fn finish(&mut self, topic_id: Uuid, _: i32, acks: Acknowledgements<{ device::RANGES }>) {
+        assert_ne!(topic_id, Uuid::ZERO);
+        self.acks = acks;
+    }
+}
+
 #[test]
 fn a_device_fetches() {
     let input = std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/share-fetch-response.bin")).unwrap();
     let correlation_id = i32::from_be_bytes(*input[4..].first_chunk().unwrap());
     let run = |input: &[u8], correlation_id| {
-        let (mut memory, mut offsets) = ([0; 128], Vec::new());
+        let (mut memory, mut offsets) = ([0; 128], Offsets::default());
         let (mut socket, mut window) = (Slow::new(input, 9), Window::new(&mut memory));
         let request = ShareFetchRequest::default();
         let result = {
-            let each = |partition, record: &Record<'_>| offsets.push((partition, record.offset));
-            let mut future = pin!(device::fetch(&mut socket, &mut window, &request, correlation_id, each));
+            let mut future = pin!(device::fetch(&mut socket, &mut window, &request, 1, correlation_id, &mut offsets));
             loop {
                 if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
                     break result;
@@ -500,20 +529,25 @@ fn a_device_fetches() {
         };
         (result, offsets)
     };
-    let (records, offsets) = run(&input, correlation_id);
-    assert_eq!((records.unwrap(), offsets), (8, (0..8).map(|offset| (0, offset)).collect()));
+    let (result, offsets) = run(&input, correlation_id);
+    result.unwrap();
+    assert!(offsets.committed.into_iter().eq((0..8).map(|offset| (0, offset))));
+    assert!(offsets.acks.iter().eq([(0..=7, AcknowledgeType::ACCEPT)]));
     assert!(matches!(run(&input, correlation_id + 1), (Err(device::FetchError::CorrelationId), _)));
 
     // The error code follows the frame's length, the correlation id, an empty tag section and the throttle time.
     let mut refused = input.clone();
     refused[4 + 4 + 1 + 4 + 1] = 3;
     let error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-    assert!(matches!(run(&refused, correlation_id), (Err(device::FetchError::Broker(code)), _) if code == error));
+    let (result, _) = run(&refused, correlation_id);
+    assert!(matches!(result, Err(device::FetchError::Share(ShareError::Broker(found))) if found.code == error));
     // A changed byte in a record makes the checksum wrong.
     let mut damaged = input.clone();
     let value = input.windows(5).position(|bytes| bytes == b"value").unwrap();
     damaged[value] ^= 1;
-    assert!(matches!(run(&damaged, correlation_id), (Err(device::FetchError::Batch(_)), _)));
+    let (result, offsets) = run(&damaged, correlation_id);
+    assert!(matches!(result, Err(device::FetchError::Share(ShareError::Batch(_)))));
+    assert!(offsets.committed.is_empty() && offsets.acks.iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
 }
 
 #[test]
