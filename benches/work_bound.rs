@@ -83,7 +83,7 @@ fn cases() -> &'static [Case] {
         ("duplicate tags, view", duplicate_tags, 2000, |bytes, _| {
             ApiVersionsResponseView::decode(bytes, 3).unwrap().supported_features.len()
         }),
-        ("duplicate tags, cursor", duplicate_tags, 2000, |bytes, _| events::<ApiVersionsResponseView<'_>>(bytes, 3)),
+        ("duplicate tags, Events", duplicate_tags, 2000, |bytes, _| events::<ApiVersionsResponseView<'_>>(bytes, 3)),
         ("duplicate tags, walk", duplicate_tags, 2000, |bytes, _| walk::<ApiVersionsResponseView<'_>>(bytes, 3)),
         ("duplicate tags, skip", duplicate_tags, 2000, |bytes, _| skip::<ApiVersionsResponseView<'_>>(bytes, 3)),
         ("duplicate tags, strict", duplicate_tags, 2000, |bytes, _| strict::<ApiVersionsResponseView<'_>>(bytes, 3)),
@@ -96,7 +96,7 @@ fn cases() -> &'static [Case] {
             let partitions = view.topics.iter().flat_map(|topic| topic.partitions);
             partitions.map(|partition| 1 + partition.replica_nodes.iter().count()).sum()
         }),
-        ("nested arrays, cursor", nested_arrays, 500, |bytes, _| events::<MetadataResponseView<'_>>(bytes, 12)),
+        ("nested arrays, Events", nested_arrays, 500, |bytes, _| events::<MetadataResponseView<'_>>(bytes, 12)),
         ("nested arrays, walk", nested_arrays, 500, |bytes, _| walk::<MetadataResponseView<'_>>(bytes, 12)),
         ("nested arrays, skip", nested_arrays, 500, |bytes, _| skip::<MetadataResponseView<'_>>(bytes, 12)),
         ("nested arrays, strict", nested_arrays, 500, |bytes, _| strict::<MetadataResponseView<'_>>(bytes, 12)),

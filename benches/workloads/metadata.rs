@@ -15,20 +15,20 @@ pub fn workloads() -> Vec<Workload> {
     for (name, bytes) in responses() {
         all.extend([
             Workload::read(name, "view", &bytes, by_view),
-            Workload::read(name, "cursor", &bytes, by_cursor),
+            Workload::read(name, "Events", &bytes, by_events),
             Workload::read(name, "floor", &bytes, floor::read_metadata),
         ]);
     }
     let bytes = large_response();
     let with_header = [&[0, 0, 0, 7, 0][..], &bytes].concat();
     all.extend([
-        Workload::read("skip Metadata", "table", &bytes, skip),
+        Workload::read("skip Metadata", "Schema", &bytes, skip),
         Workload::read("skip Metadata", "floor", &bytes, floor::skip_metadata),
-        Workload::read("peek at Metadata", "cursor", &with_header, peek),
+        Workload::read("peek at Metadata", "Events", &with_header, peek),
         Workload::read("peek at Metadata", "floor", &with_header, floor::peek_at_metadata),
         Workload::transform("rewrite Metadata", "value", &bytes, bytes.len(), rewrite),
         Workload::transform("rewrite Metadata", "floor", &bytes, bytes.len(), floor::rewrite_metadata),
-        Workload::transform("prefix topics in Metadata", "rewriter", &bytes, prefixed_len(&bytes), prefix_by_rewriter),
+        Workload::transform("prefix topics in Metadata", "Rewriter", &bytes, prefixed_len(&bytes), prefix_by_rewriter),
         Workload::transform("prefix topics in Metadata", "view", &bytes, prefixed_len(&bytes), prefix_by_view),
         Workload::transform("prefix topics in Metadata", "floor", &bytes, prefixed_len(&bytes), floor::prefix_topics),
     ]);
@@ -94,7 +94,7 @@ fn by_view(bytes: &[u8]) -> u64 {
     led
 }
 
-fn by_cursor(bytes: &[u8]) -> u64 {
+fn by_events(bytes: &[u8]) -> u64 {
     let mut led = 0;
     for event in Events::<MetadataResponseView>::new(bytes, 12).unwrap() {
         if let MetadataResponseEvent::MetadataResponsePartition(partition) = event.unwrap() {

@@ -13,7 +13,7 @@ pub fn workloads() -> Vec<Workload> {
     let bytes = encoded(&value, 9);
     vec![
         Workload::read("read OffsetFetch", "view", &bytes, by_view),
-        Workload::read("read OffsetFetch", "cursor", &bytes, by_cursor),
+        Workload::read("read OffsetFetch", "Events", &bytes, by_events),
         Workload::read("read OffsetFetch", "floor", &bytes, floor::read_offset_fetch),
         Workload::write("write OffsetFetch", "value", bytes.len(), move |buf| value.encode(9, buf).unwrap()),
         Workload::write("write OffsetFetch", "floor", bytes.len(), move |buf| by_hand.encode(buf)),
@@ -50,7 +50,7 @@ fn by_view(bytes: &[u8]) -> u64 {
     sum
 }
 
-fn by_cursor(bytes: &[u8]) -> u64 {
+fn by_events(bytes: &[u8]) -> u64 {
     let mut sum = 0u64;
     for event in Events::<OffsetFetchResponseView>::new(bytes, 9).unwrap() {
         if let OffsetFetchResponseEvent::OffsetFetchResponsePartitions(partition) = event.unwrap() {

@@ -13,11 +13,11 @@ pub fn workloads() -> Vec<Workload> {
         let no_crc = format!("{name}, no CRC");
         all.extend([
             Workload::read(name, "view", &bytes, |bytes| by_view(bytes, records::verify_crc)),
-            Workload::read(name, "cursor", &bytes, |bytes| by_cursor(bytes, records::verify_crc)),
-            Workload::read(name, "chunks", &bytes, by_chunks),
+            Workload::read(name, "Events", &bytes, |bytes| by_events(bytes, records::verify_crc)),
+            Workload::read(name, "ChunkedEvents", &bytes, by_chunks),
             Workload::read(name, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floor::verify_crc)),
             Workload::read(&*no_crc, "view", &bytes, |bytes| by_view(bytes, records::ignore_crc)),
-            Workload::read(&*no_crc, "cursor", &bytes, |bytes| by_cursor(bytes, records::ignore_crc)),
+            Workload::read(&*no_crc, "Events", &bytes, |bytes| by_events(bytes, records::ignore_crc)),
             Workload::read(&*no_crc, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floor::ignore_crc)),
         ]);
     }
@@ -76,7 +76,7 @@ pub fn by_view(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
     sum
 }
 
-pub fn by_cursor(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
+pub fn by_events(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
     use ShareFetchResponseEvent as Event;
     let mut sum = 0u64;
     for event in Events::<ShareFetchResponseView>::new(bytes, 1).unwrap() {

@@ -378,11 +378,11 @@ fn texts() {
     golden("pcap-summary.json", output.text());
 }
 
-/// Programs rely on the JSON lines, so the README describes every key.
+/// Programs rely on the JSON lines, so the manual describes every key.
 #[test]
 fn keys_are_documented() {
-    let readme = include_str!("../README.md");
-    let section = readme.split_once("### JSON lines").unwrap().1.split("\n## ").next().unwrap();
+    let page = include_str!("../../docs/json.md");
+    let section = page.split_once("## Traffic").unwrap().1.split("\n## ").next().unwrap();
     let always = ["dir", "offset", "t_us", "client", "broker"];
     for capture in CAPTURES {
         let file = pcap(&segments(capture, 9, 1448));

@@ -59,7 +59,7 @@ fn with_hardware_crc() -> Vec<Workload> {
         let name = format!("{name}, hardware CRC");
         all.extend([
             Workload::read(&*name, "view", &bytes, |bytes| share_fetch::by_view(bytes, ours)),
-            Workload::read(&*name, "cursor", &bytes, |bytes| share_fetch::by_cursor(bytes, ours)),
+            Workload::read(&*name, "Events", &bytes, |bytes| share_fetch::by_events(bytes, ours)),
             Workload::read(&*name, "floor", &bytes, |bytes| floor::read_share_fetch(bytes, floors)),
         ]);
     }

@@ -124,7 +124,7 @@ macro_rules! each_type {
             $table.measure("1 decode: a view of the whole message", $name, || {
                 black_box($view::decode(black_box($bytes), $version).is_ok());
             });
-            $table.measure("3 cursor: all events of a message", $name, || {
+            $table.measure("3 Events: all events of a message", $name, || {
                 black_box(Events::<$view<'_>>::new(black_box($bytes), $version).map(|stream| stream.map(black_box).count()).is_ok());
             });
             if let Ok(view) = $view::decode($bytes, $version) {
@@ -150,14 +150,14 @@ fn messages(folder: &Path, table: &mut Table) {
         let message = Message::from_name(name).expect("every message is known");
         for bytes in [&whole[..], &whole[..whole.len() / 2]] {
             kafka_view::__for_each_message!(each_type! { name version bytes table });
-            table.measure("5 walk through a message with its table", name, || {
+            table.measure("5 walk through a message with its Schema", name, || {
                 black_box(
                     Walk::new(message.schema(), black_box(bytes), version)
                         .map(|walk| walk.map(black_box).count())
                         .is_ok(),
                 );
             });
-            table.measure("6 skip a message with its table", name, || {
+            table.measure("6 skip a message with its Schema", name, || {
                 black_box(schema::skip(message.schema(), black_box(bytes), version).is_ok());
             });
             table.measure("7 locate the path of a byte", name, || {

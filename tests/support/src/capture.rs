@@ -4,7 +4,7 @@ use etherparse::PacketBuilder;
 use serde_json::Value;
 use std::path::Path;
 
-/// A connection as `tests/data/captures/README.md` describes it.
+/// A connection as `docs/testing.md` describes it.
 pub struct Recording {
     /// The time at which it began, in microseconds since the Unix epoch.
     pub start: u64,

@@ -87,7 +87,7 @@ fn main() -> ! {
         }
         count
     });
-    region("the same: cursor", 1, || {
+    region("the same: Events", 1, || {
         let events = Events::<ShareFetchResponseView<'_>>::new(body, 1).into_iter().flatten();
         events.filter(|event| black_box(event).is_ok()).count() / 6
     });
