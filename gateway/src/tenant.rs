@@ -54,7 +54,7 @@ impl Tenant {
     pub fn guard_ownership(api: ApiKey, are_own: bool) -> Verdict {
         match api {
             _ if are_own => Ok(Allowed),
-            // A member may still report a deleted topic, and Java clients would not survive an error. `edit_request` drops foreign IDs.
+            // A member may still report a deleted topic, and Java clients would not survive an error. `edit_request` zeroes foreign IDs.
             ApiKey::CONSUMER_GROUP_HEARTBEAT => Ok(Allowed),
             // Consumers ask for the topics again after this error, but not after the other one.
             ApiKey::FETCH => Err(Denied::Refused(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR)),
@@ -116,7 +116,8 @@ impl Tenant {
     pub fn edit_request(&self, field: &mut Field<'_, '_>) {
         let value = match field.value() {
             Value::String(value) => value,
-            Value::Uuid(id) if self.owns_id(id) == Some(false) => return field.remove_element(),
+            // No topic has this ID, so the broker answers as it would for a deleted one.
+            Value::Uuid(id) if self.owns_id(id) == Some(false) => return field.replace(Uuid::ZERO),
             _ => return,
         };
         match field.entity() {
