@@ -32,11 +32,10 @@ pub fn request(content: &[u8], codec: Codec, limit: usize) -> Option<Vec<u8>> {
 fn batch<'o>(records: Records<'_>, codec: Codec, out: &'o mut [u8]) -> Option<&'o [u8]> {
     let mut batches = records.batches();
     let batch = batches.next()?.ok()?;
-    // The new checksum would hide that the records are damaged.
-    let is_plain = batches.next().is_none() && batch.codec() == Codec::None && batch.verify_crc().is_ok();
-    if !is_plain {
+    if batches.next().is_some() || batch.codec() != Codec::None {
         return None;
     }
+    // This fails for a bad checksum. The batch then passes unchanged, so that the broker refuses it.
     let compressed = batch.compress(codec, out).ok()?;
     (compressed.size() < batch.size()).then(|| compressed.as_bytes())
 }
