@@ -1,11 +1,12 @@
 // Decodes and encodes messages with Kafka's generated classes. Each line of input is a question, and gets one line of output.
 //
-//   {"message":"MetadataRequest","version":1,"hex":".."}    ->  {"ok":true,"json":{..},"rest":0,"hex":".."}
+//   {"message":"MetadataRequest","version":1,"hex":".."}    ->  {"ok":true,"json":{..},"rest":0,"supported":true,"hex":".."}
 //   {"message":"MetadataRequest","version":1,"json":{..}}   ->  {"ok":true,"hex":".."}
 //
 // `json` is the format of Kafka's JsonConverter, `rest` counts the unread bytes, and `hex` is the value as Kafka writes it. If
 // Kafka reads a value but cannot write it, `encode_error` replaces `hex`. If Kafka refuses the input, the answer is
 // {"ok":false,"error":".."}. So is the answer for a message that the release lacks. An `id` is echoed.
+// `supported` tells whether the release has this version of the message.
 //
 // A malformed question ends the program with status 2, so that a test cannot mistake it for input that Kafka refuses.
 
@@ -73,6 +74,8 @@ public class Oracle {
         ObjectNode answer = MAPPER.createObjectNode().put("ok", true);
         answer.set("json", (JsonNode) codec.toJson.invoke(null, message, version, false));
         answer.put("rest", bytes.remaining());
+        // The generated readers do not check the version. A broker does, before it calls them.
+        answer.put("supported", message.lowestSupportedVersion() <= version && version <= message.highestSupportedVersion());
         try {
             return answer.put("hex", write(message, version));
         } catch (RuntimeException e) {

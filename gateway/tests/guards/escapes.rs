@@ -1,0 +1,105 @@
+//! Valid requests that would reach beyond a tenant, a read-only listener or a login.
+
+use crate::support::{Broker, Gateway, NONE, TOPICS};
+use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
+use kafka_view::messages::consumer_group_heartbeat::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequestView, TopicPartitions,
+};
+use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ReplicaState};
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::incremental_alter_configs::*;
+use kafka_view::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
+use kafka_view::messages::metadata::MetadataRequest;
+use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
+use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
+use kafka_view::{ApiKey, Decode, ErrorCode, Uuid};
+
+#[test]
+fn a_tenant_cannot_name_a_dead_letter_topic() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    let set = |name: &str, value: Option<&str>| {
+        let configs = [AlterableConfig { name: name.into(), value: value.map(Into::into), ..Default::default() }];
+        let group = AlterConfigsResource { resource_type: 32, resource_name: "g".into(), ..Default::default() };
+        let resources = [AlterConfigsResource { configs: (&configs).into(), ..group }];
+        let request = IncrementalAlterConfigsRequest { resources: (&resources).into(), ..Default::default() };
+        gateway.client().call(&request, 1, |response| {
+            response.responses.iter().next().map(|group| (group.resource_name.to_string(), group.error_code))
+        })
+    };
+    assert_eq!(set(DEAD_LETTER_TOPIC, Some("b.dead")), Some(("g".into(), ErrorCode::POLICY_VIOLATION)));
+    set(DEAD_LETTER_TOPIC, None);
+    set(DEAD_LETTER_TOPIC, Some(""));
+    set("share.auto.offset.reset", Some("earliest"));
+    assert_eq!(broker.requests_to(ApiKey::INCREMENTAL_ALTER_CONFIGS).len(), 3);
+}
+
+#[test]
+fn follower_fetches_are_refused() {
+    const REFUSED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    let broker = Broker::start();
+    for (settings, as_follower) in [(TENANT, REFUSED), (READ_ONLY, REFUSED), ("", NONE)] {
+        let gateway = Gateway::start(&broker.address, settings);
+        for (replica_id, expected) in [(2, as_follower), (0, as_follower), (-3, as_follower), (-1, NONE), (-2, NONE)] {
+            // Since version 15, the ID comes last: here, after more bytes than the gateway reads at once.
+            let topics = vec![FetchTopic { topic_id: TOPICS[0].1, ..Default::default() }; 3000];
+            let replica_state = ReplicaState { replica_id, ..Default::default() };
+            for (request, version) in [
+                (FetchRequest { replica_id, ..Default::default() }, 11),
+                (FetchRequest { replica_state, topics: topics.as_slice().into(), ..Default::default() }, 15),
+            ] {
+                let error = gateway.client().call(&request, version, |response| response.error_code);
+                assert_eq!(error, expected, "{settings}: replica {replica_id} in version {version}");
+            }
+        }
+    }
+}
+
+/// The mock broker omits topics that it does not have.
+#[test]
+fn the_cluster_must_confirm_every_topic_id() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    let topics = [TOPICS[0].1, Uuid([3; 16])].map(|topic_id| FetchTopic { topic_id, ..Default::default() });
+    let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
+    let error = gateway.client().call(&request, 17, |response| response.error_code);
+    assert_eq!(error, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+}
+
+#[test]
+fn a_heartbeat_loses_foreign_topic_ids() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    let [own, foreign, deleted] = [TOPICS[0].1, TOPICS[1].1, Uuid([3; 16])];
+    let topics = [own, foreign, deleted].map(|topic_id| TopicPartitions { topic_id, ..Default::default() });
+    let request = ConsumerGroupHeartbeatRequest { topic_partitions: Some((&topics).into()), ..Default::default() };
+    gateway.client().call(&request, 1, |_| ());
+    let request = &broker.requests_to(ApiKey::CONSUMER_GROUP_HEARTBEAT)[0];
+    let (_, body) = RequestHeaderView::split(request).unwrap();
+    let topics = ConsumerGroupHeartbeatRequestView::decode(body, 1).unwrap().topic_partitions.unwrap();
+    assert_eq!(topics.iter().map(|topic| topic.topic_id).collect::<Vec<_>>(), [own, Uuid::ZERO, deleted]);
+}
+
+/// Kafka's group coordinator reads a subscription as version 0, whatever it declares. kafka-go relies on that.
+#[test]
+fn a_subscription_that_is_shorter_than_its_version_gets_the_prefix() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    let protocols = [JoinGroupRequestProtocol { metadata: b"\0\x01\0\0\0\x01\0\x03b.t\0\0\0\0", ..Default::default() }];
+    gateway.client().call(&JoinGroupRequest { protocols: (&protocols).into(), ..Default::default() }, 1, |_| ());
+    assert!(broker.requests_to(ApiKey::JOIN_GROUP)[0].ends_with(b"\0\x05a.b.t\0\0\0\0"));
+}
+
+#[test]
+fn passwords_of_one_user_share_no_cached_answers() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "cache_seconds = 600");
+    let asked = [b"\0token\0one", b"\0token\0two", b"\0token\0one"].map(|auth_bytes| {
+        let mut client = gateway.client();
+        client.call(&SaslHandshakeRequest { mechanism: "PLAIN".into(), ..Default::default() }, 1, |_| ());
+        client.call(&SaslAuthenticateRequest { auth_bytes, ..Default::default() }, 2, |_| ());
+        client.call(&MetadataRequest::default(), 12, |_| ());
+        broker.requests_to(ApiKey::METADATA).len()
+    });
+    assert_eq!(asked, [1, 2, 2]);
+}

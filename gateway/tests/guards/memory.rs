@@ -1,0 +1,82 @@
+//! Messages with very many small elements take no more memory than the pool gives them.
+
+use crate::support::{Broker, Gateway, content_of};
+use crate::{READ_ONLY, TENANT};
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::delete_groups::DeleteGroupsRequest;
+use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
+use kafka_view::{ApiKey, Encode, Request, Uuid};
+
+/// The least memory that the gateway accepts.
+const SMALL_POOL: &str = "[limits]\nbuffer = 65536\nmemory = 327680";
+
+/// Checks the peak memory for an exchange of about 2 MB: three times its size, and some for the code that it runs.
+fn assert_bounded(broker: &Broker, settings: &str, request: &impl Request, version: i16) {
+    let gateway = Gateway::start(&broker.address, settings);
+    gateway.wait_for("the node has a new address");
+    let before = gateway.peak_memory().unwrap();
+    gateway.client().call(request, version, |_| ());
+    let growth = gateway.peak_memory().unwrap() - before;
+    assert!(growth < 9000, "{growth} KB");
+}
+
+/// A batch with one value of `len` equal bytes.
+fn batch(len: usize) -> Vec<u8> {
+    let mut memory = vec![0; len + 100];
+    let mut builder = RecordBatchBuilder::new(&mut memory, BatchSettings::default()).unwrap();
+    builder.push(&NewRecord { value: Some(&vec![b'x'; len]), ..Default::default() }).unwrap();
+    builder.finish().unwrap().as_bytes().to_vec()
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn compressing_many_topics() {
+    let (broker, batch) = (Broker::start(), batch(500));
+    let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
+    let mut topics = vec![TopicProduceData::default(); 690_000];
+    topics[0].partition_data = (&partitions).into();
+    let request = ProduceRequest { acks: 1, topic_data: topics.as_slice().into(), ..Default::default() };
+    assert_bounded(&broker, "compress = \"lz4\"", &request, 9);
+    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < content_of(&request, 9).len() - 400);
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn looking_up_many_topic_ids() {
+    let topic = |id: u128| FetchTopic { topic_id: Uuid(id.to_be_bytes()), ..Default::default() };
+    let topics: Vec<_> = (1..115_000).map(topic).collect();
+    let request = FetchRequest { topics: topics.as_slice().into(), ..Default::default() };
+    assert_bounded(&Broker::start(), TENANT, &request, 17);
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn narrowing_many_api_versions() {
+    let (broker, apis, mut body) = (Broker::start(), vec![ApiVersion::default(); 340_000], Vec::new());
+    ApiVersionsResponse { api_keys: apis.as_slice().into(), ..Default::default() }.append_to(0, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    assert_bounded(&broker, "", &ApiVersionsRequest::default(), 0);
+}
+
+#[test]
+fn the_pool_pays_for_building_a_refusal() {
+    let broker = Broker::start();
+    let groups = vec!["".into(); 5000];
+    let request = content_of(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);
+    assert!(Gateway::start(&broker.address, READ_ONLY).client().survives(&request));
+    let gateway = Gateway::start(&broker.address, &format!("{READ_ONLY}\n{SMALL_POOL}"));
+    assert!(!gateway.client().survives(&request));
+    gateway.wait_for("raise limits.memory");
+}
+
+#[test]
+fn a_full_pool_still_compresses_what_shrinks_well() {
+    let (broker, batch) = (Broker::start(), batch(65_000));
+    let gateway = Gateway::start(&broker.address, &format!("{TENANT}\ncompress = \"lz4\"\n{SMALL_POOL}"));
+    let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
+    let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
+    gateway.client().call(&ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() }, 9, |_| ());
+    assert!(broker.requests_to(ApiKey::PRODUCE)[0].len() < 1000);
+}
