@@ -108,5 +108,8 @@ pub use compressor::compress;
 pub use decompress_error::{DecompressError, DecompressErrorKind};
 #[cfg(feature = "alloc")]
 pub use decompressor::append_decompressed;
+pub(crate) use decompressor::decompress_growing;
 pub use decompressor::{Decompressor, decompress};
-pub(crate) use decompressor::{decompress_growing, decompress_with_magic};
+
+#[doc(hidden)]
+pub use {crate::compat::compression::*, decompressor::decompress_with_magic};

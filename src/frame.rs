@@ -16,11 +16,14 @@ use crate::message::append_encoded;
 use crate::message::{Decode, Encode, Request, Response};
 use crate::messages::api_versions::ApiVersionsResponseView;
 use crate::messages::header::{PlainRequestHeader, RequestHeader, RequestPreamble, ResponseHeader, ResponseHeaderView};
-use crate::schema::Schema;
+use crate::schema::{MessageKind, Schema};
 use crate::window::fill;
 use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
+
+#[doc(hidden)]
+pub use crate::compat::frame::*;
 
 /// The content of a frame, which determines its minimum size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,8 +170,9 @@ pub fn response_preamble(
 /// # Errors
 /// The errors of [`Encode::encode`] for the header and the body. [`BufferTooSmall`](EncodeErrorKind::BufferTooSmall)
 /// has the length of the whole frame, which [`request_len`] also returns. After an error, the content of `buf` is undefined.
+/// [`UnsupportedVersion`](EncodeErrorKind::UnsupportedVersion) if the value is not a [`Request`].
 pub fn encode_request(
-    request: &impl Request,
+    request: &impl Encode,
     version: i16,
     correlation_id: i32,
     client_id: Option<Str<'_>>,
@@ -243,7 +247,7 @@ pub fn append_request_with_header(
 ///
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
-pub fn request_len(request: &impl Request, version: i16, client_id: Option<Str<'_>>) -> Result<usize, EncodeError> {
+pub fn request_len(request: &impl Encode, version: i16, client_id: Option<Str<'_>>) -> Result<usize, EncodeError> {
     let (header, header_version) = request_header(request, version, 0, client_id)?;
     frame_len(&header, header_version, request, version)
 }
@@ -328,7 +332,7 @@ pub fn decode_response<R: Request>(frame: &[u8], version: i16) -> Result<(i32, R
 /// # Errors
 /// The errors of [`encode_request`], where [`response_len`] returns the length of the frame.
 pub fn encode_response(
-    response: &impl Response,
+    response: &impl Encode,
     version: i16,
     correlation_id: i32,
     buf: &mut [u8],
@@ -391,26 +395,35 @@ pub fn encode_raw(content: &[u8], buf: &mut [u8]) -> Result<usize, EncodeError> 
 }
 
 /// The header of a request, and its version.
-fn request_header<'a, R: Request>(
+fn request_header<'a, R: Encode>(
     _: &R,
     version: i16,
     correlation_id: i32,
     client_id: Option<Str<'a>>,
 ) -> Result<(PlainRequestHeader<'a>, i16), EncodeError> {
-    let api_key = R::API_KEY;
+    let api_key = const { api_of(R::SCHEMA, MessageKind::Request) }?;
     let header_version = api_key.request_header_version(version).ok_or(EncodeError::unsupported_version())?;
     let preamble = RequestPreamble { api_key, api_version: version, correlation_id };
     Ok((PlainRequestHeader { preamble, client_id }, header_version))
 }
 
 /// The header of a response, and its version.
-fn response_header<R: Response>(
+fn response_header<R: Encode>(
     _: &R,
     version: i16,
     correlation_id: i32,
 ) -> Result<(ResponseHeader<'static>, i16), EncodeError> {
-    let header_version = R::API_KEY.response_header_version(version).ok_or(EncodeError::unsupported_version())?;
+    let api_key = const { api_of(R::SCHEMA, MessageKind::Response) }?;
+    let header_version = api_key.response_header_version(version).ok_or(EncodeError::unsupported_version())?;
     Ok((ResponseHeader { correlation_id, ..Default::default() }, header_version))
+}
+
+/// The API of a message. A message of another kind has no version that can be framed.
+const fn api_of(schema: &Schema, kind: MessageKind) -> Result<ApiKey, EncodeError> {
+    match schema.api_key {
+        Some(api_key) if schema.kind as u8 == kind as u8 => Ok(api_key),
+        _ => Err(EncodeError::unsupported_version()),
+    }
 }
 
 fn encode<H: Encode, M: Encode>(

@@ -273,8 +273,9 @@ impl<const N: usize, T> InFlight<N, T> {
     }
 
     /// The requests in flight and what the caller stored with them, oldest first.
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = (RequestPreamble, &T)> {
-        self.requests.iter().map(|(request, context)| (*request, context))
+    pub fn iter(&self) -> InFlightIter<'_, T> {
+        let (older, newer) = self.requests.as_slices();
+        InFlightIter { older: older.iter(), newer: newer.iter() }
     }
 
     /// The number of requests in flight.
@@ -289,6 +290,39 @@ impl<const N: usize, T> InFlight<N, T> {
         self.len() == 0
     }
 }
+
+impl<'t, const N: usize, T> IntoIterator for &'t InFlight<N, T> {
+    type Item = (RequestPreamble, &'t T);
+    type IntoIter = InFlightIter<'t, T>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
+    }
+}
+
+/// The iterator of [`InFlight::iter`].
+pub struct InFlightIter<'t, T> {
+    older: core::slice::Iter<'t, (RequestPreamble, T)>,
+    newer: core::slice::Iter<'t, (RequestPreamble, T)>,
+}
+
+impl<'t, T> Iterator for InFlightIter<'t, T> {
+    type Item = (RequestPreamble, &'t T);
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.older.next().or_else(|| self.newer.next()).map(|(request, context)| (*request, context))
+    }
+
+    fn size_hint(&self) -> (usize, Option<usize>) {
+        let len = self.older.len().saturating_add(self.newer.len());
+        (len, Some(len))
+    }
+}
+
+impl<T> ExactSizeIterator for InFlightIter<'_, T> {}
+impl<T> core::iter::FusedIterator for InFlightIter<'_, T> {}
+
+show!([T] InFlightIter<'_, T>, |iter| { left: iter.len() });
 
 /// The client ID and the client instance ID of a connection.
 ///

@@ -136,6 +136,7 @@ mod api_key;
 mod broker_error;
 mod checksum;
 mod codec;
+mod compat;
 pub mod compression;
 mod error;
 mod error_code;
@@ -164,7 +165,8 @@ pub use error::{DecodeError, DecodeErrorKind, EncodeError, EncodeErrorKind, Fiel
 pub use error_code::{ErrorAction, ErrorCode};
 pub use events::{ChunkedEvents, Events};
 pub use message::{
-    Decode, Encode, NamedDecodeError, NamedEncodeError, Part, Request, Response, VersionError, Visit, Visitor, WithLifetime,
+    Decode, Encode, NamedDecodeError, NamedEncodeError, Part, Request, Response, VersionError, Visit, Visitor,
+    WithLifetime,
 };
 pub use read_error::ReadError;
 pub use schema::{Names, Schema};
@@ -175,3 +177,6 @@ pub use wire::{
 };
 #[cfg(feature = "alloc")]
 pub use wire::{ElementPlace, EncodeWith, WrittenElement};
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

@@ -95,6 +95,7 @@ mod record_reader;
 pub use crate::checksum::{crc32, crc32c};
 pub use batch::RecordBatch;
 pub use batch_event::{BatchEvent, RecordPart};
+pub(crate) use batch_header::Base;
 pub use batch_header::{BatchHeader, HEADER_LEN, TimestampType};
 pub use batches::Batches;
 pub use build_error::BuildError;
@@ -110,3 +111,7 @@ pub use record::{Record, RecordNumbers};
 pub use record_headers::{RecordHeader, RecordHeaderIter, RecordHeaders};
 pub use record_iter::RecordIter;
 pub use record_reader::RecordReader;
+pub(crate) use record_reader::RecordsToCome;
+
+#[doc(hidden)]
+pub use crate::compat::records::*;

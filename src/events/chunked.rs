@@ -96,6 +96,7 @@ type Halt = window::Halt<ReadError>;
 ///
 /// The state contains no bytes of the message and has a fixed size: at most 320 bytes on 64-bit targets, and 256 on 32-bit ones
 /// (more with `crc-fast`). As all received bytes are in the window, a cancelled `async` read loses nothing.
+#[derive(Clone)]
 pub struct ChunkedEvents<M> {
     place: OpenStructs,
     /// The position of the next byte in the body, and the length of the body.

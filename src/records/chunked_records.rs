@@ -22,6 +22,7 @@ type Halt = window::Halt<ReadError>;
 /// Reads a records field from an [`Input`] whose positions count from the start of the field.
 ///
 /// It stores positions in the field but no bytes, so the bytes can move between two steps.
+#[derive(Clone)]
 pub(crate) struct ChunkedRecords {
     state: State,
     /// The start and the end of the current entry.
@@ -66,6 +67,7 @@ enum State {
 }
 
 /// A record that is larger than the window.
+#[derive(Clone)]
 struct Large {
     /// The end of the record and of its current part.
     end: usize,

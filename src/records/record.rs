@@ -71,11 +71,15 @@ impl<'a> Record<'a> {
     /// # Ok::<(), kafka_view::DecodeError>(())
     /// ```
     pub fn decode_prefix(bytes: &'a [u8]) -> Result<(Self, &'a [u8]), DecodeError> {
-        match Self::read(bytes, &Base::ZERO) {
-            Ok((record, size)) => Ok((record, bytes.get(size..).unwrap_or_default())),
-            Err((Kind::Incomplete, _)) => Err(DecodeError::cut(bytes.len(), needed(bytes))),
-            Err((kind, at)) => Err(DecodeError::new(kind, at)),
-        }
+        Self::decode_sized(bytes, &Base::ZERO).map(|(record, size)| (record, bytes.get(size..).unwrap_or_default()))
+    }
+
+    /// Decodes the record at the front of `bytes`, which may be truncated, and returns it with its size.
+    pub(crate) fn decode_sized(bytes: &'a [u8], base: &Base) -> Result<(Self, usize), DecodeError> {
+        Self::read(bytes, base).map_err(|fault| match fault {
+            (Kind::Incomplete, _) => DecodeError::cut(bytes.len(), needed(bytes)),
+            (kind, at) => DecodeError::new(kind, at),
+        })
     }
 
     /// Reads the record at the front of `bytes`, and returns it with its size.

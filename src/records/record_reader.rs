@@ -62,10 +62,7 @@ impl<'a, 'w> RecordReader<'a, 'w> {
 
     /// Moves on to another batch.
     pub(crate) fn start(&mut self, batch: &RecordBatch<'a>) -> Result<(), ReadError> {
-        if batch.magic() < 2 {
-            return Err(batch.error(Kind::UnsupportedMagic(batch.magic()), MAGIC_AT).into());
-        }
-        self.records = RecordsToCome::new(batch)?;
+        self.records = RecordsToCome::of_batch(batch)?;
         self.records.payload = self.decompressor.start_payload(batch.payload_codec())?;
         (self.payload, self.has_failed) = (Input::new(batch.payload(), 0), false);
         Ok(())
@@ -110,14 +107,23 @@ impl<'a, 'w> RecordReader<'a, 'w> {
 }
 
 /// The unread records of a batch.
-pub(super) struct RecordsToCome {
-    pub(super) left: usize,
-    pub(super) base: Base,
+#[derive(Clone)]
+pub(crate) struct RecordsToCome {
+    pub(crate) left: usize,
+    pub(crate) base: Base,
     /// The number that the decompressor gave the payload.
     pub(super) payload: usize,
 }
 
 impl RecordsToCome {
+    /// Starts a batch, which must have magic 2.
+    pub(crate) fn of_batch(batch: &RecordBatch<'_>) -> Result<Self, DecodeError> {
+        if batch.magic() < 2 {
+            return Err(batch.error(Kind::UnsupportedMagic(batch.magic()), MAGIC_AT));
+        }
+        Self::new(batch)
+    }
+
     /// Starts a batch. A negative record count is an error.
     pub(super) fn new(header: &BatchHeader<'_>) -> Result<Self, DecodeError> {
         match usize::try_from(header.records_count().unwrap_or(0)) {

@@ -1,0 +1,24 @@
+//! Turns rustdoc's JSON into a program that uses the whole public API of a crate.
+//!
+//! Each line of the program is a *witness*: code that compiles only while one item keeps its path and its type. It ends
+//! with a comment that names the item. The compiler is the judge, so an alias or a forwarder passes, and a changed
+//! parameter type fails. cargo-semver-checks does not compare types.
+
+mod paths;
+mod syntax;
+mod witness;
+
+use rustdoc_types::{Crate, FORMAT_VERSION};
+use std::error::Error;
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let file = std::env::args_os().nth(1).ok_or("usage: record-api RUSTDOC.json")?;
+    let docs: Crate = serde_json::from_slice(&std::fs::read(file)?)?;
+    if docs.format_version != FORMAT_VERSION {
+        return Err(format!("rustdoc wrote format {}: update rustdoc-types", docs.format_version).into());
+    }
+    for line in witness::all(&docs) {
+        println!("{line}");
+    }
+    Ok(())
+}

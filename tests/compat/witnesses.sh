@@ -1,0 +1,41 @@
+# shellcheck shell=bash
+# Functions for `record` and `check`, which set $work to a folder for builds.
+export LC_ALL=C
+
+# dependant LIBRARY FEATURES: makes a crate that depends on the library in this folder, with features separated by commas.
+dependant() {
+  mkdir -p "${work:?}/dependant/src"
+  cp "$1/Cargo.lock" "$work/dependant"
+  cat >"$work/dependant/Cargo.toml" <<END
+[package]
+name = "dependant"
+edition = "2024"
+
+[workspace]
+
+[dependencies]
+defmt = "1"
+embedded-io = "0.7"
+embedded-io-async = "0.7"
+kafka-view = { path = "$1", default-features = false, features = [${2:+\"${2//,/\", \"}\"}] }
+END
+}
+
+# broken <WITNESSES: prints the witnesses that do not compile in that crate. The compiler's errors are in $work/errors.
+broken() {
+  local source=$work/dependant/src/lib.rs lines
+  { echo '#![allow(warnings)]' && cat; } >"$source"
+  : >"$work/errors"
+  # An unresolved name hides the errors of later phases, so this takes a few rounds.
+  until CARGO_INCREMENTAL=0 cargo check --quiet --manifest-path "$work/dependant/Cargo.toml" \
+    --target-dir "${CARGO_TARGET_DIR:-$work/target}" --message-format short 2>"$work/round"; do
+    lines=$(sed -nE 's/^src\/lib.rs:([0-9]+):[0-9]+: error.*/\1/p' "$work/round" | sort -un)
+    [ -n "$lines" ] || { cat "$work/round" >&2; return 1; }
+    cat "$work/round" >>"$work/errors"
+    awk -v rest="$source.rest" 'NR == FNR { bad[$0]; next } FNR in bad { print; $0 = "" } { print >rest }' - "$source" <<<"$lines"
+    mv "$source.rest" "$source"
+  done
+}
+
+# labels <WITNESSES: prints the items that these witnesses are for.
+labels() { sed 's,.* // ,,; s/kafka_view:://g' | sort -u; }
