@@ -3,11 +3,11 @@
 mod chunks;
 mod clients;
 mod entities;
-mod headers;
-mod padding;
 mod error_codes;
 mod facts;
+mod headers;
 mod inputs;
+mod padding;
 mod pieces;
 mod rewrite;
 mod storage;
