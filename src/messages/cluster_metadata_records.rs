@@ -8,7 +8,7 @@ message! {
     data RegisterBrokerRecord, RegisterBrokerRecordView, RegisterBrokerRecordEvent:
         versions 0..=4, flexible 0.. {
         /// The broker ID.
-        BrokerId             broker_id:              int32, our_entity(brokerId);
+        BrokerId             broker_id:              int32, entity(brokerId);
         /// Whether the broker is migrating from ZooKeeper (KIP-866).
         IsMigratingZkBroker  is_migrating_zk_broker: bool @(2..);
         /// The incarnation ID, random at each start.
@@ -58,7 +58,7 @@ message! {
     data UnregisterBrokerRecord, UnregisterBrokerRecordView, UnregisterBrokerRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The broker ID.
-        BrokerId    broker_id:    int32, our_entity(brokerId);
+        BrokerId    broker_id:    int32, entity(brokerId);
         /// The broker epoch, set at registration.
         BrokerEpoch broker_epoch: int64;
     }
@@ -69,7 +69,7 @@ message! {
     data TopicRecord, TopicRecordView, TopicRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The topic name.
-        Name    name:     string, our_entity(topicName);
+        Name    name:     string, entity(topicName);
         /// The topic ID.
         TopicId topic_id: uuid, our_entity(topicId);
     }
@@ -85,15 +85,15 @@ message! {
         /// The topic ID.
         TopicId          topic_id:          uuid, our_entity(topicId);
         /// Broker IDs of the replicas, preferred leader first.
-        Replicas         replicas:          [int32], our_entity(brokerId);
+        Replicas         replicas:          [int32], entity(brokerId);
         /// Broker IDs of the in-sync replicas.
         Isr              isr:               [int32], our_entity(brokerId);
         /// Broker IDs of the replicas being removed.
-        RemovingReplicas removing_replicas: [int32], our_entity(brokerId);
+        RemovingReplicas removing_replicas: [int32], entity(brokerId);
         /// Broker IDs of the replicas being added.
-        AddingReplicas   adding_replicas:   [int32], our_entity(brokerId);
+        AddingReplicas   adding_replicas:   [int32], entity(brokerId);
         /// Broker ID of the leader; -1 if there is none.
-        Leader           leader:            int32 = -1, our_entity(brokerId);
+        Leader           leader:            int32 = -1, entity(brokerId);
         /// The leader epoch.
         LeaderEpoch      leader_epoch:      int32 = -1;
         /// The partition epoch; incremented by each change.
@@ -105,10 +105,10 @@ message! {
         0 => LeaderRecoveryState    leader_recovery_state:    int8;
         /// Broker IDs of the eligible leader replicas; null if there are none (KIP-966). They are out of sync but have
         /// all committed records.
-        1 => EligibleLeaderReplicas eligible_leader_replicas: [int32] nullable @(2..) = null, our_entity(brokerId);
+        1 => EligibleLeaderReplicas eligible_leader_replicas: [int32] nullable @(2..) = null, entity(brokerId);
         /// Broker IDs of the last known eligible leader replicas; null if there are none (KIP-966). They are a last
         /// resort when no eligible replica is left.
-        2 => LastKnownElr           last_known_elr:           [int32] nullable @(2..) = null, our_entity(brokerId);
+        2 => LastKnownElr           last_known_elr:           [int32] nullable @(2..) = null, entity(brokerId);
     }
 }
 
@@ -138,23 +138,23 @@ message! {
         TopicId     topic_id:     uuid, our_entity(topicId);
     } tagged {
         /// Broker IDs of the in-sync replicas; null if unchanged.
-        0 => Isr                    isr:                      [int32] nullable = null, our_entity(brokerId);
+        0 => Isr                    isr:                      [int32] nullable = null, entity(brokerId);
         /// Broker ID of the leader; -1 if there is none, -2 if unchanged.
-        1 => Leader                 leader:                   int32 = -2, our_entity(brokerId);
+        1 => Leader                 leader:                   int32 = -2, entity(brokerId);
         /// Broker IDs of the replicas, preferred leader first; null if unchanged.
-        2 => Replicas               replicas:                 [int32] nullable = null, our_entity(brokerId);
+        2 => Replicas               replicas:                 [int32] nullable = null, entity(brokerId);
         /// Broker IDs of the replicas being removed; null if unchanged.
-        3 => RemovingReplicas       removing_replicas:        [int32] nullable = null, our_entity(brokerId);
+        3 => RemovingReplicas       removing_replicas:        [int32] nullable = null, entity(brokerId);
         /// Broker IDs of the replicas being added; null if unchanged.
-        4 => AddingReplicas         adding_replicas:          [int32] nullable = null, our_entity(brokerId);
+        4 => AddingReplicas         adding_replicas:          [int32] nullable = null, entity(brokerId);
         /// 0 recovered, 1 recovering from an unclean leader election, -1 if unchanged (KIP-704).
         5 => LeaderRecoveryState    leader_recovery_state:    int8 = -1;
         /// Broker IDs of the eligible leader replicas; null if unchanged (KIP-966). They are out of sync but have all
         /// committed records.
-        6 => EligibleLeaderReplicas eligible_leader_replicas: [int32] nullable @(2..) = null, our_entity(brokerId);
+        6 => EligibleLeaderReplicas eligible_leader_replicas: [int32] nullable @(2..) = null, entity(brokerId);
         /// Broker IDs of the last known eligible leader replicas; null if unchanged (KIP-966). They are a last resort
         /// when no eligible replica is left.
-        7 => LastKnownElr           last_known_elr:           [int32] nullable @(2..) = null, our_entity(brokerId);
+        7 => LastKnownElr           last_known_elr:           [int32] nullable @(2..) = null, entity(brokerId);
         /// Log directory IDs of the replicas, in the same order; null if unchanged (KIP-858).
         8 => Directories            directories:              [uuid] nullable @(1..) = null;
     }
@@ -165,7 +165,7 @@ message! {
     data FenceBrokerRecord, FenceBrokerRecordView, FenceBrokerRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The broker ID.
-        Id    id:    int32, our_entity(brokerId);
+        Id    id:    int32, entity(brokerId);
         /// The broker epoch, set at registration.
         Epoch epoch: int64;
     }
@@ -176,7 +176,7 @@ message! {
     data UnfenceBrokerRecord, UnfenceBrokerRecordView, UnfenceBrokerRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The broker ID.
-        Id    id:    int32, our_entity(brokerId);
+        Id    id:    int32, entity(brokerId);
         /// The broker epoch, set at registration.
         Epoch epoch: int64;
     }
@@ -269,7 +269,7 @@ message! {
     data ProducerIdsRecord, ProducerIdsRecordView, ProducerIdsRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The broker ID.
-        BrokerId       broker_id:        int32, our_entity(brokerId);
+        BrokerId       broker_id:        int32, entity(brokerId);
         /// The broker epoch, set at registration; -1 if unknown.
         BrokerEpoch    broker_epoch:     int64 = -1;
         /// First producer ID after the block: the next one to allocate.
@@ -283,7 +283,7 @@ message! {
     data BrokerRegistrationChangeRecord, BrokerRegistrationChangeRecordView, BrokerRegistrationChangeRecordEvent:
         versions 0..=3, flexible 0.. {
         /// The broker ID.
-        BrokerId    broker_id:    int32, our_entity(brokerId);
+        BrokerId    broker_id:    int32, entity(brokerId);
         /// The broker epoch, set at registration.
         BrokerEpoch broker_epoch: int64;
     } tagged {
@@ -435,7 +435,7 @@ message! {
     data ClearElrRecord, ClearElrRecordView, ClearElrRecordEvent:
         versions 0..=0, flexible 0.. {
         /// The topic name; empty for all topics.
-        TopicName topic_name: string, our_entity(topicName);
+        TopicName topic_name: string, entity(topicName);
     }
 }
 
