@@ -1,9 +1,10 @@
 //! An error code from a response, with what it applies to.
 
 use crate::error_code::ErrorCode;
+use crate::show::padded;
 use core::fmt;
 
-/// An error that a broker reported in a response. [`ErrorCode::action`] says what to do about it.
+/// An error that a broker reported in a response. [`ErrorCode::action_for`] says what to do about it.
 ///
 /// It borrows nothing from the response, so `?` can pass it on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,13 +41,15 @@ impl ErrorScope {
 
 impl fmt::Display for BrokerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.scope {
-            ErrorScope::Request => f.write_str("the request"),
-            ErrorScope::Group(position) => write!(f, "groups[{position}]"),
-            ErrorScope::Partition(index) => write!(f, "partition {index}"),
-            ErrorScope::Coordinator => f.write_str("the coordinator lookup"),
-        }?;
-        write!(f, " failed with {}", self.code)
+        padded(f, &|f| {
+            match self.scope {
+                ErrorScope::Request => f.write_str("the request"),
+                ErrorScope::Group(position) => write!(f, "groups[{position}]"),
+                ErrorScope::Partition(index) => write!(f, "partition {index}"),
+                ErrorScope::Coordinator => f.write_str("the coordinator lookup"),
+            }?;
+            write!(f, " failed with {}", self.code)
+        })
     }
 }
 

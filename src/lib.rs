@@ -53,6 +53,8 @@
 //! | read part of a message, or read it in one pass | [`Events`] |
 //! | read a message larger than memory | [`ChunkedEvents`] and a [`Window`] |
 //! | read and write record batches | [`records`] |
+//! | change or drop the records of a batch | [`RecordBatch::rebuild`](records::RecordBatch::rebuild) |
+//! | forward a changed request with its header | [`frame::encode_request_with_header`] |
 //! | compress and decompress | [`compression`] |
 //! | match responses to requests | [`in_flight`] |
 //! | handle the fields of any view or event | [`Visit`] and [`Visitor`]; for bytes without a view, [`schema::Walk`] |
@@ -72,7 +74,7 @@
 //! | `snappy`, `lz4` | [compression and decompression](compression) without a heap |
 //! | `gzip` | decompression without a heap, and compression with the feature `alloc` |
 //! | `zstd` | compression and decompression with a heap; needs Rust 1.87 |
-//! | `alloc` | encodes into a `Vec`, changes arrays while they are encoded, and compresses with gzip |
+//! | `alloc` | encodes, decompresses and builds batches into a `Vec`, changes arrays while they are encoded, and compresses with gzip |
 //! | `storage` | the 85 records that brokers persist in internal topics, the metadata log and beside segments |
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
 //! | `defmt` | `defmt::Format` for messages, records, events and errors |

@@ -247,17 +247,8 @@ pub trait Request: Encode {
     /// # Errors
     /// Why no version fits.
     fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
-        let known = Self::SCHEMA.versions();
-        let (min, max) = (*supported.start().max(known.start()), *supported.end().min(known.end()));
-        let mut failure = if min > max { VersionError::Unsupported } else { VersionError::TopicLost };
-        for version in (min..max.saturating_add(1)).rev().filter(|version| self.keeps_topics(*version)) {
-            match (self.encoded_len(version), failure) {
-                (Ok(_), _) => return Ok(version),
-                (Err(error), VersionError::TopicLost) => failure = VersionError::Encode(error),
-                (Err(_), _) => {}
-            }
-        }
-        Err(failure)
+        let attempt = |version| self.keeps_topics(version).then(|| self.encoded_len(version));
+        version::highest(Self::SCHEMA.versions(), supported, &attempt)
     }
 
     /// Whether a version identifies every topic of this request.
@@ -273,30 +264,7 @@ pub trait Response: Encode {
     const API_KEY: ApiKey;
 }
 
-/// Appends what `write` puts into a buffer, and returns its length. After an error, `out` is unchanged.
-///
-/// `room` is the size of the first buffer. `needed` finds the size of a larger one in an error.
-#[cfg(feature = "alloc")]
-pub(crate) fn append<E>(
-    out: &mut Vec<u8>,
-    mut room: usize,
-    mut write: impl FnMut(&mut [u8]) -> Result<usize, E>,
-    needed: impl Fn(&E) -> Option<usize>,
-) -> Result<usize, E> {
-    let start = out.len();
-    loop {
-        out.resize(start.saturating_add(room), 0);
-        let result = write(out.get_mut(start..).unwrap_or_default());
-        if let Some(needed) = result.as_ref().err().and_then(&needed) {
-            room = needed;
-            continue;
-        }
-        out.truncate(start.saturating_add(*result.as_ref().unwrap_or(&0)));
-        return result;
-    }
-}
-
-/// Appends what `encode` puts into a buffer.
+/// Appends what `encode` puts into a buffer, and returns its length. After an error, `out` is unchanged.
 #[cfg(feature = "alloc")]
 pub(crate) fn append_encoded(
     out: &mut Vec<u8>,
@@ -304,8 +272,18 @@ pub(crate) fn append_encoded(
 ) -> Result<usize, EncodeError> {
     /// The memory to clear before the length is known. So a small message takes one pass if `out` has room for it.
     const ATTEMPT: usize = 1024;
-    let room = out.capacity().saturating_sub(out.len()).min(ATTEMPT);
-    append(out, room, encode, EncodeError::needed)
+    let start = out.len();
+    let mut room = out.capacity().saturating_sub(start).min(ATTEMPT);
+    loop {
+        out.resize(start.saturating_add(room), 0);
+        let result = encode(out.get_mut(start..).unwrap_or_default());
+        if let Some(needed) = result.as_ref().err().and_then(EncodeError::needed) {
+            room = needed;
+            continue;
+        }
+        out.truncate(start.saturating_add(*result.as_ref().unwrap_or(&0)));
+        return result;
+    }
 }
 
 /// Compares two values of one type, so that a default gets its type from the field.

@@ -3,6 +3,7 @@
 use crate::error::EncodeError;
 use crate::wire::{Str, Uuid};
 use core::fmt;
+use core::ops::RangeInclusive;
 
 /// Why [`Request::best_version`](crate::Request::best_version) found no version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,8 +21,8 @@ pub enum VersionError {
 impl fmt::Display for VersionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            VersionError::Unsupported => f.write_str("no version in common with the broker"),
-            VersionError::TopicLost => f.write_str("a topic lacks the name or ID that the broker's versions need"),
+            VersionError::Unsupported => f.pad("no version in common with the broker"),
+            VersionError::TopicLost => f.pad("a topic lacks the name or ID that the broker's versions need"),
             VersionError::Encode(error) => error.fmt(f),
         }
     }
@@ -31,6 +32,27 @@ impl core::error::Error for VersionError {
     fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
         if let VersionError::Encode(error) = self { Some(error) } else { None }
     }
+}
+
+/// Returns the highest version in both ranges for which `attempt` succeeds. It returns `None` if a topic would be lost.
+///
+/// This is not generic, so that all requests share one copy in flash.
+#[inline(never)]
+pub(super) fn highest(
+    known: RangeInclusive<i16>,
+    supported: RangeInclusive<i16>,
+    attempt: &dyn Fn(i16) -> Option<Result<usize, EncodeError>>,
+) -> Result<i16, VersionError> {
+    let common = *known.start().max(supported.start())..=*known.end().min(supported.end());
+    let mut failure = if common.is_empty() { VersionError::Unsupported } else { VersionError::TopicLost };
+    for version in common.rev() {
+        match (attempt(version), failure) {
+            (Some(Ok(_)), _) => return Ok(version),
+            (Some(Err(error)), VersionError::TopicLost) => failure = VersionError::Encode(error),
+            _ => {}
+        }
+    }
+    Err(failure)
 }
 
 /// Whether a topic has what a version identifies it by: its ID, or else its name.

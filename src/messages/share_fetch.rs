@@ -158,9 +158,11 @@ impl<'a> ShareFetchRequest<'a> {
         topics: impl Into<Items<'a, FetchTopic<'a>, FetchTopicView<'a>>>,
     ) -> Self {
         let topics = topics.into();
-        let is_renew_ack = topics
-            .iter()
-            .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
+        // With a constant empty list, the first test keeps the search out of flash.
+        let is_renew_ack = !topics.is_empty()
+            && topics
+                .iter()
+                .any(|topic| topic.partitions.iter().any(|partition| renews(partition.acknowledgement_batches)));
         let limit = |value| if is_renew_ack { 0 } else { value };
         Self {
             group_id: Some(group_id.into()),

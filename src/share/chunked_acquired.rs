@@ -144,6 +144,7 @@ impl<const N: usize> ChunkedAcquired<N> {
     /// # Errors
     /// [`Broker`](ShareError::Broker), [`Batch`](ShareError::Batch) or [`InvalidRange`](ShareError::InvalidRange). You
     /// can continue with the next event after each. A truncated last batch is not an error.
+    #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn observe<'x>(&mut self, next: &Next<'x, Event<'x>>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match next {
             Next::Event(Event::ShareFetchResponse(response)) => {

@@ -31,8 +31,8 @@ impl fmt::Display for ShareError {
         match self {
             ShareError::Broker(error) => error.fmt(f),
             ShareError::Batch(error) => error.fmt(f),
-            ShareError::InvalidRange => f.write_str("offset range is negative, reversed or out of order"),
-            ShareError::Full => f.write_str("no room for another acknowledgement range"),
+            ShareError::InvalidRange => f.pad("offset range is negative, reversed or out of order"),
+            ShareError::Full => f.pad("no room for another acknowledgement range"),
         }
     }
 }

@@ -68,7 +68,7 @@ fn no_offset_differs_from_an_error_in_every_version() {
         let found: Vec<_> = offsets(version, ErrorCode::NONE).committed_offsets().map(Result::unwrap).collect();
         assert_eq!(found.len(), if version >= 8 { 6 } else { 3 });
         assert_eq!((found[0].offset, found[1].offset), (Ok(Some(0)), Ok(None)));
-        assert_eq!(found[2].offset.unwrap_err().to_string(), "partition 2 failed with UNSTABLE_OFFSET_COMMIT");
+        assert_eq!(format!("{:47}", found[2].offset.unwrap_err()), "partition 2 failed with UNSTABLE_OFFSET_COMMIT ");
         assert_eq!((found[0].leader_epoch, found[1].leader_epoch), ((version >= 5).then_some(5), None));
         assert_eq!((found[2].group_id, found[2].metadata), ((version >= 8).then_some("g".into()), Some("m".into())));
         let topic = if version >= 10 { (None, Some(ID)) } else { (Some("t".into()), None) };
