@@ -1,22 +1,22 @@
-//! Reads the response to a ShareFetch, which may be larger than memory, and processes each record as it arrives.
+//! Reads the response to a ShareFetch, which may be larger than memory.
 //!
-//! Two things are known only after the records: whether the checksum of their batch is right, and which of them this
-//! member has acquired. So every record gets its acknowledge type when it is processed. Nearly all are accepted, and
-//! only the exceptions are stored. A wrong checksum replaces the exceptions of its batch. The acquired offsets come
-//! last, and are then acknowledged.
+//! Only the end of a partition tells which of its records this member has acquired. So each record is printed and judged
+//! as it arrives, and the verdict counts once [`ChunkedAcquired`] confirms it. Nearly all records are accepted, and only
+//! the exceptions are stored.
 
 use crate::broker::{Broker, Error};
 use crate::console::say;
 use core::fmt::Write;
 use heapless::{String, Vec};
-use kafka_view::compression::{DecompressErrorKind, Decompressor};
+use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
-use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode, ReadError, Str};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquired, ShareError};
+use kafka_view::{ApiKey, ErrorCode, Str};
 
-/// How many ranges of a partition can be released or rejected in one response.
-const EXCEPTIONS: usize = 16;
+/// How many ranges of offsets a partition can acknowledge in one request.
+const RANGES: usize = 16;
 
 /// How many bytes of a key are printed.
 const KEY: usize = 40;
@@ -24,35 +24,37 @@ const KEY: usize = 40;
 /// A record that is delivered this often is accepted instead of released. The broker gives up after five deliveries.
 const LAST_DELIVERY: i16 = 4;
 
-/// What the group does with acquired records.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AcknowledgeType {
-    /// They were processed.
-    Accept,
-    /// They are delivered again, to any member.
-    Release,
-    /// They cannot be processed, and are not delivered again.
-    Reject,
+/// An assigned partition.
+pub struct Assigned {
+    pub index: i32,
+    /// Acknowledgements for the next request. Its response, which has their result, replaces them.
+    pub acks: Acknowledgements<RANGES>,
 }
 
-impl AcknowledgeType {
-    /// The type as ShareFetch sends it, for a whole range of offsets.
-    pub fn codes(self) -> &'static [i8] {
-        match self {
-            Self::Accept => &[1],
-            Self::Release => &[2],
-            Self::Reject => &[3],
-        }
+impl Assigned {
+    pub fn new(index: i32) -> Self {
+        Assigned { index, acks: Acknowledgements::new() }
     }
-}
 
-/// An acknowledgement for the records from offset `first` to `last`, both included.
-#[derive(Clone, Copy, Debug)]
-pub struct Acknowledgement {
-    pub partition: i32,
-    pub first: i64,
-    pub last: i64,
-    pub kind: AcknowledgeType,
+    /// Prints the result of the acknowledgements, and drops them. Refused ones are not sent again: the records belong to
+    /// another member, or will be delivered again.
+    fn settle(&mut self, code: ErrorCode) {
+        for (offsets, kind) in self.acks.iter() {
+            let (partition, (first, last)) = (self.index, offsets.into_inner());
+            let kind = match kind {
+                AcknowledgeType::ACCEPT => "Accept",
+                AcknowledgeType::RELEASE => "Release",
+                AcknowledgeType::REJECT => "Reject",
+                _ => "Gap",
+            };
+            if code.is_ok() {
+                say!("acknowledged {partition} {first} {last} {kind}");
+            } else {
+                say!("refused {partition} {first} {last} {kind}: {code}");
+            }
+        }
+        self.acks.clear();
+    }
 }
 
 /// The result of a fetch.
@@ -64,50 +66,52 @@ pub struct Response {
     pub slow: Option<u32>,
 }
 
-/// Reads the response to a request with the acknowledgements `sent`. Adds those for the new records to `pending`.
-pub fn read<const N: usize>(
-    broker: &mut Broker,
-    codecs: &mut Decompressor<'_>,
-    sent: &[Acknowledgement],
-    pending: &mut Vec<Acknowledgement, N>,
-) -> Result<Response, Error> {
+/// Reads a response, and replaces the acknowledgements of its partitions with those for the new records.
+pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [Assigned]) -> Result<Response, Error> {
     let api = ApiKey::SHARE_FETCH;
     let mut response = Response { error_code: ErrorCode::NONE, records: 0, slow: None };
-    let mut partition = Partition::new(-1);
+    let (mut acquired, mut verdicts) = (ChunkedAcquired::<RANGES>::new(), Verdicts::default());
     let mut lock = 0;
     let mut events = broker.receive::<ShareFetchResponseView<'_>>(api)?;
     let size = events.left();
     loop {
-        match events.next_with(&mut broker.window, codecs).map_err(|error| Error::Decode(api, error))? {
-            Next::More => broker.fill()?,
-            Next::End => break,
-            Next::Event(Event::ShareFetchResponse(all)) => {
-                if let Some(code) = all.error_code() {
-                    response.error_code = code;
-                    print_error("the response", code, all.error_message().flatten());
-                }
+        let next = events.next_with(&mut broker.window, codecs).map_err(|error| Error::Decode(api, error))?;
+        let candidate = acquired.observe(&next);
+        let index = acquired.partition_index();
+        match candidate {
+            Ok(Some(event)) => verdicts.read(index, event),
+            Ok(None) => {}
+            Err(error) => say!("error in {index}: {error}"),
+        }
+        match (next, assigned.iter_mut().find(|partition| partition.index == index)) {
+            (Next::More, _) => broker.fill()?,
+            (Next::End, _) => break,
+            (Next::Event(Event::ShareFetchResponse(all)), _) => {
+                response.error_code = all.error_code().unwrap_or(response.error_code);
                 lock = all.acquisition_lock_timeout_ms().unwrap_or(lock);
             }
-            Next::Event(Event::PartitionData(data)) => {
-                if let (Some(index), Some(code)) = (data.partition_index(), data.error_code()) {
-                    partition = Partition::new(index);
-                    print_error("a partition", code, data.error_message().flatten());
-                }
+            (Next::Event(Event::PartitionData(data)), Some(partition)) => {
                 if let Some(code) = data.acknowledge_error_code() {
-                    print_acknowledged(sent, partition.index, code);
+                    partition.settle(code);
+                    verdicts = Verdicts::default();
                 }
             }
-            Next::Records(event) => partition.read(event),
-            Next::Event(Event::AcquiredRecords(acquired)) => {
-                let Some(acquired) = acquired.whole() else { continue };
-                let (first, last, count) = (acquired.first_offset, acquired.last_offset, acquired.delivery_count);
-                say!("acquired {} {first} {last} delivery {count}", partition.index);
-                let records = last.saturating_sub(first).saturating_add(1);
-                response.records += usize::try_from(records).unwrap_or_default();
-                if partition.slow_record.is_some_and(|offset| (first..=last).contains(&offset)) {
-                    response.slow = u32::try_from(lock).ok();
+            (Next::Records(Ok(BatchEvent::Begin(batch))), _) => {
+                let (first, last) = (batch.base_offset(), batch.last_offset());
+                say!("batch {index} {first} {last} {} {} bytes", batch.codec(), batch.size());
+            }
+            (Next::Event(Event::AcquiredRecords(_)), Some(partition)) => {
+                while let Some(range) = acquired.next_range(&mut partition.acks) {
+                    let (first, last) = (range.first_offset, range.last_offset);
+                    say!("acquired {index} {first} {last} delivery {}", range.delivery_count);
+                    response.records += usize::try_from((last - first).saturating_add(1)).unwrap_or_default();
+                    if verdicts.slow_record.is_some_and(|offset| range.offsets().contains(&offset)) {
+                        response.slow = u32::try_from(lock).ok();
+                    }
+                    if let Err(error) = verdicts.acknowledge(range, &mut partition.acks) {
+                        say!("{error}: locks in {index} {first} {last} will expire");
+                    }
                 }
-                partition.acknowledge(first, last, count, pending);
             }
             _ => {}
         }
@@ -118,44 +122,16 @@ pub fn read<const N: usize>(
     Ok(response)
 }
 
-fn print_error(what: &str, code: ErrorCode, message: Option<Str<'_>>) {
-    if !code.is_ok() {
-        say!("{what}: {code}: {}", message.unwrap_or_default());
-    }
-}
-
-/// Prints the results of the acknowledgements for a partition. Refused ones are not sent again: the records belong to
-/// another member, or will be delivered again.
-fn print_acknowledged(sent: &[Acknowledgement], partition: i32, code: ErrorCode) {
-    for Acknowledgement { first, last, kind, .. } in sent.iter().filter(|sent| sent.partition == partition) {
-        if code.is_ok() {
-            say!("acknowledged {partition} {first} {last} {kind:?}");
-        } else {
-            say!("refused {partition} {first} {last} {kind:?}: {code}");
-        }
-    }
-}
-
-/// The state of reading the records of a partition.
-struct Partition {
-    index: i32,
-    /// Ranges of offsets that are not accepted, in order.
-    exceptions: Vec<(i64, i64, AcknowledgeType), EXCEPTIONS>,
+/// What the firmware has made of the records of a partition.
+#[derive(Default)]
+struct Verdicts {
+    /// The records that are not accepted.
+    exceptions: Acknowledgements<RANGES>,
+    /// The first exception that found no room. All records from there on are released.
+    overflow: Option<i64>,
     /// The offset of a record that takes long to process.
     slow_record: Option<i64>,
-    batch: Batch,
     large: LargeRecord,
-}
-
-/// The batch that is being read.
-#[derive(Default)]
-struct Batch {
-    first: i64,
-    last: i64,
-    /// The offset after the last record that was read.
-    next: i64,
-    /// The number of exceptions before this batch.
-    exceptions_before: usize,
 }
 
 /// A record that is larger than the window, and arrives in pieces.
@@ -188,118 +164,64 @@ impl Value {
     }
 }
 
-impl Partition {
-    fn new(index: i32) -> Self {
-        Partition {
-            index,
-            exceptions: Vec::new(),
-            slow_record: None,
-            batch: Batch::default(),
-            large: LargeRecord::default(),
-        }
-    }
-
-    /// Takes the next event of the records.
-    fn read(&mut self, event: Result<BatchEvent<'_>, ReadError>) {
+impl Verdicts {
+    /// Takes a record, or a piece of one.
+    fn read(&mut self, partition: i32, event: BatchEvent<'_>) {
         match event {
-            Ok(BatchEvent::Begin(batch)) => {
-                let (first, last) = (batch.base_offset(), batch.last_offset());
-                say!("batch {} {first} {last} {} {} bytes", self.index, batch.codec(), batch.size());
-                self.batch = Batch { first, last, next: first, exceptions_before: self.exceptions.len() };
-            }
-            Ok(BatchEvent::Record(record)) => {
+            BatchEvent::Record(record) => {
                 let mut value = Value::default();
                 value.add(record.value.unwrap_or_default());
-                self.process(record.offset, Str::from(record.key.unwrap_or_default()), &value);
+                self.judge(partition, record.offset, Str::from(record.key.unwrap_or_default()), &value);
             }
-            Ok(BatchEvent::LargeRecord { numbers: record, .. }) => {
+            BatchEvent::LargeRecord { numbers: record, .. } => {
                 self.large = LargeRecord { offset: record.offset, ..Default::default() };
             }
-            Ok(BatchEvent::Piece { part: RecordPart::Key, bytes, .. }) => {
+            BatchEvent::Piece { part: RecordPart::Key, bytes, .. } => {
                 let _ = write!(self.large.key, "{}", Str::from(bytes)); // the rest is cut off
             }
-            Ok(BatchEvent::Piece { part: RecordPart::Value, bytes, left }) => {
+            BatchEvent::Piece { part: RecordPart::Value, bytes, left } => {
                 self.large.value.add(bytes);
                 if left == 0 {
                     let LargeRecord { offset, key, value } = core::mem::take(&mut self.large);
-                    self.process(offset, Str::from(key.as_str()), &value);
+                    self.judge(partition, offset, Str::from(key.as_str()), &value);
                 }
             }
-            Ok(BatchEvent::Whole(batch)) => {
-                say!("batch {} {}: cannot read {}", self.index, batch.base_offset(), batch.codec());
-                self.add_exception(self.batch.first, self.batch.last, AcknowledgeType::Release);
-            }
-            Err(error) => {
-                say!("batch {} {}: {error}", self.index, self.batch.first);
-                let kind = if is_too_large(error) { AcknowledgeType::Release } else { AcknowledgeType::Reject };
-                // Records before the error were good, unless the checksum is wrong: it covers the whole batch.
-                if is_wrong_checksum(error) {
-                    self.exceptions.truncate(self.batch.exceptions_before);
-                    self.batch.next = self.batch.first;
-                }
-                self.add_exception(self.batch.next, self.batch.last, kind);
-            }
-            Ok(_) => {}
+            _ => {}
         }
     }
 
     /// Prints a record. For the test, the start of its value determines how it is acknowledged.
-    fn process(&mut self, offset: i64, key: Str<'_>, value: &Value) {
-        say!("record {} {offset} {key} {} {:08x}", self.index, value.len, value.hash);
-        self.batch.next = offset.saturating_add(1);
+    fn judge(&mut self, partition: i32, offset: i64, key: Str<'_>, value: &Value) {
+        say!("record {partition} {offset} {key} {} {:08x}", value.len, value.hash);
         if value.start.starts_with(b"[reject]") {
-            self.add_exception(offset, offset, AcknowledgeType::Reject);
+            self.add_exception(offset, AcknowledgeType::REJECT);
         } else if value.start.starts_with(b"[release]") {
-            self.add_exception(offset, offset, AcknowledgeType::Release);
+            self.add_exception(offset, AcknowledgeType::RELEASE);
         } else if value.start.starts_with(b"[slow]") {
             self.slow_record = Some(offset);
         }
     }
 
-    fn add_exception(&mut self, first: i64, last: i64, kind: AcknowledgeType) {
-        if first <= last && self.exceptions.push((first, last, kind)).is_err() {
-            say!("too many exceptions: {first} to {last} are accepted");
+    fn add_exception(&mut self, offset: i64, kind: AcknowledgeType) {
+        if self.overflow.is_none() && self.exceptions.add(offset..=offset, kind).is_err() {
+            self.overflow = Some(offset);
         }
     }
 
-    /// Adds the acknowledgements for a range of acquired records.
-    fn acknowledge<const N: usize>(
-        &self,
-        first: i64,
-        last: i64,
-        delivery_count: i16,
-        pending: &mut Vec<Acknowledgement, N>,
-    ) {
-        let partition = self.index;
-        let mut add = |first, last, kind| {
-            if first <= last && pending.push(Acknowledgement { partition, first, last, kind }).is_err() {
-                say!("no room to acknowledge {partition} {first} {last}: their lock will expire");
-            }
+    /// Acknowledges a range from its start, so that running out of room never accepts an exception.
+    fn acknowledge(&self, range: AcquiredRange, acks: &mut Acknowledgements<RANGES>) -> Result<(), ShareError> {
+        let mut done = range.first_offset - 1;
+        let mut add_through = |last: i64, kind| {
+            let last = last.min(range.last_offset);
+            if done < last { acks.add(core::mem::replace(&mut done, last) + 1..=last, kind) } else { Ok(()) }
         };
-        let mut next = first;
-        for &(from, to, kind) in &self.exceptions {
-            let (from, to) = (from.max(next), to.min(last));
-            if from <= to && !(kind == AcknowledgeType::Release && delivery_count >= LAST_DELIVERY) {
-                add(next, from.saturating_sub(1), AcknowledgeType::Accept);
-                add(from, to, kind);
-                next = to.saturating_add(1);
+        for (offsets, kind) in self.exceptions.iter() {
+            if kind != AcknowledgeType::RELEASE || range.delivery_count < LAST_DELIVERY {
+                add_through(offsets.start() - 1, AcknowledgeType::ACCEPT)?;
+                add_through(*offsets.end(), kind)?;
             }
         }
-        add(next, last, AcknowledgeType::Accept);
+        add_through(self.overflow.map_or(i64::MAX, |offset| offset - 1), AcknowledgeType::ACCEPT)?;
+        add_through(i64::MAX, AcknowledgeType::RELEASE)
     }
-}
-
-/// Whether a member with more memory could read the batch.
-fn is_too_large(error: ReadError) -> bool {
-    match error {
-        ReadError::WindowTooSmall { .. } => true,
-        ReadError::Decompress(error) => {
-            matches!(error.kind, DecompressErrorKind::MemoryTooSmall { .. } | DecompressErrorKind::TooLarge { .. })
-        }
-        _ => false,
-    }
-}
-
-fn is_wrong_checksum(error: ReadError) -> bool {
-    matches!(error, ReadError::Decode(error) if matches!(error.kind, DecodeErrorKind::CrcMismatch))
 }

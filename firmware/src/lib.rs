@@ -1,4 +1,4 @@
-//! What the programs in `bin/` consist of. README.md explains them.
+//! What the programs in `bin/` consist of. docs/firmware.md explains them.
 #![no_std]
 
 pub mod broker;

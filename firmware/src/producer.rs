@@ -77,9 +77,7 @@ impl Partition {
         // The topic has a name up to version 12, and an ID in later ones.
         let (name, partition_data) = (topic.into(), (&partitions).into());
         let topics = [TopicProduceData { name, topic_id, partition_data, ..Default::default() }];
-        let request =
-            ProduceRequest { acks: -1, timeout_ms: 10_000, topic_data: (&topics).into(), ..Default::default() };
-        let response = broker.call(&request)?;
+        let response = broker.call(&ProduceRequest { timeout_ms: 10_000, ..ProduceRequest::new(&topics) })?;
         let result = response.responses.iter().flat_map(|topic| topic.partition_responses).next();
         let code = result.map_or(ErrorCode::UNKNOWN_SERVER_ERROR, |result| result.error_code);
         let pause = u32::try_from(response.throttle_time_ms).unwrap_or_default();
@@ -123,10 +121,7 @@ impl Producer {
 
     /// Asks any broker for the leader of each partition, and for a producer ID if there is none.
     pub fn prepare(&mut self, broker: &mut Broker) -> Result<(), Error> {
-        let topics = [MetadataRequestTopic { name: Some(self.topic.into()), ..Default::default() }];
-        let request =
-            MetadataRequest { topics: Some((&topics).into()), allow_auto_topic_creation: false, ..Default::default() };
-        let response = broker.call(&request)?;
+        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::new(self.topic)]))?;
         for topic in response.topics {
             check(ApiKey::METADATA, topic.error_code)?;
             self.topic_id = topic.topic_id;
@@ -144,7 +139,7 @@ impl Producer {
             }
         }
         if self.id.is_none() {
-            let response = broker.call(&InitProducerIdRequest { transactional_id: None, ..Default::default() })?;
+            let response = broker.call(&InitProducerIdRequest::idempotent())?;
             check(ApiKey::INIT_PRODUCER_ID, response.error_code)?;
             self.id = Some((response.producer_id, response.producer_epoch));
             self.partitions.iter_mut().for_each(|partition| partition.next_sequence = 0);

@@ -3,20 +3,17 @@
 use crate::broker::{Broker, Error, check};
 use crate::clock::Moment;
 use crate::console::say;
-use crate::incoming::{self, Acknowledgement};
+use crate::incoming::{self, Assigned};
 use heapless::Vec;
 use kafka_view::compression::Decompressor;
-use kafka_view::messages::find_coordinator::FindCoordinatorRequest;
+use kafka_view::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view::messages::share_fetch::{AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest};
+use kafka_view::messages::share_fetch::{CLOSE_SESSION, FetchPartition, FetchTopic, OPEN_SESSION, ShareFetchRequest};
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
 /// How many partitions the member can be assigned.
 const PARTITIONS: usize = 4;
-
-/// How many acknowledgements one request can carry.
-const ACKNOWLEDGEMENTS: usize = 24;
 
 /// The approximate maximum size of a response, in bytes. This is more than fits into memory.
 const MAX_BYTES: i32 = 256 << 10;
@@ -35,17 +32,14 @@ pub struct Member {
     id: &'static str,
     epoch: i32,
     topic_id: Uuid,
-    /// The assigned partitions, in order.
-    partitions: Vec<i32, PARTITIONS>,
+    partitions: Vec<Assigned, PARTITIONS>,
     last_heartbeat: Moment,
     /// How often to send a heartbeat, in milliseconds.
     heartbeat_interval: u32,
-    /// The epoch of the share session. 0 opens a new one.
+    /// The epoch of the share session.
     session: i32,
     /// Whether a slow record has already delayed this member. That happens only once.
     was_slow: bool,
-    /// Acknowledgements for the next request, sorted by partition and offset.
-    pending: Vec<Acknowledgement, ACKNOWLEDGEMENTS>,
 }
 
 impl Member {
@@ -59,17 +53,15 @@ impl Member {
             partitions: Vec::new(),
             last_heartbeat: Moment::now(),
             heartbeat_interval: 0,
-            session: 0,
+            session: OPEN_SESSION,
             was_slow: false,
-            pending: Vec::new(),
         }
     }
 
     /// Joins the group, or rejoins it on a new connection. Pending acknowledgements are dropped: when a connection
     /// ends, the broker releases its records.
     pub fn join(&mut self, broker: &mut Broker) -> Result<(), Error> {
-        self.session = 0;
-        self.pending.clear();
+        self.session = OPEN_SESSION;
         let coordinator = self.find_coordinator(broker)?;
         self.check_leaders(coordinator, broker)?;
         self.heartbeat(broker)?;
@@ -83,36 +75,22 @@ impl Member {
     /// Returns the id of the broker that coordinates the group. A new cluster needs a moment to choose one.
     fn find_coordinator(&self, broker: &mut Broker) -> Result<i32, Error> {
         let api = ApiKey::FIND_COORDINATOR;
-        let keys = [Str::from(self.group)];
-        // Up to version 3, a request has a single key.
-        let request = match broker.version(api) {
-            ..=3 => FindCoordinatorRequest { key: keys[0], ..Default::default() },
-            _ => FindCoordinatorRequest { coordinator_keys: (&keys).into(), ..Default::default() },
-        };
+        let key = Str::from(self.group);
+        let request = FindCoordinatorRequest::new(CoordinatorType::GROUP, &key, *broker.versions(api).end());
         loop {
-            let response = broker.call(&request)?;
-            let (code, node) = response
-                .coordinators
-                .iter()
-                .next()
-                .map_or((response.error_code, response.node_id), |found| (found.error_code, found.node_id));
-            if code.is_ok() {
-                return Ok(node);
-            } else if !code.is_retriable() {
-                return Err(Error::Refused(api, code));
+            match broker.call(&request)?.coordinator() {
+                Ok(node) => return Ok(node.node_id),
+                Err(error) if error.code.is_retriable() => broker.idle(200),
+                Err(error) => return Err(Error::Refused(api, error.code)),
             }
-            broker.idle(200);
         }
     }
 
     /// Checks that the connected broker is the coordinator and leads every partition: there is only one connection.
     fn check_leaders(&self, coordinator: i32, broker: &mut Broker) -> Result<(), Error> {
         let api = ApiKey::METADATA;
-        let topics = [MetadataRequestTopic { name: Some(self.topic.into()), ..Default::default() }];
-        let request =
-            MetadataRequest { topics: Some((&topics).into()), allow_auto_topic_creation: false, ..Default::default() };
         let port = i32::from(broker.port);
-        let response = broker.call(&request)?;
+        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::new(self.topic)]))?;
         if !response.brokers.iter().any(|broker| broker.node_id == coordinator && broker.port == port) {
             return Err(Error::OtherBroker(coordinator));
         }
@@ -142,7 +120,7 @@ impl Member {
                 // The group has removed this member, so it joins again.
                 ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => {
                     say!("rejoins: {code}");
-                    (self.epoch, self.session) = (0, 0);
+                    (self.epoch, self.session) = (0, OPEN_SESSION);
                     self.partitions.clear();
                 }
                 code if code.is_retriable() => broker.idle(200),
@@ -180,29 +158,31 @@ impl Member {
             for topic in assignment.topic_partitions {
                 self.topic_id = topic.topic_id;
                 for partition in topic.partitions {
-                    if self.partitions.push(partition).is_err() {
+                    if self.partitions.push(Assigned::new(partition)).is_ok() {
+                        say!("assigned: {partition} in epoch {}", self.epoch);
+                    } else {
                         say!("partition {partition} is not read: this firmware has room for {PARTITIONS}");
                     }
                 }
             }
-            self.partitions.sort_unstable();
-            say!("assigned: {:?} in epoch {}", self.partitions, self.epoch);
-            self.session = 0; // the first request of a session names all partitions
+            self.session = OPEN_SESSION; // the first request of a session names all partitions
         }
         Ok(ErrorCode::NONE)
     }
 
     /// Sends pending acknowledgements, and fetches and processes new records. Returns how many were acquired.
     pub fn fetch(&mut self, broker: &mut Broker, codecs: &mut Decompressor<'_>) -> Result<usize, Error> {
+        if self.session == OPEN_SESSION {
+            self.partitions.iter_mut().for_each(|partition| partition.acks.clear());
+        }
         self.request(self.session, broker)?;
-        let sent = core::mem::take(&mut self.pending);
-        let response = incoming::read(broker, codecs, &sent, &mut self.pending)?;
+        let response = incoming::read(broker, codecs, &mut self.partitions)?;
         match response.error_code {
             ErrorCode::NONE => self.session = next_session(self.session),
             // The broker has dropped the session, and with it the acknowledgements.
             ErrorCode::SHARE_SESSION_NOT_FOUND | ErrorCode::INVALID_SHARE_SESSION_EPOCH => {
                 say!("opens a new session: {}", response.error_code);
-                self.session = 0;
+                self.session = OPEN_SESSION;
             }
             code => return Err(Error::Refused(ApiKey::SHARE_FETCH, code)),
         }
@@ -220,55 +200,26 @@ impl Member {
 
     /// Sends the last acknowledgements and closes the session.
     pub fn close(&mut self, broker: &mut Broker, codecs: &mut Decompressor<'_>) -> Result<(), Error> {
-        self.request(-1, broker)?;
-        let sent = core::mem::take(&mut self.pending);
-        incoming::read(broker, codecs, &sent, &mut self.pending).map(|_| ())
+        self.request(CLOSE_SESSION, broker)?;
+        incoming::read(broker, codecs, &mut self.partitions).map(|_| ())
     }
 
-    /// Sends a ShareFetch with all pending acknowledgements. Session epoch 0 opens a session and names all partitions;
-    /// -1 closes it. Other requests name only the partitions that have acknowledgements.
+    /// Sends a ShareFetch with all pending acknowledgements. A request that opens a session names all partitions, and
+    /// others only those that have acknowledgements.
     fn request(&self, session: i32, broker: &mut Broker) -> Result<(), Error> {
-        let batches: Vec<AcknowledgementBatch<'_>, ACKNOWLEDGEMENTS> = self
-            .pending
-            .iter()
-            .map(|pending| AcknowledgementBatch {
-                first_offset: pending.first,
-                last_offset: pending.last,
-                acknowledge_types: pending.kind.codes().into(),
-                ..Default::default()
-            })
-            .collect();
-        // Only version 0 has a limit for each partition.
-        let partition_max_bytes = if broker.version(ApiKey::SHARE_FETCH) == 0 && session >= 0 { MAX_BYTES } else { 0 };
-        let mut partitions: Vec<FetchPartition<'_>, PARTITIONS> = Vec::new();
-        for partition in &self.partitions {
-            let is_of_partition = |pending: &Acknowledgement| pending.partition == *partition;
-            let from = self.pending.iter().position(is_of_partition).unwrap_or_default();
-            let len = self.pending.iter().filter(|pending| is_of_partition(pending)).count();
-            if session != 0 && len == 0 {
-                continue;
-            }
-            let _ = partitions.push(FetchPartition {
-                partition_index: *partition,
-                partition_max_bytes,
-                acknowledgement_batches: batches[from..from + len].into(),
-                ..Default::default()
-            });
-        }
-        let topics = [FetchTopic { topic_id: self.topic_id, partitions: partitions[..].into(), ..Default::default() }];
-        let request = ShareFetchRequest {
-            group_id: Some(self.group.into()),
-            member_id: Some(self.id.into()),
-            share_session_epoch: session,
-            max_wait_ms: if session < 0 { 0 } else { MAX_WAIT },
-            min_bytes: 1,
+        let named = self.partitions.iter().filter(|partition| session == OPEN_SESSION || !partition.acks.is_empty());
+        let partitions: Vec<_, PARTITIONS> =
+            named.map(|partition| FetchPartition::new(partition.index, &partition.acks)).collect();
+        let topic = (!partitions.is_empty()).then(|| FetchTopic::new(self.topic_id, &partitions[..]));
+        broker.send(&ShareFetchRequest {
+            max_wait_ms: if session == CLOSE_SESSION { 0 } else { MAX_WAIT },
             max_bytes: MAX_BYTES,
             max_records: MAX_RECORDS,
             batch_size: MAX_RECORDS,
-            topics: if partitions.is_empty() { (&[]).into() } else { (&topics).into() },
-            ..Default::default()
-        };
-        broker.send(&request)
+            // This member renews no locks, so `new` need not look for renewals in the topics.
+            topics: topic.as_slice().into(),
+            ..ShareFetchRequest::new(self.group, self.id, session, &[])
+        })
     }
 }
 
