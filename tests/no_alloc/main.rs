@@ -11,12 +11,15 @@
 //! | batches and records of every magic, control records, the builder, changes in place | `records_do_not_allocate` |
 //! | read committed, parts of structs | `read_committed_does_not_allocate` |
 //! | records that brokers store: keys, values, `Topic`, `Store` | `stored_records_do_not_allocate` |
+//! | accessors of values, views and readers | `round_trip` |
 //!
-//! `tests/proofs.rs` checks that this file names every public function, except the asynchronous ones.
+//! `tests/repo/proofs.rs` checks that these tests call every public function that needs no `alloc`, except the
+//! asynchronous ones. Only a call inside `armed` proves anything.
 #![allow(unsafe_code, reason = "an allocator needs unsafe code")]
 
 mod clients;
 mod editing;
+mod round_trip;
 
 use flate2::write::GzEncoder;
 use kafka_view::compression::{Codec, Decompressor, compress, decompress};
@@ -325,9 +328,11 @@ fn facts_and_frames_do_not_allocate() {
                     }
                     sum.add(field.is_array() && field.versions().1.is_some() && field.nullable_versions().is_some());
                     sum.add(field.entity().is_some());
+                    sum.add(field.field_type().name().len());
                 }
             }
             assert!(!schema.has_version(-1));
+            assert_eq!(message.name(), names.message());
             assert!(schema.split_version(&[0x7f; 2]).is_ok() && schema.split_version(&[0xff; 2]).is_err());
         }
         for number in 0..100 {
@@ -364,10 +369,11 @@ fn facts_and_frames_do_not_allocate() {
         let (view, ..) = ApiVersionsResponseView::decode_or_fallback(&refused, 4).unwrap();
         assert_eq!(ApiVersionsResponseView::answered_version(&refused, 4), 0);
         assert_eq!(view.common_version(ApiKey::API_VERSIONS), Some(3));
-        assert!(view.api_keys.iter().all(|api| api.narrowed().is_some()));
+        assert!(view.api_keys.iter().all(|api| api.narrowed().is_some() && api.common_version() == Some(3)));
         let mut table = InFlight::<2, u8>::new();
         table.request_with(b"\0\x12\0\x04\0\0\0\x07\xff\xff\0", 1).unwrap();
         write!(Nowhere, "{:?} {:?}", table.request_kind(), table.response_kind()).unwrap();
+        assert_eq!(table.len(), 1);
         assert!(table.forget_oldest().is_some() && table.is_empty());
         // A path of every kind of field.
         let message = Message::from_name("FetchResponse").unwrap();
@@ -527,7 +533,7 @@ fn drain(batch: &RecordBatch<'_>, window: &mut [u8]) -> (usize, Result<(), ReadE
             }
             Ok(None) => return (count, Ok(())),
             Err(error) => {
-                write!(Nowhere, "{error} {error:?} {reader:?}").unwrap();
+                write!(Nowhere, "{error} {error:?} {reader:?} {}", reader.position()).unwrap();
                 return (count, Err(error));
             }
         }
@@ -604,22 +610,25 @@ fn a_record_reader_does_not_allocate() {
 
 /// Sums up all fields of a batch's header.
 fn look(batch: &RecordBatch<'_>) -> u64 {
+    let header = batch.header();
     let mut sum = Sum::default();
-    sum.add(batch.batch_length());
-    sum.add(batch.partition_leader_epoch());
-    sum.add(batch.crc() ^ batch.compute_crc());
-    sum.add(batch.attributes());
-    sum.add(batch.last_offset_delta());
-    sum.add(batch.base_timestamp() ^ batch.max_timestamp());
-    sum.add(batch.producer_id());
-    sum.add(batch.producer_epoch());
-    sum.add(batch.base_sequence());
-    sum.add(batch.next_sequence().unwrap_or_default());
-    sum.add(batch.records_count().unwrap_or_default());
-    sum.add(batch.timestamp_type() == TimestampType::LogAppend && batch.is_transactional());
-    sum.add(batch.delete_horizon().unwrap_or_default());
-    sum.add(batch.next_offset() - batch.last_offset());
-    sum.add(batch.start() + batch.size() + batch.crc_bytes().len() + batch.as_bytes().len());
+    sum.add(header.batch_length());
+    sum.add(header.partition_leader_epoch());
+    sum.add(header.crc() ^ batch.compute_crc());
+    sum.add(header.attributes());
+    sum.add(header.last_offset_delta());
+    sum.add(header.base_timestamp() ^ header.max_timestamp());
+    sum.add(header.producer_id());
+    sum.add(header.producer_epoch());
+    sum.add(header.base_sequence());
+    sum.add(header.next_sequence().unwrap_or_default());
+    sum.add(header.records_count().unwrap_or_default());
+    sum.add(header.timestamp_type() == TimestampType::LogAppend && header.is_transactional());
+    sum.add(header.delete_horizon().unwrap_or_default());
+    sum.add(header.next_offset() - header.last_offset());
+    sum.add(header.start() + header.size() + batch.crc_bytes().len() + batch.as_bytes().len());
+    sum.add(header.base_offset());
+    sum.add(header.magic() == 2 && header.is_control());
     sum.0
 }
 
@@ -661,6 +670,7 @@ fn records_do_not_allocate() {
                         let view_type = control.control_type();
                         let control = ControlRecord::from_view(control).unwrap();
                         assert_eq!(control.control_type(), view_type);
+                        assert!(view_type.name().is_some());
                         assert!(builder.size_with_control(record.timestamp, &control).unwrap() > builder.size());
                         builder.push_control(record.timestamp, &control).unwrap();
                         controls += 1;

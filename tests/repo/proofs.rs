@@ -1,85 +1,162 @@
-//! Checks that two proofs call every public function: that nothing panics (`tests/panic-free`), and that nothing
-//! allocates (`tests/no_alloc/main.rs`).
+//! Checks that every public function is called in both proofs: `tests/panic-free` and `tests/no_alloc`.
 //!
-//! This test looks for the names of the functions in the sources of the proofs. It cannot distinguish functions of the
-//! same name. The tables at the top of the proofs say where each entry point is called.
+//! Only the compiler knows which `next` a call means, so this test asks it. In a copy of the project, each function of
+//! the library loses its documentation and is deprecated, with its file and line as the note. Then `missing_docs` lists
+//! the public functions, and `deprecated` lists the calls.
+//!
+//! The library has the features of the panic proof, so functions that need `alloc` are exempt. So are hidden and
+//! deprecated ones. A function in a trait or a macro counts once, however often it is implemented or expanded.
+//! Implementations of other crates' traits, such as `Iterator` and `Debug`, are not tracked.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::process::Command;
 
-/// Files with functions that are `pub` but cannot be reached from outside.
-const INTERNAL: [&str; 5] = ["wire/reader.rs", "wire/writer.rs", "message.rs", "rewrite/draft.rs", "rewrite/pass.rs"];
+/// Traits that users implement and the library calls.
+const CALLBACKS: [&str; 3] = ["pub trait Editor", "pub trait Tree", "pub trait Visitor"];
 
-/// Functions in `io.rs` that a macro declares, so [`functions`] does not find their names. The proofs do not call the
-/// `async` variants: the compiler adds a panic to every `async fn`, for futures that are polled after their end.
-const ADAPTERS: [&str; 5] = ["fill", "read_frame", "read_response_preamble", "send", "send_pieces"];
+#[test]
+#[ignore = "needs two builds of the library: .ci/run runs it"]
+fn both_proofs_call_every_public_function() {
+    let (root, copy) = (Path::new(env!("CARGO_MANIFEST_DIR")), Path::new(env!("CARGO_TARGET_TMPDIR")).join("proofs"));
+    copy_project(root, &copy);
+    let check = |args: &[&str]| {
+        let mut cargo = Command::new(env!("CARGO"));
+        warnings(cargo.current_dir(&copy).args(["check", "--message-format=short", "--target-dir=target"]).args(args))
+    };
+    let panic_free = check(&["--manifest-path=tests/panic-free/Cargo.toml"]);
+    let no_alloc = check(&["--package=kafka-view", "--test=no_alloc"]);
 
-/// Functions of the feature `alloc`, which the proofs do not turn on.
-const OF_ALLOC: [&str; 5] = ["append_message", "append_request", "append_response", "append_to", "encode_with"];
-
-/// Every public function in a file of the library.
-fn functions(file: &Path) -> Vec<String> {
-    let text = fs::read_to_string(file).unwrap();
-    let code = text.split("#[cfg(test)]\nmod tests").next().unwrap();
-    let lines = code.lines().map(str::trim_start).filter(|line| !line.starts_with("//"));
-    let named = lines.filter_map(|line| {
-        let rest = line.strip_prefix("pub ")?;
-        let rest = rest.strip_prefix("const ").or_else(|| rest.strip_prefix("async ")).unwrap_or(rest);
-        let name = rest.strip_prefix("fn ")?;
-        // The name is a parameter of a macro.
-        Some(name.split(['(', '<']).next()?.to_owned()).filter(|name| !name.starts_with('$'))
-    });
-    named.collect()
-}
-
-fn sources(folder: &Path) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        if path.is_dir() {
-            files.extend(sources(&path));
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            files.push(path);
+    // The panic proof is a workspace of its own: its paths are relative, and the library's are absolute.
+    let public = public_functions(&panic_free, &format!("{}/", copy.canonicalize().unwrap().display()));
+    assert!(public.len() > 200, "only {} functions were found:\n{panic_free}", public.len());
+    let mut missing = String::new();
+    for (proof, called) in
+        [("panic-free", calls(&panic_free, "src/")), ("no_alloc", calls(&no_alloc, "tests/no_alloc/"))]
+    {
+        for place in public.difference(&called) {
+            let (file, line) = place.split_once(':').unwrap();
+            let source = fs::read_to_string(root.join(file)).unwrap();
+            let signature = source.lines().nth(line.parse::<usize>().unwrap() - 1).unwrap().trim();
+            missing += &format!("tests/{proof} does not call {place}: {signature}\n");
         }
     }
-    files
+    assert!(missing.is_empty(), "\n{missing}");
+    println!("both proofs call all {} public functions", public.len());
 }
 
-/// The public functions whose names do not occur in a proof.
-fn missing_in(proof: &str) -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let text = fs::read_to_string(root.join(proof)).unwrap();
-    let words: std::collections::HashSet<_> = text.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
-    let src = root.join("src");
-    let adapters = ADAPTERS.iter().filter(|name| !words.contains(*name)).map(|name| format!("io.rs: {name}"));
-    let (mut seen, mut missing) = (0, adapters.collect::<Vec<_>>());
-    for file in sources(&src) {
-        let name = file.strip_prefix(&src).unwrap().to_str().unwrap().replace('\\', "/");
-        for function in functions(&file) {
-            seen += 1;
-            let is_exempt = INTERNAL.contains(&&*name) || OF_ALLOC.contains(&&*function);
-            if !is_exempt && !words.contains(&*function) {
-                missing.push(format!("{name}: {function}"));
+/// Shows that the check can fail.
+#[test]
+fn functions_of_the_same_name_are_told_apart() {
+    let library = "\
+pub struct Called;
+impl Called {
+    /// Documented.
+    pub fn next(&self) {}
+}
+pub struct Forgotten;
+impl Forgotten {
+    /// Documented.
+    #[inline]
+    pub const fn next(&self) {}
+}
+mod private {
+    pub fn next() {}
+}
+pub mod proof;";
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("same-name");
+    update(&folder.join("lib.rs"), mark_functions("lib.rs", library).as_bytes());
+    update(&folder.join("proof.rs"), b"/// Not Forgotten::next().\npub fn run() { crate::Called.next() }");
+    let args = ["lib.rs", "--crate-type=lib", "--emit=metadata", "--error-format=short", "--warn=missing_docs"];
+    let warnings = warnings(Command::new("rustc").current_dir(folder).args(args));
+    assert_eq!(public_functions(&warnings, ""), ["lib.rs:4", "lib.rs:10"].into());
+    assert_eq!(calls(&warnings, "proof.rs"), ["lib.rs:4"].into());
+}
+
+/// Copies the files that git does not ignore, and marks the functions of the library.
+fn copy_project(root: &Path, copy: &Path) {
+    let args = ["ls-files", "--cached", "--others", "--exclude-standard"];
+    let files = Command::new("git").current_dir(root).args(args).output().unwrap();
+    assert!(files.status.success(), "{files:?}");
+    for file in String::from_utf8(files.stdout).unwrap().lines().filter(|file| root.join(file).is_file()) {
+        let mut content = fs::read(root.join(file)).unwrap();
+        // `compat` only forwards old names to functions that the proofs call.
+        if file.starts_with("src/") && file.ends_with(".rs") && !file.starts_with("src/compat") {
+            content = mark_functions(file, &String::from_utf8(content).unwrap()).into_bytes();
+        }
+        if file == "src/lib.rs" {
+            content.splice(..0, *b"#![allow(deprecated)] ");
+        }
+        update(&copy.join(file), &content);
+    }
+}
+
+/// Writes a file only if it differs, so that cargo can reuse its last build.
+fn update(path: &Path, content: &[u8]) {
+    if !fs::read(path).is_ok_and(|old| old == content) {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+}
+
+/// Deprecates each function that may be public, and removes its documentation. Lines keep their numbers.
+fn mark_functions(file: &str, source: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    let mut is_in_trait = false;
+    for line in source.lines() {
+        if line.starts_with("pub trait ") && !CALLBACKS.iter().any(|callback| line.starts_with(callback)) {
+            is_in_trait = !line.ends_with('}');
+        } else if line == "}" {
+            is_in_trait = false;
+        }
+        let code = line.trim_start();
+        let is_function = code.starts_with("pub ") && code.contains(" fn ") || is_in_trait && code.starts_with("fn ");
+        if !is_function {
+            lines.push(line.to_owned());
+            continue;
+        }
+        let mut attribute = format!("#[deprecated = \"{file}:{}\"]", lines.len() + 1);
+        for above in lines.iter_mut().rev() {
+            let code = above.trim_start();
+            if code.starts_with("//") || code.starts_with("#[doc =") {
+                above.clear();
+            } else if code.starts_with("#[deprecated") {
+                attribute = "#[doc(hidden)]".to_owned();
+            } else if code.is_empty() || code.ends_with(['{', '}', ';']) {
+                break;
             }
         }
+        lines.push(format!("{attribute} {code}"));
     }
-    assert!(seen > 200, "only {seen} functions were found");
-    missing
+    lines.join("\n")
 }
 
-#[test]
-fn the_panic_proof_calls_every_function() {
-    assert_eq!(missing_in("tests/panic-free/src/main.rs"), Vec::<String>::new());
+/// Runs a compiler, and returns its warnings, one per line.
+fn warnings(compiler: &mut Command) -> String {
+    let output = compiler.arg("--color=never").env_remove("RUSTFLAGS").output().unwrap();
+    let warnings = String::from_utf8(output.stderr).unwrap();
+    let errors: Vec<_> = warnings.lines().filter(|line| !line.contains("warning: ")).collect();
+    assert!(output.status.success(), "{}", errors.join("\n"));
+    warnings
 }
 
-#[test]
-fn the_allocation_proof_calls_every_function() {
-    assert_eq!(missing_in("tests/no_alloc/main.rs"), Vec::<String>::new());
+/// The file and line of each public function in `folder`, relative to that folder.
+fn public_functions<'a>(warnings: &'a str, folder: &str) -> BTreeSet<&'a str> {
+    let function = |warning: &'a str| {
+        let (place, item) = warning.strip_prefix(folder)?.split_once(": warning: missing documentation for ")?;
+        let (place, _column) = place.rsplit_once(':')?;
+        (item.ends_with("function") || item.ends_with("method")).then_some(place)
+    };
+    warnings.lines().filter_map(function).collect()
 }
 
-/// Shows that the search can fail.
-#[test]
-fn missing_functions_are_found() {
-    let missing = missing_in("tests/panic-free/Cargo.toml");
-    assert!(missing.len() > 150 && missing.contains(&"records/batch_header.rs: base_offset".to_owned()), "{missing:?}");
+/// The file and line of each function that is called from a file whose path starts with `proof`.
+fn calls<'a>(warnings: &'a str, proof: &str) -> BTreeSet<&'a str> {
+    let function = |warning: &'a str| {
+        // An unused import or a call in dead code would count without proving anything.
+        assert!(warning.contains(": warning: use of deprecated "), "a proof must have no warnings: {warning}");
+        warning.rsplit_once(' ').unwrap().1
+    };
+    warnings.lines().filter(|warning| warning.starts_with(proof)).map(function).collect()
 }

@@ -15,8 +15,13 @@
 //! | changing any message on its way, whole and in chunks | `rewrite` |
 //! | names, ids, numbers, checksums, errors | `main` |
 //!
-//! `tests/proofs.rs` checks that this file names every public function, except the asynchronous ones. The proof does not
-//! cover the libraries of the codecs.
+//! `tests/repo/proofs.rs` checks that this program calls every public function. The proof leaves out:
+//!
+//! - the code of `lz4_flex`, `miniz_oxide` and `twox-hash`, which `stubs/` replaces;
+//! - the features `alloc`, `zstd`, `crc-fast`, `defmt` and `embedded-io-async`;
+//! - deprecated functions, and generic functions with other type arguments than those used here;
+//! - a `usize` of 32 bits, and the CRC-32 without a table that such targets use unless they have the feature `gzip`;
+//! - overflow checks and debug assertions, which a release build does not have, and stack overflow.
 #![no_std]
 #![no_main]
 #![cfg_attr(feature = "bad", allow(dead_code, unused_imports, unused_macros))]
@@ -36,7 +41,7 @@ use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::producer_snapshot::ProducerSnapshot;
 use kafka_view::records::{
-    BatchSettings, BuildError, ControlRecord, ControlType, NewRecord, ReadCommitted, Record, RecordBatch,
+    BatchSettings, Batches, BuildError, ControlRecord, ControlType, NewRecord, ReadCommitted, Record, RecordBatch,
     RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordIter, RecordReader, TimestampType,
 };
 use kafka_view::rewrite::{Array, ChunkedRewrite, Editor, Field, RewriteError, Rewriter};
@@ -101,9 +106,11 @@ impl Visitor for Fields {
     fn unknown_tagged_fields(&mut self, fields: TaggedFields<'_>) {
         fields.iter().for_each(output);
         show(fields);
+        output(fields.is_empty());
     }
     fn string(&mut self, value: Str<'_>) {
         output((value.to_str(), write!(Text, "{value}")));
+        output((value.as_bytes(), value.len(), value.is_empty()));
     }
     fn records(&mut self, value: Records<'_>) {
         records(value);
@@ -112,22 +119,30 @@ impl Visitor for Fields {
 
 /// Reads every field of a batch header.
 fn look(batch: &RecordBatch<'_>) {
-    output((batch.base_offset(), batch.batch_length(), batch.partition_leader_epoch(), batch.magic(), batch.crc()));
-    output((batch.attributes(), batch.last_offset_delta(), batch.base_timestamp(), batch.max_timestamp()));
-    output((batch.producer_id(), batch.producer_epoch(), batch.base_sequence(), batch.records_count()));
-    output(batch.next_sequence());
-    output((batch.timestamp_type(), batch.is_transactional(), batch.is_control(), batch.start(), batch.size()));
+    let header = batch.header();
+    output((
+        header.base_offset(),
+        header.batch_length(),
+        header.partition_leader_epoch(),
+        header.magic(),
+        header.crc(),
+    ));
+    output((header.attributes(), header.last_offset_delta(), header.base_timestamp(), header.max_timestamp()));
+    output((header.producer_id(), header.producer_epoch(), header.base_sequence(), header.records_count()));
+    output(header.next_sequence());
+    output((header.timestamp_type(), header.is_transactional(), header.is_control(), header.start(), header.size()));
     output((batch.as_bytes(), batch.crc_bytes(), batch.compute_crc()));
-    output((batch.codec().can_decompress(), batch.codec().can_compress()));
+    output((header.last_offset(), header.next_offset(), header.delete_horizon()));
+    output((header.codec().can_decompress(), header.codec().can_compress(), header.codec().id()));
 }
 
 fn records(field: Records<'_>) {
-    output(field.as_bytes());
+    output((field.as_bytes(), field.len(), field.is_empty(), Batches::new(input())));
     let mut batches = field.batches();
     for batch in batches.by_ref() {
         show(batch);
         let Ok(batch) = batch else { continue };
-        output((batch.last_offset(), batch.next_offset(), batch.delete_horizon(), batch.codec(), batch.verify_crc()));
+        output(batch.verify_crc());
         output((batch.verify_crc_with(|bytes| bytes.len() as u32), batch.payload(), BatchSettings::of(&batch)));
         if let Ok(records) = batch.records() {
             read(records);
@@ -218,7 +233,7 @@ fn read(records: RecordIter<'_>) {
             let control = record.control();
             show(control);
             if let Ok(control) = control {
-                output(control.control_type());
+                output(control.control_type().name());
             }
         }
     }
@@ -411,12 +426,13 @@ macro_rules! each_type {
 
 /// Asks for the fields of parts of structs.
 fn parts() {
-    let Ok(events) = Events::<FetchResponseView<'_>>::new(input(), number()) else { return };
-    for event in events.flatten() {
+    let Ok(mut events) = Events::<FetchResponseView<'_>>::new(input(), number()) else { return };
+    for event in events.by_ref().flatten() {
         let FetchResponseEvent::PartitionData(part) = event else { continue };
         output((part.is_start(), part.is_end(), part.whole(), part.unknown_tagged_fields()));
         output((part.error_code(), part.records(), part.aborted_transactions()));
     }
+    output(events.rest());
 }
 
 /// Reads a message in chunks. `each_type` covers the cursors of all messages, so this is for those with bytes and
@@ -442,7 +458,7 @@ fn in_chunks<M: WithLifetime>() {
             stream.skip_batch();
         }
         show(&stream);
-        output((stream.left(), stream.skip_rest(&mut window), window.capacity()));
+        output((stream.position(), stream.left(), stream.skip_rest(&mut window), window.capacity()));
     }
 }
 
@@ -475,6 +491,7 @@ fn talk() {
     window.consume(size());
     window.filled(size());
     show(&window);
+    output(window.unread());
     let read = io::read_frame(&mut Socket, &mut window, frame::FrameKind::Raw, size());
     if let Err(error) = &read {
         output(write!(Text, "{error} {error:?}"));
@@ -497,7 +514,7 @@ fn talk() {
     let refusal = frame::encode_response(&ApiVersionsResponse::refusal(), number(), number().into(), &mut buf);
     if let Err(error) = refusal {
         let named = error.named::<ApiVersionsResponse<'_>>();
-        output((named.field(), write!(Text, "{named} {named:?}")));
+        output((error.needed(), named.field(), write!(Text, "{named} {named:?}")));
     }
     output(frame::encode_raw(input(), &mut buf));
     in_pieces(&mut buf);
@@ -572,6 +589,8 @@ fn in_pieces(buf: &mut [u8]) {
     if let Ok(received) = ProduceRequestView::decode(input(), number()) {
         request = black_box(received.into());
     }
+    output((request.topic_data.len(), request.topic_data.is_empty()));
+    request.topic_data.iter().for_each(output);
     if let Ok(mut pieces) = frame::request_pieces(&request, number(), number().into(), Some(input().into()), buf) {
         show(&pieces);
         output((pieces.first(), pieces.left()));
@@ -660,7 +679,8 @@ extern "C" fn main() -> i32 {
     let answer = ApiVersionsResponseView::decode_or_fallback(input(), number());
     if let Ok((view, ..)) = answer {
         output(view.common_version(api_key));
-        view.api_keys.iter().for_each(|api| output(api.narrowed()));
+        output((view.api_keys.len(), view.api_keys.is_empty(), view.api_keys.as_bytes()));
+        view.api_keys.iter().for_each(|api| output((api.narrowed(), api.common_version())));
     }
     if let Err(error) = answer {
         let named = error.named::<ApiVersionsResponseView<'_>>(input(), number());
