@@ -1,0 +1,183 @@
+//! Pins the interface of release `fc2d489`: flags, configuration keys, metrics and HTTP routes. It may grow, but nothing
+//! here may change.
+
+#[allow(dead_code, unused_imports, reason = "other test programs use the rest")]
+mod support;
+
+use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka_view::messages::produce::ProduceRequest;
+use kafka_view::{Encode, ErrorCode};
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::Command;
+use support::{Broker, Gateway};
+
+/// Version 1 of the configuration, with every key but `password_env`, which excludes `password_file`.
+const EVERY_KEY: &str = r#"
+threads = 2
+metrics = "127.0.0.1:9404"
+
+[upstream]
+bootstrap = ["broker.test:9093", "[::1]:9093"]
+
+[upstream.tls]
+ca = "released.pem"
+certificate = "released.pem"
+key = "released.key"
+
+[upstream.login]
+mechanism = "PLAIN"
+user = "gateway"
+password_file = "released.password"
+
+[[listener]]
+listen = "0.0.0.0:9092"
+advertise = "gateway.test"
+ports = 10
+nodes = [1, 2, 3]
+prefix = "a."
+read_only = true
+apis = ["Fetch", "Metadata"]
+connections = 20
+bytes_per_second = 1000000
+cache_seconds = 5
+compress = "gzip"
+
+[listener.tls]
+certificate = "released.pem"
+key = "released.key"
+client_ca = "released.pem"
+node_names = "node-*.gateway.test"
+
+[[listener]]
+listen = "127.0.0.1:19092"
+
+[limits]
+connections = 200
+buffer = 2097152
+memory = 25165824
+message = 104857600
+connect_seconds = 10
+stall_seconds = 600
+shutdown_seconds = 10
+"#;
+
+/// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
+fn check(args: &str, status: i32) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
+        .current_dir(env!("CARGO_TARGET_TMPDIR"))
+        .env("PASSWORD", "secret")
+        .arg("--check")
+        .args(args.split_whitespace())
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(status), "{args}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn flags_and_exit_statuses() {
+    check("--upstream a.test:9092,b.test:9092 --upstream [::1]:9092", 0);
+    check("--upstream a.test:9092 --listen 0.0.0.0:9092 --advertise gateway.test", 0);
+    for level in ["error", "warn", "info", "debug", "trace"] {
+        check(&format!("--upstream a.test:9092 --log {level}"), 0);
+    }
+    for flag in ["--version", "-V"] {
+        assert!(check(flag, 0).starts_with("kafka-view-gateway "));
+    }
+    for flag in ["--help", "-h"] {
+        assert!(check(flag, 0).contains("[default: 127.0.0.1:9092]"));
+    }
+    check("--config missing.toml", 1);
+    check("--no-such-flag", 2);
+}
+
+#[test]
+fn configuration_keys_and_values() {
+    let write = |name, text: &str| fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).unwrap();
+    let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
+    write("released.pem", &certificate.cert.pem());
+    write("released.key", &certificate.signing_key.serialize_pem());
+    write("released.password", "secret\n");
+    let check_file = |text: &str, status| {
+        write("released.toml", text);
+        check("--config released.toml", status);
+    };
+
+    check_file(EVERY_KEY, 0);
+    check_file("upstream.bootstrap = ['a.test:9092']\nupstream.tls = {}\n[[listener]]\nlisten = '127.0.0.1:9092'", 0);
+    for (old, new) in [
+        ("password_file = \"released.password\"", "password_env = \"PASSWORD\""),
+        ("PLAIN", "SCRAM-SHA-256"),
+        ("PLAIN", "SCRAM-SHA-512"),
+        ("gzip", "lz4"),
+        ("gzip", "zstd"),
+        // The least memory for this size of buffer.
+        ("memory = 25165824", "memory = 10485760"),
+    ] {
+        assert!(EVERY_KEY.contains(old));
+        check_file(&EVERY_KEY.replace(old, new), 0);
+    }
+    // Every table refuses unknown keys, so a key that is accepted is also read.
+    for (end, _) in EVERY_KEY.match_indices("\n\n").chain([(EVERY_KEY.len(), "")]) {
+        check_file(&format!("{}\nunknown = 1{}", &EVERY_KEY[..end], &EVERY_KEY[end..]), 1);
+    }
+}
+
+#[test]
+fn metric_names_types_and_labels() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let mut client = gateway.client();
+    let mut body = Vec::new();
+    let failure = HeartbeatResponse { error_code: ErrorCode::REBALANCE_IN_PROGRESS, ..Default::default() };
+    failure.append_to(4, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    client.call(&HeartbeatRequest::default(), 4, |_| ());
+    client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    // Both requests have been counted when the next one is answered.
+    client.call(&HeartbeatRequest::default(), 4, |_| ());
+
+    let (status, page) = gateway.page("/metrics");
+    assert_eq!(status, 200);
+    let has = |start: String| assert!(page.lines().any(|line| line.starts_with(&start)), "no {start} in:\n{page}");
+    let has_series = |name, kind, suffix, labels: &str| {
+        has(format!("# TYPE kafka_gateway_{name} {kind}"));
+        has(format!("kafka_gateway_{name}{suffix}{{listener=\"127.0.0.1:{}\"{labels}}} ", gateway.port));
+    };
+    let api = r#",api="Heartbeat""#;
+    has_series("connections", "gauge", "", "");
+    for (name, labels) in [
+        ("refused_connections", ""),
+        ("failed_connections", ""),
+        ("saved_bytes", ""),
+        ("request_bytes", api),
+        ("response_bytes", api),
+        ("one_way_requests", r#",api="Produce""#),
+        ("client_bytes", r#",client="127.0.0.1",direction="to_cluster""#),
+        ("client_bytes", r#",client="127.0.0.1",direction="to_client""#),
+        ("errors", r#",api="Heartbeat",error="REBALANCE_IN_PROGRESS""#),
+    ] {
+        has_series(name, "counter", "_total", labels);
+    }
+    has_series("request_seconds", "histogram", "_sum", api);
+    has_series("request_seconds", "histogram", "_count", api);
+    for bound in ["0.001", "0.005", "0.025", "0.1", "0.5", "1.0", "5.0", "30.0", "+Inf"] {
+        has_series("request_seconds", "histogram", "_bucket", &format!(",le=\"{bound}\"{api}"));
+    }
+}
+
+#[test]
+fn routes() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    gateway.wait_for("the node has a new address");
+    assert_eq!(gateway.page("/health"), (200, "ok\n".into()));
+    assert_eq!(gateway.page("/no-such-route").0, 404);
+
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let gateway = Gateway::start(&silent.local_addr().unwrap().to_string(), "");
+    assert_eq!(gateway.page("/health").0, 503);
+    assert_eq!(gateway.page("/metrics").0, 200);
+}
