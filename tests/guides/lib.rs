@@ -1,1 +1,83 @@
+//! Runs the Rust blocks of the README and of every page in `docs/` as doctests.
+//!
+//! `tests/repo/docs.rs` fails if a page is missing here.
 
+#![cfg(doctest)]
+
+#[doc = include_str!("../../README.md")]
+mod readme {}
+
+#[doc = include_str!("../../docs/architecture.md")]
+mod architecture {}
+
+#[doc = include_str!("../../docs/command.md")]
+mod command {}
+
+#[doc = include_str!("../../docs/compatibility.md")]
+mod compatibility {}
+
+#[doc = include_str!("../../docs/consuming.md")]
+mod consuming {}
+
+#[doc = include_str!("../../docs/embedded.md")]
+mod embedded {}
+
+#[doc = include_str!("../../docs/features.md")]
+mod features {}
+
+#[doc = include_str!("../../docs/firmware.md")]
+mod firmware {}
+
+#[doc = include_str!("../../docs/fuzzing.md")]
+mod fuzzing {}
+
+#[doc = include_str!("../../docs/gateway/configuration.md")]
+mod gateway_configuration {}
+
+#[doc = include_str!("../../docs/gateway/isolation.md")]
+mod gateway_isolation {}
+
+#[doc = include_str!("../../docs/gateway/operations.md")]
+mod gateway_operations {}
+
+#[doc = include_str!("../../docs/gateway/overview.md")]
+mod gateway_overview {}
+
+#[doc = include_str!("../../docs/json.md")]
+mod json {}
+
+#[doc = include_str!("../../docs/performance.md")]
+mod performance {}
+
+#[doc = include_str!("../../docs/performance/instructions.md")]
+mod performance_instructions {}
+
+#[doc = include_str!("../../docs/performance/peers.md")]
+mod performance_peers {}
+
+#[doc = include_str!("../../docs/performance/sizes.md")]
+mod performance_sizes {}
+
+#[doc = include_str!("../../docs/performance/stack.md")]
+mod performance_stack {}
+
+#[doc = include_str!("../../docs/performance/work.md")]
+mod performance_work {}
+
+#[doc = include_str!("../../docs/proxies.md")]
+mod proxies {}
+
+#[doc = include_str!("../../docs/reading.md")]
+mod reading {}
+
+#[doc = include_str!("../../docs/releasing.md")]
+mod releasing {}
+
+#[doc = include_str!("../../docs/testing.md")]
+mod testing {}
+
+#[doc = include_str!("../../docs/wire-format.md")]
+mod wire_format {}
+
+#[doc = include_str!("../../docs/writing.md")]
+mod writing {}

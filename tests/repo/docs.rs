@@ -1,1 +1,206 @@
+//! Checks the manual: its links resolve, every page is listed and compiled, and no file refers to a missing page.
 
+use pulldown_cmark::{BrokenLink, Event, Options, Parser, Tag, TagEnd};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use test_support::project;
+
+/// Folders that builds and fuzzing create.
+const GENERATED: [&str; 5] = ["target", "node_modules", "corpus", "artifacts", "log"];
+
+/// Documents of other projects that comments cite.
+const EXTERNAL: [&str; 1] = ["lz4_Frame_format.md"];
+
+#[test]
+fn links_resolve() {
+    let mut dead = Vec::new();
+    for path in pages("") {
+        let page = Page::read(&path);
+        let links = page.links.iter().filter(|link| !resolves(&path, link));
+        dead.extend(links.chain(&page.undefined).map(|link| format!("{}: {link}", path.display())));
+    }
+    assert!(dead.is_empty(), "dead links: {dead:#?}");
+}
+
+#[test]
+fn every_page_is_in_the_readme() {
+    let listed = Page::read("README.md".as_ref()).manual;
+    for page in pages("docs") {
+        assert!(listed.contains(&page), "{page:?} is missing from the table under \"Manual\" in README.md");
+    }
+}
+
+#[test]
+fn every_page_is_a_doctest() {
+    let guides = read("tests/guides/lib.rs");
+    for page in pages("docs").into_iter().chain(["README.md".into()]) {
+        let attribute = format!("#[doc = include_str!(\"../../{}\")]", page.display());
+        assert!(guides.lines().any(|line| line == attribute), "{page:?} is missing from tests/guides/lib.rs");
+    }
+}
+
+/// A comment, script or manifest names a page by its path from the root, or from its own folder.
+#[test]
+fn mentioned_pages_exist() {
+    let mut missing = Vec::new();
+    // This file names missing pages on purpose.
+    for file in files("".as_ref()).into_iter().filter(|file| file != Path::new(file!())) {
+        for name in mentions(&read(&file)) {
+            // A script that generates a page writes links that climb to the root from that page.
+            let exists =
+                project(name.trim_start_matches("../")).exists() || project(file.with_file_name(name)).exists();
+            if !exists && !EXTERNAL.contains(&name) {
+                missing.push(format!("{}: {name}", file.display()));
+            }
+        }
+    }
+    assert!(missing.is_empty(), "these pages do not exist: {missing:#?}");
+}
+
+#[test]
+fn every_gateway_key_is_documented() {
+    let (example, page) = (read("gateway/example.toml"), read("docs/gateway/configuration.md"));
+    let settings = example.lines().filter(|line| !line.starts_with("# "));
+    let keys: Vec<_> = settings.filter_map(|line| Some(line.trim_start_matches('#').split_once(" = ")?.0)).collect();
+    assert!(keys.contains(&"node_names"), "{keys:?}");
+    for key in keys {
+        assert!(page.contains(&format!("`{key}`")), "{key} is missing from docs/gateway/configuration.md");
+    }
+}
+
+#[test]
+fn dead_links_are_found() {
+    let from = Path::new("docs/reading.md");
+    for link in ["#views", "../README.md#manual", "../examples", "https://example.com/gone.md"] {
+        assert!(resolves(from, link), "{link}");
+    }
+    for link in ["#gone", "../README.md#views", "README.md", "gone.webp", "../examples#views", "/"] {
+        assert!(!resolves(from, link), "{link}");
+    }
+}
+
+#[test]
+fn pages_are_parsed() {
+    let page = Page::parse("# A, `b_c`\n# A, `b_c`\n![](a) [x][y] `[no](no)`\n## Manual\n[b](b)\n\n|[c](c)|\n|-|\n");
+    assert_eq!(Vec::from_iter(page.anchors), ["a-b_c", "a-b_c-1", "manual"]);
+    assert_eq!(page.links, ["a", "b", "c"]);
+    assert_eq!(page.manual, [Path::new("c")]);
+    assert!(page.undefined.contains(&"[y]".to_owned()));
+}
+
+#[test]
+fn mentions_are_found() {
+    let text = "See A.md. (../b.md#c) \"/d.md\" $root/docs/e.md *.md $name.md x.md5 https://example.com/f.md";
+    assert_eq!(Vec::from_iter(mentions(text)), ["A.md", "../b.md", "d.md", "docs/e.md"]);
+}
+
+/// The links and anchors of a Markdown file.
+#[derive(Default)]
+struct Page {
+    anchors: BTreeSet<String>,
+    /// The destinations of links and images.
+    links: Vec<String>,
+    /// Reference links without a definition.
+    undefined: Vec<String>,
+    /// The destinations in the table under the heading "Manual".
+    manual: Vec<PathBuf>,
+}
+
+impl Page {
+    fn read(path: &Path) -> Self {
+        Self::parse(&read(path))
+    }
+
+    fn parse(text: &str) -> Self {
+        let (mut page, mut undefined) = (Page::default(), Vec::new());
+        let on_undefined = |link: BrokenLink<'_>| {
+            undefined.push(format!("[{}]", link.reference));
+            None
+        };
+        let (mut heading, mut in_heading, mut in_table) = (String::new(), false, false);
+        for event in Parser::new_with_broken_link_callback(text, Options::ENABLE_TABLES, Some(on_undefined)) {
+            match event {
+                Event::Start(Tag::Heading { .. }) => (heading, in_heading) = (String::new(), true),
+                Event::Text(text) | Event::Code(text) if in_heading => heading += &text,
+                Event::End(TagEnd::Heading(_)) => {
+                    in_heading = false;
+                    page.add_anchor(&heading);
+                }
+                Event::Start(Tag::Table(_)) => in_table = true,
+                Event::End(TagEnd::Table) => in_table = false,
+                Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                    if in_table && heading == "Manual" {
+                        page.manual.push(PathBuf::from(&*dest_url));
+                    }
+                    page.links.push(dest_url.into_string());
+                }
+                _ => {}
+            }
+        }
+        Page { undefined, ..page }
+    }
+
+    /// Derives an anchor as GitHub does: lower case, hyphens for spaces, no punctuation, and a number for duplicates.
+    fn add_anchor(&mut self, heading: &str) {
+        let mut slug = heading.to_lowercase().replace(' ', "-");
+        slug.retain(|c| c.is_alphanumeric() || "-_".contains(c));
+        let (mut anchor, mut duplicates) = (slug.clone(), 0);
+        while !self.anchors.insert(anchor) {
+            duplicates += 1;
+            anchor = format!("{slug}-{duplicates}");
+        }
+    }
+}
+
+/// Whether a link on the page `from` leads to an existing file and heading. URLs are not checked.
+fn resolves(from: &Path, link: &str) -> bool {
+    if link.contains("://") {
+        return true;
+    }
+    let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = if path.is_empty() { from.to_owned() } else { from.with_file_name(path) };
+    let exists = target.is_relative() && project(&target).exists();
+    exists && (anchor.is_empty() || is_page(&target) && Page::read(&target).anchors.contains(anchor))
+}
+
+/// The paths of Markdown files in a text, without URLs and globs. A leading `/` or `$variable/` is taken for the root.
+fn mentions(text: &str) -> impl Iterator<Item = &str> {
+    text.lines()
+        .filter(|line| line.contains(".md"))
+        .flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && !"_-./$".contains(c)))
+        .map(|word| word.trim_end_matches('.'))
+        .filter(|word| is_page(word.as_ref()) && !word.starts_with("//"))
+        .filter_map(|word| if word.starts_with(['/', '$']) { Some(word.split_once('/')?.1) } else { Some(word) })
+}
+
+fn is_page(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == "md")
+}
+
+fn pages(folder: &str) -> Vec<PathBuf> {
+    let pages: Vec<_> = files(folder.as_ref()).into_iter().filter(|file| is_page(file)).collect();
+    assert!(!pages.is_empty(), "there are no pages in {folder:?}");
+    pages
+}
+
+/// The project's files below a folder, as paths from the root.
+fn files(folder: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(project(folder)).unwrap().map(Result::unwrap) {
+        let (name, kind) = (entry.file_name().into_string().unwrap(), entry.file_type().unwrap());
+        if name.starts_with('.') && name != ".ci" {
+            continue;
+        }
+        if kind.is_file() {
+            found.push(folder.join(name));
+        } else if kind.is_dir() && !GENERATED.contains(&name.as_str()) {
+            found.extend(files(&folder.join(name)));
+        }
+    }
+    found
+}
+
+fn read(path: impl AsRef<Path>) -> String {
+    String::from_utf8_lossy(&fs::read(project(path)).unwrap()).into_owned()
+}
