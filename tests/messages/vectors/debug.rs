@@ -280,6 +280,7 @@ fn debug_of_all_other_types() {
         DecompressError: compression::decompress(Codec::Gzip, &payload, &mut []).unwrap_err();
         CompressError: compression::compress(Codec::Unknown(6), &payload, &mut []).unwrap_err();
         DecompressErrorKind: compression::decompress(Codec::Gzip, &payload, &mut []).unwrap_err().kind;
+        InFlightIter: in_flight.iter();
         InFlight: in_flight;
         Sent: sent;
         Received: received;
@@ -305,6 +306,7 @@ fn debug_of_all_other_types() {
     all.extend(events);
     all.extend(places.into_inner().unwrap());
     all.extend(changes);
+    all.extend(client_types(Str::from(text.as_str()), &bytes));
     all.push(shown_rewriter);
     assert!(matches!(sent, Sent::Request(_)));
     assert_no_payload(&shown_builder);
@@ -316,6 +318,67 @@ fn debug_of_all_other_types() {
         all.iter().map(|(name, _)| (*name).to_owned()).chain(["RecordBatchBuilder".to_owned()]).collect();
     let missing: Vec<_> = public_types().into_iter().filter(|name| !tried.contains(name)).collect();
     assert!(missing.is_empty(), "the Debug output of {missing:?} is not checked");
+}
+
+/// The `Debug` output of what a client reads from responses with this text and this batch.
+fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)> {
+    use kafka_view::messages::fetch::IsolationLevel;
+    use kafka_view::messages::find_coordinator::{
+        CoordinatorType, FindCoordinatorResponse, FindCoordinatorResponseView,
+    };
+    use kafka_view::messages::share_fetch::{
+        AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
+    };
+    use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired, ShareError};
+
+    let [mut found, mut offsets, mut fetched] = [const { Vec::new() }; 3];
+    FindCoordinatorResponse { host: text, ..Default::default() }.append_to(1, &mut found).unwrap();
+    let failed =
+        [OffsetFetchResponsePartition { metadata: Some(text), error_code: ErrorCode(3), ..Default::default() }];
+    let topics = [OffsetFetchResponseTopic { name: text, partitions: (&failed).into(), ..Default::default() }];
+    OffsetFetchResponse { topics: (&topics).into(), ..Default::default() }.append_to(1, &mut offsets).unwrap();
+    let committed = OffsetFetchResponseView::decode(&offsets, 1).unwrap().committed_offsets().next().unwrap().unwrap();
+    let error = committed.offset.unwrap_err();
+
+    let ranges = [AcquiredRecords { last_offset: 1, delivery_count: 1, ..Default::default() }];
+    let partitions =
+        [PartitionData { records: Some(batch.into()), acquired_records: (&ranges).into(), ..Default::default() }];
+    let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let len =
+        ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(1, &mut fetched).unwrap();
+    let mut acks = Acknowledgements::<1000>::new();
+    (10..1000).for_each(|i| acks.accept(2 * i).unwrap());
+    let mut decompressor = Decompressor::new(&mut [], 0);
+
+    let mut memory = fetched.clone();
+    let mut window = Window::new(&mut memory);
+    window.filled(len);
+    let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(len, 1).unwrap();
+    let mut chunked = ChunkedAcquired::<16>::new();
+    let range = (0..len).find_map(|_| {
+        chunked.observe(&events.next_with(&mut window, &mut decompressor).unwrap()).unwrap();
+        chunked.next_range(&mut acks)
+    });
+    let (_, partition) = ShareFetchResponseView::decode(&fetched, 1).unwrap().partitions().unwrap().next().unwrap();
+    let mut reader = partition.acquired(&mut decompressor).unwrap();
+    let record = reader.next_record(&mut acks).unwrap().unwrap();
+    shown! {
+        CoordinatorNode: FindCoordinatorResponseView::decode(&found, 1).unwrap().coordinator().unwrap();
+        CoordinatorType: CoordinatorType(i8::MIN);
+        IsolationLevel: IsolationLevel(i8::MIN);
+        VersionError: VersionError::TopicLost;
+        CommittedOffset: committed;
+        BrokerError: error;
+        ErrorScope: error.scope;
+        ShareError: ShareError::from(error);
+        AcknowledgeType: AcknowledgeType::GAP;
+        AcquiredRecord: record;
+        AcquiredReader: reader;
+        Acknowledgements: acks;
+        AcquiredRange: range.unwrap();
+        ChunkedAcquired: chunked;
+    }
+    .into()
 }
 
 /// Keeps the Debug output of what an editor sees.
@@ -340,6 +403,8 @@ fn public_types() -> BTreeSet<String> {
     fn sources(folder: &std::path::Path, all: &mut String) {
         for entry in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
             match entry.is_dir() {
+                // Deprecated and hidden.
+                _ if entry.file_stem().is_some_and(|name| name == "compat") => {}
                 true => sources(&entry, all),
                 false => *all += &std::fs::read_to_string(&entry).unwrap(),
             }

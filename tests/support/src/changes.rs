@@ -255,10 +255,8 @@ fn check_names(message: Message, version: i16, bytes: &[u8], of: &[Entity]) -> b
     // Some elements are left out.
     let which: fn(&[u8]) -> bool = |name| name.iter().fold(0, |sum, byte| sum ^ byte) % 2 == 0;
     let mut removes = Rewriter::new(of, |field| {
-        if let Value::String(name) = field.value() {
-            if which(name.as_bytes()) {
-                field.remove_element();
-            }
+        if matches!(field.value(), Value::String(name) if which(name.as_bytes())) {
+            field.remove_element();
         }
     });
     let expected = changed(Change::Remove(which)).map_err(|error| error.kind);
