@@ -158,9 +158,7 @@ pub fn response_preamble(
 /// ```
 /// use kafka_view::{frame::encode_request, messages::api_versions::ApiVersionsRequest};
 ///
-/// let (name, version) = ("c".into(), "1".into());
-/// let request =
-///     ApiVersionsRequest { client_software_name: name, client_software_version: version, ..Default::default() };
+/// let request = ApiVersionsRequest::new("c", "1");
 /// let mut buf = [0; 64];
 /// let n = encode_request(&request, 3, 7, Some("me".into()), &mut buf)?;
 /// assert_eq!(buf[..n], *b"\0\0\0\x12\0\x12\0\x03\0\0\0\x07\0\x02me\0\x02c\x021\0");
@@ -268,7 +266,7 @@ pub fn request_len(request: &impl Encode, version: i16, client_id: Option<Str<'_
 /// let partitions = [PartitionProduceData { index: 0, records: Some(batch.into()), ..Default::default() }];
 /// let topics =
 ///     [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
-/// let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+/// let request = ProduceRequest::new(&topics);
 /// let mut buf = [0; 64];
 /// for piece in request_pieces(&request, 12, 7, Some("me".into()), &mut buf)? {
 ///     socket.write_all(piece)?; // io::send_pieces does the same for a socket of `embedded-io`
@@ -419,6 +417,8 @@ fn response_header<R: Encode>(
 }
 
 /// The API of a message. A message of another kind has no version that can be framed.
+///
+/// The functions of release 701ee05 take any [`Encode`], so their bounds cannot rule that out.
 const fn api_of(schema: &Schema, kind: MessageKind) -> Result<ApiKey, EncodeError> {
     match schema.api_key {
         Some(api_key) if schema.kind as u8 == kind as u8 => Ok(api_key),

@@ -360,6 +360,20 @@ impl<'b> RecordBatchBuilder<'b> {
         Self::start(Buffer::after(out, limit), settings)
     }
 
+    /// Starts a batch [for a Produce request](Self::for_produce) at the [end of `out`](Self::appending).
+    ///
+    /// # Errors
+    /// Same as [`for_produce`](Self::for_produce).
+    #[cfg(feature = "alloc")]
+    #[cfg_attr(docsrs, doc(cfg(feature = "alloc")))]
+    pub fn appending_for_produce(
+        out: &'b mut Vec<u8>,
+        settings: BatchSettings,
+        limit: usize,
+    ) -> Result<Self, BuildError> {
+        Self::start_for_produce(Buffer::after(out, limit), settings)
+    }
+
     pub(super) fn start_for_produce(buf: Buffer<'b>, settings: BatchSettings) -> Result<Self, BuildError> {
         let BatchSettings { producer_id, producer_epoch, base_sequence, is_transactional, is_control, .. } = settings;
         if is_control {

@@ -34,7 +34,10 @@ pub enum Recipient {
     /// You take over the sequence numbers of that producer, epoch and partition: pass the
     /// [`next_sequence`](super::BatchHeader::next_sequence) of the previous rebuilt batch. A retry needs the same sequence and
     /// the same edits as the first attempt, or the broker does not recognize it as a duplicate.
-    BrokerAtSequence(i32),
+    BrokerAtSequence {
+        /// The sequence number of the first record.
+        base_sequence: i32,
+    },
 }
 
 impl RecordBatch<'_> {
@@ -97,7 +100,7 @@ impl RecordBatch<'_> {
             Recipient::Consumer if self.is_control() => return Ok(RecordBatch::new(copy(self.as_bytes(), out)?, 0)),
             Recipient::Consumer => RecordBatchBuilder::start(out, settings),
             Recipient::Broker => RecordBatchBuilder::start_for_produce(out, settings),
-            Recipient::BrokerAtSequence(base_sequence) => {
+            Recipient::BrokerAtSequence { base_sequence } => {
                 RecordBatchBuilder::start_for_produce(out, BatchSettings { base_sequence, ..settings })
             }
         }?;
@@ -153,8 +156,8 @@ impl Records<'_> {
                 let written = match batch {
                     Ok(batch) => {
                         let batch = batch.rebuild_in(recipient, &mut scratch, out, &mut edit)?;
-                        if let (Recipient::BrokerAtSequence(_), Some(next)) = (recipient, batch.next_sequence()) {
-                            recipient = Recipient::BrokerAtSequence(next);
+                        if let (Recipient::BrokerAtSequence { .. }, Some(next)) = (recipient, batch.next_sequence()) {
+                            recipient = Recipient::BrokerAtSequence { base_sequence: next };
                         }
                         batch.as_bytes()
                     }

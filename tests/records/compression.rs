@@ -328,7 +328,7 @@ fn changed_bytes() {
     }
 }
 
-/// Run it with `KAFKA_VIEW_THOROUGH=1 cargo test --release -p kafka-view --test all compression:: -- --ignored`.
+/// Run it with `KAFKA_VIEW_THOROUGH=1 cargo test --release -p kafka-view --test all a_million -- --ignored`.
 /// `KAFKA_VIEW_ROUNDS` sets the number of changes.
 #[test]
 #[ignore = "takes minutes"]

@@ -153,6 +153,18 @@ fn a_dropped_record_leaves_a_gap_only_for_consumers() {
 }
 
 #[test]
+fn a_builder_for_produce_renumbers_in_a_vec() {
+    let (bytes, mut out) = (batch(BatchSettings::default(), Codec::None, &[1, 2, 3]), Vec::new());
+    let mut builder =
+        RecordBatchBuilder::appending_for_produce(&mut out, BatchSettings::of(&first(&bytes)), LIMIT).unwrap();
+    for record in first(&bytes).records().unwrap().step_by(2) {
+        builder.push(&record.unwrap().into()).unwrap();
+    }
+    builder.finish().unwrap();
+    assert_eq!(out, batch(BatchSettings::default(), Codec::None, &[1, 3]));
+}
+
+#[test]
 fn a_builder_for_produce_renumbers_after_it_was_suspended() {
     let (bytes, mut buf) = (batch(BatchSettings::default(), Codec::None, &[1, 2, 3]), [0; 1000]);
     let mut builder = RecordBatchBuilder::for_produce(&mut buf, BatchSettings::of(&first(&bytes))).unwrap();
@@ -174,12 +186,12 @@ fn sequences_change_only_on_request() {
     assert_eq!(without(2, &bytes, Recipient::Broker), Err(BuildError::SequenceGap));
     let twice = rebuilt(&bytes, Recipient::Broker, |record, batch| keep(record, batch).and(keep(record, batch)));
     assert_eq!(twice, Err(BuildError::SequenceGap));
-    assert_eq!(without(2, &bytes, Recipient::BrokerAtSequence(4)), Ok(at(4, &[1, 3])));
-    assert_eq!(without(2, &bytes, Recipient::BrokerAtSequence(-1)), Err(BuildError::Sequence));
+    assert_eq!(without(2, &bytes, Recipient::BrokerAtSequence { base_sequence: 4 }), Ok(at(4, &[1, 3])));
+    assert_eq!(without(2, &bytes, Recipient::BrokerAtSequence { base_sequence: -1 }), Err(BuildError::Sequence));
 
     let mut out = Vec::new();
     Records::from(&bytes.repeat(2)[..])
-        .append_rebuilt(Recipient::BrokerAtSequence(i32::MAX), LIMIT, &mut out, keep)
+        .append_rebuilt(Recipient::BrokerAtSequence { base_sequence: i32::MAX }, LIMIT, &mut out, keep)
         .unwrap();
     assert_eq!(out, [at(i32::MAX, &[1, 2, 3]), at(2, &[1, 2, 3])].concat());
 }

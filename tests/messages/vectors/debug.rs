@@ -265,7 +265,7 @@ fn debug_of_all_other_types() {
         ControlRecordView: control.control().unwrap();
         ControlRecord: ControlRecord::from_view(control.control().unwrap()).unwrap();
         BatchSettings: BatchSettings::of(&batch);
-        Recipient: Recipient::BrokerAtSequence(i32::MIN);
+        Recipient: Recipient::BrokerAtSequence { base_sequence: i32::MIN };
         SuspendedBatch: suspended;
         NewRecord: record;
         NewHeaders: other.headers;

@@ -40,10 +40,10 @@ fn an_idempotent_producer_continues_after_a_dropped_record() {
         });
         let [a, b, c] = [0, 3, 6].map(|sequence| batch(idempotent(id.unwrap(), sequence), codec, &[1, 2, 3]));
         assert_eq!(topic.produce(&rebuilt(&a, Recipient::Broker, keep).unwrap()), Ok(0));
-        let shorter = without(2, &b, Recipient::BrokerAtSequence(3)).unwrap();
+        let shorter = without(2, &b, Recipient::BrokerAtSequence { base_sequence: 3 }).unwrap();
         assert_eq!(topic.produce(&shorter), Ok(3));
         assert_eq!(topic.produce(&c), Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
-        let next = Recipient::BrokerAtSequence(first(&shorter).next_sequence().unwrap());
+        let next = Recipient::BrokerAtSequence { base_sequence: first(&shorter).next_sequence().unwrap() };
         assert_eq!(topic.produce(&rebuilt(&c, next, keep).unwrap()), Ok(5));
         assert_eq!(topic.produce(&shorter), Ok(3), "a retry is recognized");
         assert_eq!(topic.timestamps(), [1, 2, 3, 1, 3, 1, 2, 3]);
