@@ -87,17 +87,25 @@ fn split_token(pattern: &str) -> Option<(&str, &str)> {
 /// Returns what follows a character class. `class` starts after its `[`.
 fn skip_class(class: &str) -> Option<&str> {
     let class = class.strip_prefix('^').unwrap_or(class);
-    // In the first place, a bracket is a literal.
-    let mut chars = class.strip_prefix(']').unwrap_or(class).chars();
+    // In the first place, a bracket or a hyphen is a literal.
+    let mut chars = class.strip_prefix([']', '-']).unwrap_or(class).chars();
     loop {
         match chars.next()? {
             ']' => return Some(chars.as_str()),
             '\\' if !matches!(chars.next()?, 'Q' | 'E') => {}
-            // A class inside, such as [:alpha:], has a bracket of its own.
-            '[' | '\\' => return None,
+            '\\' => return None,
+            // At the end of a range, the bracket of `[:alpha:]` is a literal, and the other one ends the class.
+            '-' if chars.as_str().starts_with('[') => return None,
+            '[' => chars = skip_posix_class(chars.as_str())?.chars(),
             _ => {}
         }
     }
+}
+
+/// The same for `[:alpha:]` or `[:^alpha:]` inside a class. RE2 rejects unknown names.
+fn skip_posix_class(class: &str) -> Option<&str> {
+    let name = class.strip_prefix(':')?;
+    name.strip_prefix('^').unwrap_or(name).trim_start_matches(|char: char| char.is_ascii_lowercase()).strip_prefix(":]")
 }
 
 #[cfg(test)]
@@ -122,6 +130,8 @@ mod tests {
         for (pattern, expected) in [
             ("(^orders.*)", "(orders.*)"),
             ("(^a.*)|(^b.*)", "(a.*)|(b.*)"),
+            ("(^[[:alpha:]]+)", "([[:alpha:]]+)"),
+            ("^[-[:^digit:]a-c[:upper:])^-]", "[-[:^digit:]a-c[:upper:])^-]"),
             ("a|^b", "a|b"),
             ("(?i)(?:^a|(^b))[^c]\\^", "(?i)(?:a|(b))[^c]\\^"),
             ("(^(a|b)+)", "((a|b)+)"),
@@ -140,7 +150,11 @@ mod tests {
             "[",
             "[a",
             "[^]",
-            "[[:alpha:]]",
+            "[[:alpha:]",
+            "[+-[:alpha:])|(.*]",
+            "[--[:alpha:])|(.*]",
+            "[[:a])|(.*:]]",
+            "[[:alpha:](])|.*",
             "\\",
             "\\Qa",
             "[\\]",
