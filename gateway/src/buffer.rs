@@ -87,12 +87,12 @@ impl Buffer {
     }
 
     /// Returns the memory for a large message. Never more than the usual memory is filled beyond its end.
-    fn release(&mut self) {
-        if self.share.is_some() && self.len <= USUAL {
-            self.memory.truncate(USUAL);
-            self.memory.shrink_to_fit();
-            (self.out, self.share) = (Vec::new(), None);
-        }
+    fn release(&mut self) -> Option<Share> {
+        let share = self.share.take_if(|_| self.len <= USUAL)?;
+        self.memory.truncate(USUAL);
+        self.memory.shrink_to_fit();
+        self.out = Vec::new();
+        Some(share)
     }
 
     /// Receives the first message, which has `len` bytes. If it streams, receives only its first `start` bytes.
@@ -177,27 +177,27 @@ impl Buffer {
     }
 
     /// Reserves `bytes` of working memory until the result is dropped. The pool pays for what exceeds the `room`.
-    pub async fn scratch(&self, bytes: usize) -> Result<Option<Share>, Failure> {
-        match bytes.saturating_sub(self.room()) {
-            // A connection must not wait for memory while it holds some.
-            extra @ 1.. if self.share.is_none() && extra <= self.pool.bytes => self.pool.take(extra).await.map(Some),
-            _ => self.scratch_now(bytes),
-        }
-    }
-
-    /// The same without waiting.
-    pub fn scratch_now(&self, bytes: usize) -> Result<Option<Share>, Failure> {
+    pub fn scratch(&self, bytes: usize) -> Result<Option<Share>, Failure> {
         let extra = bytes.saturating_sub(self.room());
         (extra > 0).then(|| self.pool.take_now(extra)).transpose()
     }
 
-    /// Reserves memory for an answer of this length, in the place of the first message, which is gone.
-    pub fn reserve_answer(&mut self, len: usize) -> Result<(), Failure> {
-        self.release();
-        if len > USUAL {
-            self.share = Some(self.pool.take_now(len)?);
+    /// Reserves memory for an answer of this length, which takes over the share of the first message.
+    pub async fn reserve_answer(&mut self, len: usize) -> Result<(), Failure> {
+        match &mut self.share {
+            _ if len <= USUAL => {}
+            _ if len > self.pool.bytes => return Err(Failure::Answer(len)),
+            Some(share) => share.grow(len)?,
+            None => self.share = Some(self.pool.take(len).await?),
         }
         Ok(())
+    }
+
+    /// Frees the memory of the first message, which is gone. Keeps the share if an answer of this length needs it.
+    pub fn keep_for_answer(&mut self, len: usize) {
+        if let Some(share) = self.release().filter(|_| len > USUAL) {
+            self.share = Some(share);
+        }
     }
 
     /// Waits for something other than the bytes of the message. Gives up early if others need the memory that the message takes.
@@ -285,11 +285,6 @@ impl Buffer {
         Ok(())
     }
 
-    /// Lends the memory, and the number of received bytes at its start, to a reader that needs a [`Window`].
-    pub fn look<T>(&mut self, read: impl FnOnce(&mut [u8], usize) -> T) -> T {
-        read(&mut self.memory, self.len)
-    }
-
     /// Receives at least one more byte of the first message.
     pub async fn more(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
         self.receive(reader, self.len + 1, self.message).await
@@ -297,18 +292,18 @@ impl Buffer {
 
     /// Sends a message with changes.
     ///
-    /// `clear` gets what `look` lends and the number of the message's unsent bytes. It returns how many of those may be sent.
+    /// `clear` gets the received bytes and the number of the message's unsent bytes. It returns how many of those may be sent.
     pub async fn rewrite<F: FnMut(&mut Field<'_, '_>)>(
         &mut self,
         mut message: ChunkedRewrite,
         rewriter: &mut Rewriter<F>,
-        mut clear: impl FnMut(&mut [u8], usize, usize) -> Result<usize, Failure>,
+        mut clear: impl FnMut(&[u8], usize) -> Result<usize, Failure>,
         reader: &mut Input,
         writer: &mut Writer<'_>,
     ) -> Result<(), Failure> {
         loop {
             let (capacity, out_len, left) = (self.memory.len(), self.out.len(), message.left());
-            let cleared = clear(&mut self.memory, self.len, left)?;
+            let cleared = clear(self.bytes(), left)?;
             let mut window = Window::new(&mut self.memory);
             window.filled(self.len.min(cleared));
             let (mut taken, mut wanted, mut room) = (0, 0, 0);

@@ -23,6 +23,8 @@ pub enum Failure {
     Quota,
     /// A message needs more memory than this limit.
     Buffer(usize),
+    /// An answer of this length exceeds all the memory that the listener may use.
+    Answer(usize),
     /// A message is longer than this limit.
     Message(usize),
     Unreachable(String),
@@ -33,6 +35,14 @@ pub enum Failure {
     Unreadable(RequestPreamble, DecodeError),
     Rewrite(RewriteError),
     Io(io::Error),
+}
+
+impl Failure {
+    /// Whether the cause is a message's content or size, so that both connections still work.
+    pub fn is_about_message(&self) -> bool {
+        use Failure::{Answer, Buffer, Decode, Message, Protocol, Rewrite, Unreadable};
+        matches!(self, Answer(_) | Buffer(_) | Decode(_) | Message(_) | Protocol(_) | Rewrite(_) | Unreadable(..))
+    }
 }
 
 impl fmt::Display for Failure {
@@ -50,6 +60,9 @@ impl fmt::Display for Failure {
             Failure::Quota => f.write_str("other connections use up bytes_per_second: raise it"),
             Failure::Buffer(limit) => {
                 write!(f, "a message that has to be seen whole needs more than {limit} bytes: raise limits.buffer")
+            }
+            Failure::Answer(len) => {
+                write!(f, "a refusal of {len} bytes exceeds the listener's memory: raise limits.memory")
             }
             Failure::Message(limit) => write!(f, "a message has more than the {limit} bytes of limits.message"),
             Failure::Unreachable(reason) => write!(f, "the cluster cannot be reached: {reason}"),

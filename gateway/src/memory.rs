@@ -86,7 +86,7 @@ impl Pool {
     }
 
     fn share(self: &Arc<Self>, bytes: usize, taken: Vec<OwnedSemaphorePermit>) -> Share {
-        Share { bytes, since: Instant::now(), pool: self.clone(), _taken: taken }
+        Share { bytes, since: Instant::now(), pool: self.clone(), taken }
     }
 }
 
@@ -108,10 +108,18 @@ pub struct Share {
     pub bytes: usize,
     since: Instant,
     pool: Arc<Pool>,
-    _taken: Vec<OwnedSemaphorePermit>,
+    taken: Vec<OwnedSemaphorePermit>,
 }
 
 impl Share {
+    /// Grows to at least this size. It does not wait, because the connection holds memory.
+    pub fn grow(&mut self, bytes: usize) -> Result<(), Failure> {
+        let more = self.pool.take_now(bytes.saturating_sub(self.bytes.next_multiple_of(UNIT)))?;
+        self.taken.extend(more.taken);
+        self.bytes = self.bytes.max(bytes);
+        Ok(())
+    }
+
     /// Whether the connection has had the memory for too long while others wait for it.
     fn is_overdue(&self) -> bool {
         let is_wanted = |limit: &Arc<Limit>| limit.waiting.load(Ordering::Relaxed) > 0;

@@ -1,25 +1,30 @@
 //! What clients may ask for.
 
+pub mod check;
 pub mod guard;
-pub mod produce;
 
 use crate::config::Listener;
-use guard::{Allowed, Denied, Request, Verdict};
+use guard::{Allowed, Denied, Verdict};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionView};
 use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
 
 /// Whether a listener limits what its clients may do.
-fn is_restricted(listener: &Listener) -> bool {
+pub fn is_restricted(listener: &Listener) -> bool {
     listener.prefix.is_some() || listener.read_only || listener.apis.is_some()
 }
 
-/// Whether requests to this API go upstream only if the gateway can read them.
-pub fn must_read(listener: &Listener, api: ApiKey) -> bool {
-    // A quota lowers the size limit in a fetch.
-    let has_quota = listener.bytes_per_second.is_some() && matches!(api, ApiKey::FETCH | ApiKey::SHARE_FETCH);
-    is_restricted(listener) || has_quota
+/// Whether a request is buffered whole before the guards run. `fits` tells whether it is within `limits.buffer`.
+pub fn needs_whole(listener: &Listener, api: ApiKey, fits: bool) -> bool {
+    match api {
+        ApiKey::ALTER_CONFIGS | ApiKey::INCREMENTAL_ALTER_CONFIGS => listener.prefix.is_some(),
+        // The flag that creates topics comes after them.
+        ApiKey::METADATA => listener.read_only,
+        // The replica ID may come last. If the request streams, a follower is cut off without an answer.
+        ApiKey::FETCH => listener.read_only && fits,
+        _ => false,
+    }
 }
 
 /// The versions of an API that clients may use: those whose names and addresses the gateway can see and change.
@@ -30,6 +35,8 @@ fn versions(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
         ApiKey::DESCRIBE_QUORUM => Some(first..=1),
         // It pages through all topics, and a page may end at another tenant's. Clients use Metadata instead.
         ApiKey::DESCRIBE_TOPIC_PARTITIONS if listener.prefix.is_some() => None,
+        // Later versions are for brokers, and skip the ACLs of the transaction and its topics.
+        ApiKey::ADD_PARTITIONS_TO_TXN if listener.prefix.is_some() => Some(first..=3),
         // After version 0, frames have no header until the login ends, so the gateway would not see what they ask for.
         ApiKey::SASL_HANDSHAKE if is_restricted(listener) => Some(1..=last),
         // Earlier versions create missing topics.
@@ -65,18 +72,33 @@ pub fn guard_api(listener: &Listener, api: ApiKey) -> Verdict {
     }
 }
 
-/// Refuses a follower's Fetch from a tenant or a read-only client. It reports a replica's progress, which moves the high watermark.
-pub fn guard_replica(listener: &Listener, request: &Request<'_>) -> Verdict {
+/// The guard for the single values of a request, which works while the request streams.
+pub fn guard_values(listener: &Listener, api: ApiKey) -> impl Fn(Option<Entity>, Value<'_>) -> Verdict {
     /// The replica IDs of an ordinary consumer and of a debugging one.
-    const CONSUMERS: [Value<'_>; 2] = [Value::Int(-1), Value::Int(-2)];
-    if request.api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only) {
-        for replica in request.select(&[Entity::BrokerId])? {
-            if !CONSUMERS.contains(&replica?.value) {
-                return Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
-            }
+    const CONSUMERS: [i64; 2] = [-1, -2];
+    let refuses_followers = api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only);
+    let prefix = listener.prefix.as_ref().map_or(0, String::len);
+    move |entity, value| match (entity, value) {
+        // A follower's Fetch reports a replica's progress, which moves the high watermark.
+        (Some(Entity::BrokerId), Value::Int(id)) if refuses_followers && !CONSUMERS.contains(&id) => {
+            Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED))
         }
+        (_, Value::String(text)) => {
+            use Entity::{ConfigResource, CoordinatorKey, GroupId, TopicName, TransactionalId};
+            let is_name =
+                matches!(entity, Some(TopicName | GroupId | TransactionalId | CoordinatorKey | ConfigResource));
+            guard_length(if is_name { prefix } else { 0 }, text.as_bytes())
+        }
+        _ => Ok(Allowed),
     }
-    Ok(Allowed)
+}
+
+/// Refuses a string that Kafka could not write again, because it replaces invalid UTF-8 with U+FFFD, which has three bytes. One such
+/// string in a group or transaction makes ListGroups or ListTransactions fail for everyone.
+fn guard_length(prefix: usize, text: &[u8]) -> Verdict {
+    let replaced = |invalid: &[u8]| if invalid.is_empty() { 0 } else { char::REPLACEMENT_CHARACTER.len_utf8() };
+    let len: usize = text.utf8_chunks().map(|chunk| chunk.valid().len() + replaced(chunk.invalid())).sum();
+    i16::try_from(prefix + len).map(|_| Allowed).map_err(|_| Denied::Refused(ErrorCode::INVALID_REQUEST))
 }
 
 /// Whether an API is among those in the configuration, or necessary for any other.
@@ -158,11 +180,11 @@ fn access(api: ApiKey) -> Access {
         ApiKey::DESCRIBE_ACLS
         | ApiKey::DESCRIBE_TOPIC_PARTITIONS
         | ApiKey::DESCRIBE_CLIENT_QUOTAS
-        | ApiKey::DESCRIBE_DELEGATION_TOKEN
         | ApiKey::DESCRIBE_LOG_DIRS
         | ApiKey::DESCRIBE_QUORUM
         | ApiKey::DESCRIBE_USER_SCRAM_CREDENTIALS => (false, false),
 
+        // This includes DescribeDelegationToken: its HMACs are passwords, with which a client could write.
         _ => (false, true),
     };
     Access { is_isolated, writes }

@@ -31,22 +31,32 @@ const QUICK: usize = 16 << 10;
 impl Session<'_> {
     /// Relays requests until the client closes the connection, or the gateway ends.
     pub async fn requests(&self, mut buffer: Buffer, mut from: Input, to: &mut Writer<'_>) -> Result<(), Failure> {
-        while self.next_request(&mut buffer, &mut from).await? {
+        let result = self.relay_requests(&mut buffer, &mut from, to).await;
+        if result.as_ref().is_err_and(Failure::is_about_message) {
+            // Earlier requests still get their responses. One that was cut short gets none.
+            let unanswered = usize::from(self.is_forwarding.load(Ordering::Relaxed));
+            let _ = buffer.wait(self.send_in_turn(unanswered, &[])).await;
+        }
+        result
+    }
+
+    async fn relay_requests(&self, buffer: &mut Buffer, from: &mut Input, to: &mut Writer<'_>) -> Result<(), Failure> {
+        while self.next_request(buffer, from).await? {
             if self.listener.addresses(self.node) != self.addresses {
                 // The node has moved, or it was unknown and another one has answered. The client connects again.
                 return Ok(());
             }
             let kind = lock(&self.in_flight).request_kind();
-            let len = self.begin(&mut buffer, &mut from, || kind, START).await?;
-            if kind == FrameKind::Raw && !starts_request(content(&buffer, len)) {
-                match self.register(content(&buffer, len), len, Reply::Relay)? {
-                    Sent::Token => buffer.copy(len, &mut from, to).await?,
+            let len = self.begin(buffer, from, || kind, START).await?;
+            if kind == FrameKind::Raw && !starts_request(content(buffer, len)) {
+                match self.register(content(buffer, len), len, Reply::Relay)? {
+                    Sent::Token => buffer.copy(len, from, to).await?,
                     _ => return Err(Failure::Protocol("the client sent an invalid SASL token".into())),
                 }
                 continue;
             }
             self.requests.fetch_add(1, Ordering::Relaxed);
-            self.request(&mut buffer, len, &mut from, to).await?;
+            self.request(buffer, len, from, to).await?;
         }
         Ok(())
     }
@@ -154,11 +164,7 @@ impl Session<'_> {
             Err(NotAdmitted::Denied(Denied::Refused(code))) => {
                 return self.refuse(buffer, len, request, code, from).await;
             }
-            Err(NotAdmitted::Denied(Denied::Unreadable(error))) => {
-                // Earlier requests still get their responses.
-                buffer.wait(self.send_in_turn(&[])).await?;
-                return Err(Failure::Unreadable(request, error));
-            }
+            Err(NotAdmitted::Denied(denied)) => return Err(denied.failure(request)),
             Err(NotAdmitted::Failed(failure)) => return Err(failure),
         };
         let key = self.cache_key(content(buffer, len), len);
@@ -167,7 +173,7 @@ impl Session<'_> {
         }
         if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, &self.listener.quotas) {
             // Otherwise, one response could hold up others for long.
-            fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(received.burst()))?;
+            limit_fetch(buffer, len, received.burst(), from).await?;
         }
         let mut reply = key.map_or(Reply::Relay, Reply::Keep);
         match api {
@@ -191,7 +197,7 @@ impl Session<'_> {
             // than the limit comes with others up to the limit.
             ApiKey::FETCH if self.listener.tenant.is_some() && version <= MAX_FETCH_WITH_NAMES => {
                 let limit = i64::try_from(self.listener.shared.limits.buffer / 2).unwrap_or(i64::MAX);
-                fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(limit))?;
+                limit_fetch(buffer, len, limit, from).await?;
             }
             ApiKey::DESCRIBE_CONFIGS if self.listener.tenant.is_none() => {
                 let (_, body) = RequestHeaderView::split(content(buffer, len))?;
@@ -205,7 +211,7 @@ impl Session<'_> {
             buffer.wait(self.count(sent, len)).await?;
         }
         match self.register(content(buffer, len), len, reply)? {
-            Sent::Request(_) => {}
+            Sent::Request(_) => self.is_forwarding.store(true, Ordering::Relaxed),
             Sent::OneWay(_) => {
                 self.listener.metrics.sent_one_way(api, len);
                 debug!(%api, version, request = len, "sent without a response");
@@ -213,7 +219,9 @@ impl Session<'_> {
             // Only logins have frames without a header, and this one starts like a request.
             Sent::Token => return Err(Failure::Protocol("the header of a request is invalid".into())),
         }
-        self.forward(admitted, buffer, len, from, to).await
+        self.forward(admitted, buffer, len, from, to).await?;
+        self.is_forwarding.store(false, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Compresses the batches of a Produce request of `len` bytes. Returns its new length.
@@ -226,7 +234,7 @@ impl Session<'_> {
     ) -> Result<usize, Failure> {
         buffer.fill(from, len).await?;
         // If the pool has nothing to spare, only a request that shrinks enough is compressed.
-        let memory = buffer.scratch_now(2 * len);
+        let memory = buffer.scratch(2 * len);
         let limit = if memory.is_ok() { len } else { buffer.room() / 2 };
         let shorter = match len <= QUICK {
             true => compress::request(content(buffer, len), codec, limit),
@@ -251,6 +259,7 @@ impl Session<'_> {
         let wants_answer = gets_response(content(buffer, len)) != Some(false);
         let reason = match code {
             ErrorCode::INVALID_REGULAR_EXPRESSION => "The gateway cannot confine this regular expression.".into(),
+            ErrorCode::INVALID_REQUEST => "A string is too long for Kafka to write.".into(),
             ErrorCode::UNKNOWN_TOPIC_ID => "There is no topic with this ID.".into(),
             ErrorCode::POLICY_VIOLATION => format!("A tenant cannot set {DEAD_LETTER_TOPIC}."),
             _ => format!("The gateway does not allow this {api} request."),
@@ -258,27 +267,23 @@ impl Session<'_> {
         let answer = if api == ApiKey::PRODUCE {
             // It may be larger than memory, but its names are not.
             let room = buffer.reserve().await?;
-            let (header, body) = RequestHeaderView::split(content(buffer, len))?;
+            let (_, body) = RequestHeaderView::split(content(buffer, len))?;
             let skipped = PREFIX + content(buffer, len).len() - body.len();
-            let (version, id) = (header.request_api_version, header.correlation_id);
-            let mut refusal = refuse::ProduceRefusal::new(version, len - skipped, code, room)?;
+            let mut refusal = refuse::ProduceRefusal::new(request.api_version, len - skipped, room)?;
             buffer.read(from, skipped, |window| refusal.next(window)).await?;
-            let _memory = buffer.scratch(refusal.memory()).await?;
-            refusal.response(id, &reason)?
+            if !wants_answer {
+                self.listener.metrics.sent_one_way(api, len);
+                debug!(%api, version = request.api_version, request = len, "refused without a response: {code}");
+                return Ok(());
+            }
+            build_answer(buffer, len, |_, out| refusal.write(request, code, &reason, out)).await?
         } else {
             buffer.fill(from, len).await?;
-            let refusal = refuse::Refusal::new(content(buffer, len), code, &reason)?;
-            let _memory = buffer.scratch(refusal.memory()?).await?;
-            let answer = refusal.response()?;
+            let answer = build_answer(buffer, len, |content, out| refuse::write(content, code, &reason, out)).await?;
             buffer.consume(len);
             answer
         };
-        if wants_answer {
-            return self.answer(buffer, request, len, &answer, Some(code)).await;
-        }
-        self.listener.metrics.sent_one_way(api, len);
-        debug!(%api, version = request.api_version, request = len, "refused without a response: {code}");
-        Ok(())
+        self.answer(buffer, request, len, &answer, Some(code)).await
     }
 
     /// Answers a request of `len` bytes instead of the cluster, after the responses to the requests before it.
@@ -291,15 +296,15 @@ impl Session<'_> {
         error: Option<ErrorCode>,
     ) -> Result<(), Failure> {
         let since = Instant::now();
-        buffer.reserve_answer(answer.len())?;
-        buffer.wait(self.send_in_turn(answer)).await?;
+        buffer.keep_for_answer(answer.len());
+        buffer.wait(self.send_in_turn(0, answer)).await?;
         self.note(request.api_key, request.api_version, since, (len, answer.len()), error, "gateway");
         Ok(())
     }
 
-    /// Sends bytes to the client after the responses to all requests in flight.
-    async fn send_in_turn(&self, bytes: &[u8]) -> Result<(), Failure> {
-        self.in_flight_at_most(0).await;
+    /// Sends bytes to the client after the responses to all requests in flight but the last `unanswered`.
+    async fn send_in_turn(&self, unanswered: usize, bytes: &[u8]) -> Result<(), Failure> {
+        self.in_flight_at_most(unanswered).await;
         self.to_client.lock().await.write(bytes).await
     }
 
@@ -307,6 +312,29 @@ impl Session<'_> {
     pub fn register(&self, frame: &[u8], len: usize, reply: Reply) -> Result<Sent, Failure> {
         Ok(lock(&self.in_flight).request_with(frame, Pending { reply, since: Instant::now(), len })?)
     }
+}
+
+/// Lowers the size limit in a Fetch or ShareFetch request of `len` bytes, once the field has arrived.
+async fn limit_fetch(buffer: &mut Buffer, len: usize, limit: i64, from: &mut Input) -> Result<(), Failure> {
+    loop {
+        match fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(limit)) {
+            Err(error) if error.is_incomplete() && buffer.bytes().len() < len => buffer.more(from).await?,
+            result => return Ok(result?),
+        }
+    }
+}
+
+/// Builds an answer in reserved memory. `write` gets the content of a request of `len` bytes, and works like [`refuse::write`].
+async fn build_answer(
+    buffer: &mut Buffer,
+    len: usize,
+    write: impl Fn(&[u8], &mut [u8]) -> Result<usize, Failure>,
+) -> Result<Vec<u8>, Failure> {
+    let needed = write(content(buffer, len), &mut [])?;
+    buffer.reserve_answer(needed).await?;
+    let mut answer = vec![0; needed];
+    write(content(buffer, len), &mut answer)?;
+    Ok(answer)
 }
 
 /// Whether enough of a request is there to decide about it. The client, or its transaction, may have a long ID.

@@ -125,7 +125,7 @@ impl Session<'_> {
         let message = ChunkedRewrite::response(api, version, buffer.bytes(), self.listener.shared.limits.message)?;
         let mut editor = Editor::new(self.listener, api);
         let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
-        buffer.rewrite(message, &mut rewriter, |_, _, left| Ok(left), from, to).await
+        buffer.rewrite(message, &mut rewriter, |_, left| Ok(left), from, to).await
     }
 
     /// A whole response with the same changes, as a frame. `None` if it outgrows the connection's own memory.

@@ -17,7 +17,7 @@ use kafka_view::in_flight::InFlight;
 use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode, Uuid};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::io::AsyncWriteExt;
@@ -104,6 +104,8 @@ pub struct Session<'l> {
     /// What the client has received.
     received: &'l Traffic,
     pub in_flight: Mutex<InFlight<IN_FLIGHT, Pending>>,
+    /// Whether the broker has yet to get the end of the last request in `in_flight`.
+    pub is_forwarding: AtomicBool,
     /// A response has come, so that there is room for another request.
     pub answered: Notify,
     /// The client sends nothing more until then, because the bytes per second are used up.
@@ -146,6 +148,7 @@ impl<'l> Session<'l> {
             to_client: Writer::new(to_client, listener.shared.limits.stall(), received).into(),
             received,
             in_flight: Mutex::default(),
+            is_forwarding: AtomicBool::new(false),
             answered: Notify::new(),
             paused_until: Mutex::new(Instant::now()),
             fetch_session: AtomicI32::new(0),

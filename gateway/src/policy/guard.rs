@@ -3,9 +3,11 @@
 //! Kafka reads some bytes that the library rejects, such as a known tag with a wrong size. A decode error therefore says nothing about
 //! what a broker would do with the request, and must never count as "nothing found".
 
-use super::produce::ProduceCheck;
+use super::check::Check;
+use crate::failure::Failure;
+use crate::fields;
 use kafka_view::messages::Message;
-use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
 use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, ErrorCode};
 
@@ -25,6 +27,16 @@ pub enum Denied {
     Unreadable(DecodeError),
 }
 
+impl Denied {
+    /// The reason to close the connection. A refusal is one, too, if the start of the request has gone upstream.
+    pub fn failure(self, request: RequestPreamble) -> Failure {
+        match self {
+            Denied::Refused(code) => Failure::Protocol(format!("cut off a {} request: {code}", request.api_key)),
+            Denied::Unreadable(error) => Failure::Unreadable(request, error),
+        }
+    }
+}
+
 impl From<DecodeError> for Denied {
     fn from(error: DecodeError) -> Self {
         Denied::Unreadable(error)
@@ -37,7 +49,7 @@ pub struct Request<'a> {
     version: i16,
     schema: &'static Schema,
     body: &'a [u8],
-    /// Whether the body ends within the last topic of a Produce request.
+    /// Whether the end of the body has yet to arrive.
     is_partial: bool,
 }
 
@@ -49,19 +61,17 @@ impl<'a> Request<'a> {
         Ok(request)
     }
 
-    /// The start of a Produce request that `check` has read. It must reach into the last topic.
-    pub fn start_of_produce(content: &'a [u8], check: &ProduceCheck) -> Result<Self, DecodeError> {
-        if !check.has_seen_all_topics() {
+    /// The start of a request that `check` has read. It must include the last name or ID.
+    pub fn start<G>(content: &'a [u8], check: &Check<G>) -> Result<Self, DecodeError> {
+        if check.expects_names() {
             return Self::whole(content);
         }
         Ok(Request { is_partial: true, ..Self::split(content)? })
     }
 
     fn split(content: &'a [u8]) -> Result<Self, DecodeError> {
-        const UNKNOWN: DecodeError = DecodeError { kind: DecodeErrorKind::UnsupportedVersion, offset: 0, missing: 0 };
-        let (header, body) = RequestHeaderView::split(content)?;
+        let (header, schema, body) = split(content)?;
         let (api, version) = (header.request_api_key, header.request_api_version);
-        let schema = Message::of(api, MessageKind::Request).ok_or(UNKNOWN)?.schema();
         Ok(Request { api, version, schema, body, is_partial: false })
     }
 
@@ -74,11 +84,24 @@ impl<'a> Request<'a> {
         Ok(fields.filter(|field| !(self.is_partial && field.is_err_and(|error| error.is_incomplete()))))
     }
 
-    /// The request as a `V`. `None` if it belongs to another API.
+    /// The number with this name in the message itself. `None` if this API or version has none.
+    pub fn number(&self, name: &str) -> Result<Option<i64>, DecodeError> {
+        Ok(fields::find(self.api, MessageKind::Request, self.version, self.body, name)?.map(|(value, _)| value))
+    }
+
+    /// The whole request as a `V`. `None` if it belongs to another API.
     pub fn view<V: Decode<'a>>(&self) -> Result<Option<V>, DecodeError> {
         if V::SCHEMA.api_key != Some(self.api) {
             return Ok(None);
         }
         V::decode_prefix(self.body, self.version).map(|(view, _)| Some(view))
     }
+}
+
+/// The header, schema and body of a request in a known version.
+pub(super) fn split(content: &[u8]) -> Result<(RequestHeaderView<'_>, &'static Schema, &[u8]), DecodeError> {
+    const UNKNOWN: DecodeError = DecodeError { kind: DecodeErrorKind::UnsupportedVersion, offset: 0, missing: 0 };
+    let (header, body) = RequestHeaderView::split(content)?;
+    let schema = Message::of(header.request_api_key, MessageKind::Request).map(Message::schema);
+    Ok((header, schema.filter(|schema| schema.has_version(header.request_api_version)).ok_or(UNKNOWN)?, body))
 }

@@ -5,10 +5,9 @@ use crate::buffer::{Buffer, Writer};
 use crate::connection::Input;
 use crate::failure::Failure;
 use crate::policy::guard::{Allowed, Denied, Request, Verdict};
-use crate::policy::{self, produce::ProduceCheck};
+use crate::policy::{self, check::Check};
 use crate::tenant::Tenant;
 use kafka_view::frame::{self, PREFIX};
-use kafka_view::messages::fetch::FetchRequestView;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
@@ -26,7 +25,7 @@ const MAX_LOOKUP: usize = 512;
 /// Permission to send a request upstream. Only `admit` gives it, and `forward` needs it.
 pub struct Admitted {
     request: RequestPreamble,
-    /// Whether it is a Produce request whose end must be validated as it streams.
+    /// Whether its end must be validated as it streams.
     is_partial: bool,
 }
 
@@ -52,27 +51,20 @@ impl Session<'_> {
             // The gateway has logged in already.
             return Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM).into());
         }
-        if !policy::must_read(config, api) {
+        if !policy::is_restricted(config) {
             return Ok(Admitted { request, is_partial: false });
         }
-        let is_partial = api == ApiKey::PRODUCE && buffer.bytes().len() < len;
-        let fields = if !is_partial {
+        if policy::needs_whole(config, api, len <= self.listener.shared.limits.buffer) {
             buffer.fill(from, len).await?;
-            Request::whole(content(buffer, len))?
-        } else if self.listener.tenant.is_some() {
-            let mut check = ProduceCheck::new(content(buffer, len), len)?;
-            while buffer.look(|memory, received| check.clear(memory, received, len))? < len
-                && !check.has_seen_all_topics()
-            {
-                buffer.more(from).await?;
-            }
-            Request::start_of_produce(content(buffer, len), &check)?
-        } else {
-            // Only a tenant's guards depend on the fields of a Produce request.
-            return Ok(Admitted { request, is_partial });
-        };
-        policy::guard_replica(config, &fields)?;
+        }
+        let mut check = Check::new(content(buffer, len), len, policy::guard_values(config, api))?;
+        while check.clear(buffer.bytes(), len)? < len && self.listener.tenant.is_some() && check.expects_names() {
+            buffer.more(from).await?;
+        }
+        let is_partial = buffer.bytes().len() < len;
         if let Some(tenant) = &self.listener.tenant {
+            let content = content(buffer, len);
+            let fields = if is_partial { Request::start(content, &check) } else { Request::whole(content) }?;
             self.guard_fetch_session(&fields)?;
             tenant.guard(&fields)?;
             self.guard_topic_ids(tenant, &fields, request.correlation_id, buffer, to).await?;
@@ -100,9 +92,12 @@ impl Session<'_> {
                 tenant.edit_request(field);
             }
         });
-        let mut check = is_partial.then(|| ProduceCheck::new(content(buffer, len), len)).transpose()?;
-        let clear = |memory: &mut [u8], received, left| match &mut check {
-            Some(check) => check.clear(memory, received, left).map_err(|error| Failure::Unreadable(request, error)),
+        let failure = |denied: Denied| denied.failure(request);
+        let guard = policy::guard_values(&self.listener.config, request.api_key);
+        let mut check =
+            is_partial.then(|| Check::new(content(buffer, len), len, guard)).transpose().map_err(failure)?;
+        let clear = |received: &[u8], left| match &mut check {
+            Some(check) => check.clear(received, left).map_err(failure),
             None => Ok(left),
         };
         buffer.rewrite(message, &mut rewriter, clear, from, to).await
@@ -110,8 +105,8 @@ impl Session<'_> {
 
     /// Refuses the fetch session of another connection. A session remembers its topics, which may be another tenant's.
     fn guard_fetch_session(&self, request: &Request<'_>) -> Verdict {
-        match request.view::<FetchRequestView<'_>>()? {
-            Some(fetch) if ![0, self.fetch_session.load(Ordering::Relaxed)].contains(&fetch.session_id) => {
+        match request.number("SessionId")? {
+            Some(id) if id != 0 && id != i64::from(self.fetch_session.load(Ordering::Relaxed)) => {
                 Err(Denied::Refused(ErrorCode::FETCH_SESSION_ID_NOT_FOUND))
             }
             _ => Ok(Allowed),

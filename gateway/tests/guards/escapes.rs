@@ -1,13 +1,17 @@
 //! Valid requests that would reach beyond a tenant, a read-only listener or a login.
 
-use crate::support::{Broker, Gateway, NONE, TOPICS};
+use crate::support::{Broker, Gateway, NONE, TOPICS, content_of};
 use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
+use kafka_view::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
+use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequestView, TopicPartitions,
 };
+use kafka_view::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic, ReplicaState};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::incremental_alter_configs::*;
+use kafka_view::messages::init_producer_id::InitProducerIdRequest;
 use kafka_view::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -102,4 +106,55 @@ fn passwords_of_one_user_share_no_cached_answers() {
         broker.requests_to(ApiKey::METADATA).len()
     });
     assert_eq!(asked, [1, 2, 2]);
+}
+
+#[test]
+fn strings_that_kafka_could_not_write_again_are_refused() {
+    let broker = Broker::start();
+    let [tenant, read_only] = [TENANT, READ_ONLY].map(|settings| Gateway::start(&broker.address, settings));
+    // Kafka would write 30,000 bytes for the invalid ones.
+    let text = |written: usize| [vec![0xff; 10_000], vec![b'x'; written - 30_000]].concat();
+    for (written, expected) in [(32_767, NONE), (32_768, ErrorCode::INVALID_REQUEST)] {
+        let (id, protocol) = (text(written - "a.".len()), text(written));
+        let init = InitProducerIdRequest { transactional_id: Some(id[..].into()), ..Default::default() };
+        assert_eq!(tenant.client().call(&init, 4, |response| response.error_code), expected);
+        let join = JoinGroupRequest { protocol_type: protocol[..].into(), ..Default::default() };
+        for gateway in [&tenant, &read_only] {
+            assert_eq!(gateway.client().call(&join, 5, |response| response.error_code), expected);
+        }
+    }
+}
+
+#[test]
+fn a_tenant_cannot_add_partitions_as_a_broker() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    gateway.client().call(&ApiVersionsRequest::default(), 0, |response| {
+        let api = response.api_keys.iter().find(|api| api.api_key == ApiKey::ADD_PARTITIONS_TO_TXN).unwrap();
+        assert_eq!((api.min_version, api.max_version), (0, 3));
+    });
+    let passes = |version| gateway.client().survives(&content_of(&AddPartitionsToTxnRequest::default(), version));
+    assert_eq!([3, 4].map(passes), [true, false]);
+}
+
+#[test]
+fn a_read_only_client_gets_no_delegation_tokens() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, READ_ONLY);
+    let error = gateway.client().call(&DescribeDelegationTokenRequest::default(), 3, |response| response.error_code);
+    assert_eq!(error, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+}
+
+#[test]
+fn the_metadata_of_other_protocols_is_prefixed_by_its_shape() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, TENANT);
+    let join = |group: &str, subscription: &[u8]| {
+        let protocols =
+            [subscription, b"{}"].map(|metadata| JoinGroupRequestProtocol { metadata, ..Default::default() });
+        let request = JoinGroupRequest { group_id: group.into(), protocol_type: "other".into(), ..Default::default() };
+        content_of(&JoinGroupRequest { protocols: (&protocols).into(), ..request }, 1)
+    };
+    assert!(gateway.client().survives(&join("g", b"\0\0\0\0\0\x01\0\x01t\0\0\0\0")));
+    assert_eq!(broker.requests_to(ApiKey::JOIN_GROUP), [join("a.g", b"\0\0\0\0\0\x01\0\x03a.t\0\0\0\0")]);
 }

@@ -1,16 +1,15 @@
 //! Messages with very many small elements take no more memory than the pool gives them.
 
-use crate::support::{Broker, Gateway, content_of};
-use crate::{READ_ONLY, TENANT};
+use crate::support::{Broker, Gateway, content_of, framed};
+use crate::{READ_ONLY, SMALL_POOL, TENANT};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::delete_groups::DeleteGroupsRequest;
 use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
+use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::{ApiKey, Encode, Request, Uuid};
-
-/// The least memory that the gateway accepts.
-const SMALL_POOL: &str = "[limits]\nbuffer = 65536\nmemory = 327680";
+use std::io::Write;
 
 /// Checks the peak memory for an exchange of about 2 MB: three times its size, and some for the code that it runs.
 fn assert_bounded(broker: &Broker, settings: &str, request: &impl Request, version: i16) {
@@ -60,15 +59,43 @@ fn narrowing_many_api_versions() {
     assert_bounded(&broker, "", &ApiVersionsRequest::default(), 0);
 }
 
+fn assert_refuses_groups(gateway: &Gateway, count: usize) {
+    let names: Vec<_> = (0..count).map(|index| format!("{index:x}")).collect();
+    let groups: Vec<_> = names.iter().map(|name| name.as_str().into()).collect();
+    let request = DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() };
+    gateway.client().call(&request, 2, |response| {
+        assert!(response.results.iter().map(|result| result.group_id).eq(groups.iter().copied()));
+    });
+}
+
 #[test]
-fn the_pool_pays_for_building_a_refusal() {
+fn a_refusal_takes_only_its_own_size_from_the_pool() {
     let broker = Broker::start();
-    let groups = vec!["".into(); 5000];
-    let request = content_of(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);
-    assert!(Gateway::start(&broker.address, READ_ONLY).client().survives(&request));
     let gateway = Gateway::start(&broker.address, &format!("{READ_ONLY}\n{SMALL_POOL}"));
-    assert!(!gateway.client().survives(&request));
-    gateway.wait_for("raise limits.memory");
+    for count in [1000, 5000, 13_500] {
+        assert_refuses_groups(&gateway, count);
+    }
+    for (count, acks, survives) in [(1900, 1, true), (3000, 0, true), (3000, 1, false)] {
+        let partitions = vec![PartitionProduceData::default(); count];
+        let topics = [TopicProduceData { partition_data: partitions.as_slice().into(), ..Default::default() }];
+        let request = ProduceRequest { acks, topic_data: (&topics).into(), ..Default::default() };
+        assert_eq!(gateway.client().survives(&content_of(&request, 9)), survives, "{count}");
+    }
+    gateway.wait_for("exceeds the listener's memory: raise limits.memory");
+}
+
+#[test]
+fn a_short_refusal_does_not_wait_for_the_pool() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, &format!("{READ_ONLY}\n{SMALL_POOL}"));
+    let (mut stalled, mut request) = (gateway.client(), content_of(&MetadataRequest::default(), 12));
+    assert!(stalled.survives(&request));
+    request.resize(60_000, 0);
+    let frame = framed(&request);
+    stalled.stream.write_all(&frame[..50_000]).unwrap();
+    assert_refuses_groups(&gateway, 1000);
+    stalled.stream.write_all(&frame[50_000..]).unwrap();
+    stalled.receive();
 }
 
 #[test]

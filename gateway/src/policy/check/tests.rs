@@ -1,0 +1,82 @@
+//! Compares `Check` with the library's readers.
+
+use super::*;
+use crate::policy::guard::Request;
+use kafka_view::messages::header::RequestHeader;
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use kafka_view::{ApiKey, Encode, frame};
+use test_support::rng::Rng;
+
+fn allow(_: Option<Entity>, _: Value<'_>) -> Verdict {
+    Ok(Allowed)
+}
+
+/// The requests that Kafka's serializers wrote for the library's tests: each frame's content, and the start of its body.
+fn requests() -> Vec<(Vec<u8>, usize)> {
+    let mut requests = Vec::new();
+    for file in std::fs::read_dir(test_support::project("tests/data/messages")).unwrap() {
+        for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
+            let row: serde_json::Value = serde_json::from_str(line).unwrap();
+            let api = row["message"].as_str().unwrap().strip_suffix("Request").and_then(ApiKey::from_name);
+            let Some(api) = api else { continue };
+            let (version, mut content) = (row["version"].as_i64().unwrap().try_into().unwrap(), Vec::new());
+            let header = RequestHeader { request_api_key: api, request_api_version: version, ..Default::default() };
+            let body = header.append_to(api.request_header_version(version).unwrap(), &mut content).unwrap();
+            content.extend(hex::decode(row["hex"].as_str().unwrap()).unwrap());
+            requests.push((content, body));
+        }
+    }
+    assert!(requests.len() > 500);
+    requests.sort();
+    requests
+}
+
+#[test]
+fn the_last_byte_is_cleared_exactly_if_the_request_decodes() {
+    let mut rng = Rng::new(1);
+    for (valid, body) in requests() {
+        let places: Vec<_> = (body..valid.len()).collect();
+        for round in 0..30 {
+            let mut content = valid.clone();
+            match (round, rng.pick(&places)) {
+                (1..5, Some(&at)) => content.truncate(at),
+                (5.., Some(&at)) => content[at] = *rng.pick(&[0, 1, 2, 3, 9, 0x80, 0xff]).unwrap(),
+                _ => {}
+            }
+            let len = content.len();
+            let mut check = Check::new(&content, PREFIX + len, allow).unwrap();
+            let received = (body..len).step_by(round + 1).chain([len]);
+            let mut results = received.map(|received| check.clear(&content[..received], len));
+            let end = results.find(|result| !matches!(result, Ok(cleared) if *cleared < len)).unwrap();
+            assert_eq!(end.is_ok(), Request::whole(&content).is_ok(), "{}", hex::encode(&content));
+        }
+    }
+}
+
+#[test]
+fn guards_find_every_name_in_the_start_of_a_request() {
+    use Entity::*;
+    let entities =
+        [TopicName, TopicId, GroupId, TopicPattern, TransactionalIdPattern, CoordinatorKey, ConfigResource, BrokerId];
+    for (content, body) in requests() {
+        let mut check = Check::new(&content, PREFIX + content.len(), allow).unwrap();
+        let mut starts = (body..=content.len()).map(|received| &content[..received]);
+        let start = starts.find(|start| check.clear(start, content.len()).is_ok() && !check.expects_names()).unwrap();
+        let [start, whole] = [Request::start(start, &check), Request::whole(&content)].map(Result::unwrap);
+        assert!(start.select(&entities).unwrap().eq(whole.select(&entities).unwrap()), "{}", hex::encode(&content));
+    }
+}
+
+#[test]
+fn a_payload_is_cleared_before_it_arrives() {
+    let partitions = [PartitionProduceData { records: Some([7; 10_000][..].into()), ..Default::default() }; 2];
+    let topics = [TopicProduceData { partition_data: (&partitions).into(), ..Default::default() }; 2];
+    let (request, mut frame) = (ProduceRequest { topic_data: (&topics).into(), ..Default::default() }, Vec::new());
+    frame::append_request(&request, 13, 1, None, &mut frame).unwrap();
+    let (len, payload) = (frame.len(), frame.iter().position(|byte| *byte == 7).unwrap());
+    let mut check = Check::new(&frame[PREFIX..100], len, allow).unwrap();
+    assert_eq!(check.clear(&frame[..100], len), Ok(payload + 10_000));
+    assert!(Request::start(&frame[PREFIX..100], &check).is_err());
+    check.clear(&frame[..21_000], len).unwrap();
+    assert!(Request::start(&frame[PREFIX..21_000], &check).is_ok());
+}
