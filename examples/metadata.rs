@@ -44,9 +44,9 @@ pub fn print_metadata<S: Read + Write<Error: 'static>>(
     let content = io::read_frame(socket, &mut window, FrameKind::Response, MAX_RESPONSE)?;
     let (_, supported) = frame::decode_response::<ApiVersionsRequest>(content, 0)?;
 
-    let topics: Vec<_> = topics.iter().map(|name| MetadataRequestTopic::new(name.as_str())).collect();
+    let topics: Vec<_> = topics.iter().map(|name| MetadataRequestTopic::by_name(name.as_str())).collect();
     let request = if topics.is_empty() { MetadataRequest::all_topics() } else { MetadataRequest::new(&topics[..]) };
-    let version = supported.version_for(&request)?;
+    let version = supported.best_version_for(&request)?;
     let len = frame::encode_request(&request, version, 1, client_id, &mut buf)?;
     io::send(socket, &mut &buf[..len])?;
 

@@ -51,7 +51,7 @@ fn main() -> ExitCode {
 pub fn produce(broker: &str, topic: &str, values: &[String]) -> Result<i64, Box<dyn Error>> {
     // Any broker knows the partitions and their leaders.
     let mut connection = Connection::open(broker)?;
-    let metadata = connection.ask(&MetadataRequest::new(&[MetadataRequestTopic::new(topic)]))?;
+    let metadata = connection.ask(&MetadataRequest::new(&[MetadataRequestTopic::by_name(topic)]))?;
     let found = metadata.topics.iter().next().ok_or("the broker did not answer for the topic")?;
     match found.error_code {
         ErrorCode::NONE => {}

@@ -24,10 +24,16 @@ pub struct BrokerError {
 pub enum ErrorScope {
     /// The whole request.
     Request,
-    /// The group at this position in the `groups` of the response.
-    Group(usize),
-    /// The partition with this index.
-    Partition(i32),
+    /// One group.
+    Group {
+        /// Its position in the `groups` of the response.
+        position: usize,
+    },
+    /// One partition.
+    Partition {
+        /// The partition index.
+        index: i32,
+    },
     /// The lookup of one coordinator.
     Coordinator,
 }
@@ -44,8 +50,8 @@ impl fmt::Display for BrokerError {
         padded(f, &|f| {
             match self.scope {
                 ErrorScope::Request => f.write_str("the request"),
-                ErrorScope::Group(position) => write!(f, "groups[{position}]"),
-                ErrorScope::Partition(index) => write!(f, "partition {index}"),
+                ErrorScope::Group { position } => write!(f, "groups[{position}]"),
+                ErrorScope::Partition { index } => write!(f, "partition {index}"),
                 ErrorScope::Coordinator => f.write_str("the coordinator lookup"),
             }?;
             write!(f, " failed with {}", self.code)

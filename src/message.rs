@@ -152,11 +152,11 @@ pub trait Encode: Write + Sized {
     /// ```
     /// use kafka_view::{Encode, messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup}};
     ///
-    /// let groups = vec![OffsetFetchRequestGroup { group_id: "g".into(), topics: None, ..Default::default() }];
-    /// let request = OffsetFetchRequest { groups: (&groups).into(), ..Default::default() };
+    /// let groups = [OffsetFetchRequestGroup::all_topics("g")];
+    /// let request = OffsetFetchRequest::new(&groups);
     /// let mut out = Vec::new();
     /// assert_eq!(request.append_to(9, &mut out)?, out.len());
-    /// # assert_eq!(out, b"\x02\x02g\0\xff\xff\xff\xff\0\0\0\0");
+    /// # assert_eq!(out, b"\x02\x02g\0\xff\xff\xff\xff\0\0\x01\0");
     /// # Ok::<(), kafka_view::EncodeError>(())
     /// ```
     ///

@@ -7,7 +7,7 @@
 //! | to | use |
 //! |---|---|
 //! | read the acquired records of a response in memory | [`AcquiredReader`] |
-//! | find them in a response that is larger than memory | [`ChunkedAcquired`] |
+//! | find them in a response that is larger than memory | [`ChunkedAcquiredReader`] |
 //! | accept, release, reject or renew them | [`Acknowledgements`] |
 //!
 //! ```
@@ -48,17 +48,17 @@
 //! The broker never delivers a gap again, so an offset is a gap only if intact batches show that it has no record.
 //! Kafka's Java consumer differs: it rejects a corrupt batch, and takes offsets after the last batch for gaps.
 //!
-//! If the [`Acknowledgements`] have no room for such offsets, they come back when their lock expires.
+//! If the [`Acknowledgements`] have no room for such offsets, the broker redelivers them when their lock expires.
 
 mod acknowledgements;
 mod acquired_reader;
 mod batch_cursor;
-mod chunked_acquired;
+mod chunked_acquired_reader;
 mod range_cursor;
 mod share_error;
 
 pub use crate::messages::share_fetch::AcknowledgeType;
 pub use acknowledgements::Acknowledgements;
 pub use acquired_reader::{AcquiredReader, AcquiredRecord};
-pub use chunked_acquired::{AcquiredRange, ChunkedAcquired};
+pub use chunked_acquired_reader::{AcquiredRange, ChunkedAcquiredReader};
 pub use share_error::ShareError;

@@ -5,7 +5,7 @@ use embedded_io_async::{Read, Write};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::{ShareFetchRequest, ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::BatchEvent;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquired, ShareError};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
 use kafka_view::{ApiKey, EncodeError, ReadError, Uuid, Window, frame, io};
 
 /// How many ranges of offsets a partition can acknowledge.
@@ -77,7 +77,7 @@ pub async fn fetch<S: Read + Write>(
     }
     let mut events =
         ChunkedEvents::<ShareFetchResponseView<'_>>::new(preamble.body_len, version).map_err(ReadError::Decode)?;
-    let (mut acquired, mut acks) = (ChunkedAcquired::<RANGES>::new(), Acknowledgements::new());
+    let (mut acquired, mut acks) = (ChunkedAcquiredReader::<RANGES>::new(), Acknowledgements::new());
     let mut result = Ok(());
     loop {
         let next = events.next(window)?;

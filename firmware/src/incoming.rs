@@ -1,7 +1,7 @@
 //! Reads the response to a ShareFetch, which may be larger than memory.
 //!
 //! Only the end of a partition tells which of its records this member has acquired. So each record is printed and judged
-//! as it arrives, and the verdict counts once [`ChunkedAcquired`] confirms it. Nearly all records are accepted, and only
+//! as it arrives, and the verdict counts once [`ChunkedAcquiredReader`] confirms it. Nearly all records are accepted, and only
 //! the exceptions are stored.
 
 use crate::broker::{Broker, Error};
@@ -12,7 +12,7 @@ use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
-use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquired, ShareError};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
 use kafka_view::{ApiKey, ErrorCode, Str};
 
 /// How many ranges of offsets a partition can acknowledge in one request.
@@ -70,7 +70,7 @@ pub struct Response {
 pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [Assigned]) -> Result<Response, Error> {
     let api = ApiKey::SHARE_FETCH;
     let mut response = Response { error_code: ErrorCode::NONE, records: 0, slow: None };
-    let (mut acquired, mut verdicts) = (ChunkedAcquired::<RANGES>::new(), Verdicts::default());
+    let (mut acquired, mut verdicts) = (ChunkedAcquiredReader::<RANGES>::new(), Verdicts::default());
     let mut lock = 0;
     let mut events = broker.receive::<ShareFetchResponseView<'_>>(api)?;
     let size = events.left();

@@ -121,7 +121,7 @@ impl Producer {
 
     /// Asks any broker for the leader of each partition, and for a producer ID if there is none.
     pub fn prepare(&mut self, broker: &mut Broker) -> Result<(), Error> {
-        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::new(self.topic)]))?;
+        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name(self.topic)]))?;
         for topic in response.topics {
             check(ApiKey::METADATA, topic.error_code)?;
             self.topic_id = topic.topic_id;

@@ -8,7 +8,7 @@ use heapless::Vec;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view::messages::share_fetch::{CLOSE_SESSION, FetchPartition, FetchTopic, OPEN_SESSION, ShareFetchRequest};
+use kafka_view::messages::share_fetch::{FINAL_EPOCH, FetchPartition, FetchTopic, INITIAL_EPOCH, ShareFetchRequest};
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
@@ -53,7 +53,7 @@ impl Member {
             partitions: Vec::new(),
             last_heartbeat: Moment::now(),
             heartbeat_interval: 0,
-            session: OPEN_SESSION,
+            session: INITIAL_EPOCH,
             was_slow: false,
         }
     }
@@ -61,7 +61,7 @@ impl Member {
     /// Joins the group, or rejoins it on a new connection. Pending acknowledgements are dropped: when a connection
     /// ends, the broker releases its records.
     pub fn join(&mut self, broker: &mut Broker) -> Result<(), Error> {
-        self.session = OPEN_SESSION;
+        self.session = INITIAL_EPOCH;
         let coordinator = self.find_coordinator(broker)?;
         self.check_leaders(coordinator, broker)?;
         self.heartbeat(broker)?;
@@ -76,7 +76,7 @@ impl Member {
     fn find_coordinator(&self, broker: &mut Broker) -> Result<i32, Error> {
         let api = ApiKey::FIND_COORDINATOR;
         let key = Str::from(self.group);
-        let request = FindCoordinatorRequest::new(CoordinatorType::GROUP, &key, *broker.versions(api).end());
+        let request = FindCoordinatorRequest::single_key(CoordinatorType::GROUP, &key, *broker.versions(api).end());
         loop {
             match broker.call(&request)?.coordinator() {
                 Ok(node) => return Ok(node.node_id),
@@ -90,7 +90,7 @@ impl Member {
     fn check_leaders(&self, coordinator: i32, broker: &mut Broker) -> Result<(), Error> {
         let api = ApiKey::METADATA;
         let port = i32::from(broker.port);
-        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::new(self.topic)]))?;
+        let response = broker.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name(self.topic)]))?;
         if !response.brokers.iter().any(|broker| broker.node_id == coordinator && broker.port == port) {
             return Err(Error::OtherBroker(coordinator));
         }
@@ -120,7 +120,7 @@ impl Member {
                 // The group has removed this member, so it joins again.
                 ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => {
                     say!("rejoins: {code}");
-                    (self.epoch, self.session) = (0, OPEN_SESSION);
+                    (self.epoch, self.session) = (0, INITIAL_EPOCH);
                     self.partitions.clear();
                 }
                 code if code.is_retriable() => broker.idle(200),
@@ -165,14 +165,14 @@ impl Member {
                     }
                 }
             }
-            self.session = OPEN_SESSION; // the first request of a session names all partitions
+            self.session = INITIAL_EPOCH; // the first request of a session names all partitions
         }
         Ok(ErrorCode::NONE)
     }
 
     /// Sends pending acknowledgements, and fetches and processes new records. Returns how many were acquired.
     pub fn fetch(&mut self, broker: &mut Broker, codecs: &mut Decompressor<'_>) -> Result<usize, Error> {
-        if self.session == OPEN_SESSION {
+        if self.session == INITIAL_EPOCH {
             self.partitions.iter_mut().for_each(|partition| partition.acks.clear());
         }
         self.request(self.session, broker)?;
@@ -182,7 +182,7 @@ impl Member {
             // The broker has dropped the session, and with it the acknowledgements.
             ErrorCode::SHARE_SESSION_NOT_FOUND | ErrorCode::INVALID_SHARE_SESSION_EPOCH => {
                 say!("opens a new session: {}", response.error_code);
-                self.session = OPEN_SESSION;
+                self.session = INITIAL_EPOCH;
             }
             code => return Err(Error::Refused(ApiKey::SHARE_FETCH, code)),
         }
@@ -200,19 +200,19 @@ impl Member {
 
     /// Sends the last acknowledgements and closes the session.
     pub fn close(&mut self, broker: &mut Broker, codecs: &mut Decompressor<'_>) -> Result<(), Error> {
-        self.request(CLOSE_SESSION, broker)?;
+        self.request(FINAL_EPOCH, broker)?;
         incoming::read(broker, codecs, &mut self.partitions).map(|_| ())
     }
 
     /// Sends a ShareFetch with all pending acknowledgements. A request that opens a session names all partitions, and
     /// others only those that have acknowledgements.
     fn request(&self, session: i32, broker: &mut Broker) -> Result<(), Error> {
-        let named = self.partitions.iter().filter(|partition| session == OPEN_SESSION || !partition.acks.is_empty());
+        let named = self.partitions.iter().filter(|partition| session == INITIAL_EPOCH || !partition.acks.is_empty());
         let partitions: Vec<_, PARTITIONS> =
             named.map(|partition| FetchPartition::new(partition.index, &partition.acks)).collect();
         let topic = (!partitions.is_empty()).then(|| FetchTopic::new(self.topic_id, &partitions[..]));
         broker.send(&ShareFetchRequest {
-            max_wait_ms: if session == CLOSE_SESSION { 0 } else { MAX_WAIT },
+            max_wait_ms: if session == FINAL_EPOCH { 0 } else { MAX_WAIT },
             max_bytes: MAX_BYTES,
             max_records: MAX_RECORDS,
             batch_size: MAX_RECORDS,

@@ -74,7 +74,7 @@ type Halt = window::Halt<ReadError>;
 /// ```
 ///
 /// This prints every record in the response. A share consumer passes the events to a
-/// [`ChunkedAcquired`](crate::share::ChunkedAcquired), which finds the ones that it may process.
+/// [`ChunkedAcquiredReader`](crate::share::ChunkedAcquiredReader), which finds the ones that it may process.
 ///
 /// # Events
 ///

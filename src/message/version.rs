@@ -1,4 +1,4 @@
-//! What choosing the version of a request needs.
+//! Chooses the version of a request.
 
 use crate::error::EncodeError;
 use crate::wire::{Str, Uuid};
@@ -13,7 +13,7 @@ pub enum VersionError {
     /// The broker and this crate have no version of the API in common.
     Unsupported,
     /// Every common version needs a name or an ID that one of the topics lacks.
-    TopicLost,
+    MissingTopicNameOrId,
     /// No version that keeps the topics can hold the request. This is the error of the highest one.
     Encode(EncodeError),
 }
@@ -22,7 +22,7 @@ impl fmt::Display for VersionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             VersionError::Unsupported => f.pad("no version in common with the broker"),
-            VersionError::TopicLost => f.pad("a topic lacks the name or ID that the broker's versions need"),
+            VersionError::MissingTopicNameOrId => f.pad("a topic lacks the name or ID that the broker's versions need"),
             VersionError::Encode(error) => error.fmt(f),
         }
     }
@@ -34,7 +34,8 @@ impl core::error::Error for VersionError {
     }
 }
 
-/// Returns the highest version in both ranges for which `attempt` succeeds. It returns `None` if a topic would be lost.
+/// Returns the highest version in both ranges for which `attempt` succeeds. `attempt` returns `None` if a topic would
+/// be lost.
 ///
 /// This is not generic, so that all requests share one copy in flash.
 #[inline(never)]
@@ -44,11 +45,11 @@ pub(super) fn highest(
     attempt: &dyn Fn(i16) -> Option<Result<usize, EncodeError>>,
 ) -> Result<i16, VersionError> {
     let common = *known.start().max(supported.start())..=*known.end().min(supported.end());
-    let mut failure = if common.is_empty() { VersionError::Unsupported } else { VersionError::TopicLost };
+    let mut failure = if common.is_empty() { VersionError::Unsupported } else { VersionError::MissingTopicNameOrId };
     for version in common.rev() {
         match (attempt(version), failure) {
             (Some(Ok(_)), _) => return Ok(version),
-            (Some(Err(error)), VersionError::TopicLost) => failure = VersionError::Encode(error),
+            (Some(Err(error)), VersionError::MissingTopicNameOrId) => failure = VersionError::Encode(error),
             _ => {}
         }
     }

@@ -193,13 +193,13 @@ impl<'a> ApiVersionsResponseView<'a> {
     ///
     /// # Errors
     /// Why no version fits. [`Unsupported`](VersionError::Unsupported) if the broker lacks the API.
-    pub fn version_for<R: Request>(&self, request: &R) -> Result<i16, VersionError> {
+    pub fn best_version_for<R: Request>(&self, request: &R) -> Result<i16, VersionError> {
         let api = self.api_keys.iter().find(|api| api.api_key == R::API_KEY).ok_or(VersionError::Unsupported)?;
         request.best_version(api.min_version..=api.max_version)
     }
 
     /// Returns the highest version of an API that both the broker and this crate support. That version may drop topic
-    /// names, so use [`version_for`](Self::version_for) to send a request.
+    /// names, so use [`best_version_for`](Self::best_version_for) to send a request.
     ///
     /// Returns `None` if they have no version in common, or if either does not know the API.
     ///

@@ -50,7 +50,7 @@ impl<'a> DeleteTopicsRequest<'a> {
     ///
     /// The default timeout is 0, which leaves the broker no time to finish.
     #[must_use]
-    pub fn new(names: impl Into<Items<'a, Str<'a>>>) -> Self {
+    pub fn by_name(names: impl Into<Items<'a, Str<'a>>>) -> Self {
         Self { topic_names: names.into(), timeout_ms: 30_000, ..Default::default() }
     }
 

@@ -68,8 +68,10 @@ impl CoordinatorType {
 
 impl<'a> FindCoordinatorRequest<'a> {
     /// Looks up one key, in the field that `version` has for it.
+    ///
+    /// Take `version` from [`common_version`](super::api_versions::ApiVersionsResponseView::common_version).
     #[must_use]
-    pub fn new(key_type: CoordinatorType, key: &'a Str<'a>, version: i16) -> Self {
+    pub fn single_key(key_type: CoordinatorType, key: &'a Str<'a>, version: i16) -> Self {
         let request = Self { key_type: key_type.0, ..Default::default() };
         match version {
             ..=3 => Self { key: *key, ..request },

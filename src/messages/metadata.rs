@@ -116,7 +116,7 @@ impl<'a> MetadataRequest<'a> {
 impl<'a> MetadataRequestTopic<'a> {
     /// The topic with this name.
     #[must_use]
-    pub fn new(name: impl Into<Str<'a>>) -> Self {
+    pub fn by_name(name: impl Into<Str<'a>>) -> Self {
         Self { name: Some(name.into()), ..Default::default() }
     }
 }

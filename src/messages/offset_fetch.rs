@@ -126,15 +126,10 @@ impl<'a> OffsetFetchRequest<'a> {
     #[must_use]
     pub fn single_group(
         group_id: impl Into<Str<'a>>,
-        topics: Option<&'a [OffsetFetchRequestTopic<'a>]>,
+        topics: Option<Items<'a, OffsetFetchRequestTopic<'a>, OffsetFetchRequestTopicView<'a>>>,
         version: i16,
     ) -> Self {
-        Self {
-            group_id: group_id.into(),
-            topics: topics.map(Items::from),
-            require_stable: version >= 7,
-            ..Default::default()
-        }
+        Self { group_id: group_id.into(), topics, require_stable: version >= 7, ..Default::default() }
     }
 
     fn identified_in(&self, version: i16) -> bool {
@@ -183,7 +178,7 @@ impl<'a> OffsetFetchResponseView<'a> {
                     move |partition| CommittedOffset::new(Some(group.group_id), topic.name, topic.topic_id, &partition);
                 topic.partitions.iter().map(offset)
             });
-            unless_failed(ErrorScope::Group(position).check(group.error_code), offsets)
+            unless_failed(ErrorScope::Group { position }.check(group.error_code), offsets)
         });
         unless_failed(ErrorScope::Request.check(self.error_code), single).chain(batched)
     }
@@ -218,7 +213,7 @@ impl<'a> CommittedOffset<'a> {
         partition: &OffsetFetchResponsePartitionsView<'a>,
     ) -> Self {
         let (offset, epoch) = (partition.committed_offset, partition.committed_leader_epoch);
-        let status = ErrorScope::Partition(partition.partition_index).check(partition.error_code);
+        let status = ErrorScope::Partition { index: partition.partition_index }.check(partition.error_code);
         CommittedOffset {
             group_id,
             topic_name: (!name.is_empty()).then_some(name),

@@ -135,14 +135,21 @@ shared! {
 }
 
 /// The `share_session_epoch` that opens a session. Such a request cannot acknowledge records.
-pub const OPEN_SESSION: i32 = 0;
+pub const INITIAL_EPOCH: i32 = 0;
 /// The `share_session_epoch` that closes a session, and releases the records that the member still holds.
-pub const CLOSE_SESSION: i32 = -1;
+pub const FINAL_EPOCH: i32 = -1;
 
-/// The `share_acquire_mode` in which the broker may exceed `max_records` to finish a batch.
-pub const BATCH_OPTIMIZED: i8 = 0;
-/// The `share_acquire_mode` in which `max_records` is strict. Versions below 2 ignore it.
-pub const RECORD_LIMIT: i8 = 1;
+/// A value of `share_acquire_mode`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub struct ShareAcquireMode(pub i8);
+
+impl ShareAcquireMode {
+    /// The broker may exceed `max_records` to finish a batch.
+    pub const BATCH_OPTIMIZED: Self = Self(0);
+    /// `max_records` is strict. Versions below 2 ignore this mode.
+    pub const RECORD_LIMIT: Self = Self(1);
+}
 
 impl<'a> ShareFetchRequest<'a> {
     /// A request that waits up to 500 ms for a record, and asks for 500 records in at most 50 MiB. Needs version 1.

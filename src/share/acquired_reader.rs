@@ -21,7 +21,7 @@ impl<'a> PartitionDataView<'a> {
     /// # Errors
     /// The partition's `error_code`. Check `acknowledge_error_code` separately: it concerns earlier records.
     pub fn acquired<'w>(&self, decompressor: &'a mut Decompressor<'w>) -> Result<AcquiredReader<'a, 'w>, BrokerError> {
-        ErrorScope::Partition(self.partition_index).check(self.error_code)?;
+        ErrorScope::Partition { index: self.partition_index }.check(self.error_code)?;
         Ok(AcquiredReader {
             ranges: self.acquired_records.iter(),
             range: RangeCursor::new(),

@@ -81,7 +81,8 @@ fn a_failed_request_or_group_hides_only_its_own_partitions() {
     for version in OffsetFetchResponse::SCHEMA.versions().skip(2) {
         let mut found = offsets(version, ErrorCode::NOT_COORDINATOR).committed_offsets();
         let error = found.next().unwrap().unwrap_err();
-        let (scope, others) = if version >= 8 { (ErrorScope::Group(0), 3) } else { (ErrorScope::Request, 0) };
+        let (scope, others) =
+            if version >= 8 { (ErrorScope::Group { position: 0 }, 3) } else { (ErrorScope::Request, 0) };
         assert_eq!((error.code, error.scope), (ErrorCode::NOT_COORDINATOR, scope));
         assert!(found.map(|other| other.unwrap().group_id).eq(vec![Some("h".into()); others]));
     }
@@ -91,7 +92,7 @@ fn a_failed_request_or_group_hides_only_its_own_partitions() {
 fn a_failed_lookup_is_never_node_0() {
     let (key, host) = (Str::from("g"), Str::from("kafka"));
     for version in FindCoordinatorResponse::SCHEMA.versions() {
-        let request = FindCoordinatorRequest::new(CoordinatorType::GROUP, &key, version);
+        let request = FindCoordinatorRequest::single_key(CoordinatorType::GROUP, &key, version);
         assert_eq!(request.best_version(0..=version), Ok(version));
         for error_code in [ErrorCode::NONE, ErrorCode::GROUP_AUTHORIZATION_FAILED] {
             let found = [Coordinator { key, error_code, node_id: 3, host, port: 9, ..Default::default() }; 2];
@@ -151,12 +152,12 @@ fn the_best_version_keeps_the_topic() {
         let topics = [alter_partition::RequestTopicData { topic_name: name, topic_id, ..Default::default() }];
         assert_keeps_topic(&alter_partition::AlterPartitionRequest { topics: (&topics).into(), ..Default::default() });
     }
-    assert_keeps_topic(&delete_topics::DeleteTopicsRequest::new(&[Str::from("orders")]));
-    assert_keeps_topic(&MetadataRequest::new(&[MetadataRequestTopic::new("orders")]));
+    assert_keeps_topic(&delete_topics::DeleteTopicsRequest::by_name(&[Str::from("orders")]));
+    assert_keeps_topic(&MetadataRequest::new(&[MetadataRequestTopic::by_name("orders")]));
     let by_id = [MetadataRequestTopic { topic_id: ID, ..Default::default() }];
     assert_eq!(
         [11, 12].map(|max| MetadataRequest::new(&by_id).best_version(0..=max)),
-        [Err(VersionError::TopicLost), Ok(12)]
+        [Err(VersionError::MissingTopicNameOrId), Ok(12)]
     );
     assert_eq!(OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("g")]).best_version(ANY), Ok(9));
 }
@@ -189,11 +190,11 @@ fn the_error_says_why_no_version_fits() {
         TopicProduceData { name: "t".into(), ..Default::default() },
         TopicProduceData { topic_id: ID, ..Default::default() },
     ];
-    assert_eq!(broker.version_for(&ProduceRequest::new(&mixed[..1])), Ok(12));
-    assert_eq!(broker.version_for(&ProduceRequest::new(&mixed)), Err(VersionError::TopicLost));
-    assert_eq!(broker.version_for(&MetadataRequest::all_topics()), Err(VersionError::Unsupported));
-    assert_eq!(broker.version_for(&FetchRequest::default()), Err(VersionError::Unsupported));
-    let result = broker.version_for(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("g")]));
+    assert_eq!(broker.best_version_for(&ProduceRequest::new(&mixed[..1])), Ok(12));
+    assert_eq!(broker.best_version_for(&ProduceRequest::new(&mixed)), Err(VersionError::MissingTopicNameOrId));
+    assert_eq!(broker.best_version_for(&MetadataRequest::all_topics()), Err(VersionError::Unsupported));
+    assert_eq!(broker.best_version_for(&FetchRequest::default()), Err(VersionError::Unsupported));
+    let result = broker.best_version_for(&OffsetFetchRequest::new(&[OffsetFetchRequestGroup::all_topics("g")]));
     let Err(VersionError::Encode(error)) = result else { panic!("{result:?}") };
     assert_eq!(OffsetFetchRequest::NAMES.field(error.field), Some(("OffsetFetchRequest", "Groups")));
 }

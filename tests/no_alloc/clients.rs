@@ -6,7 +6,7 @@ use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{Decode, Request, Str, Uuid, Window};
 use std::fmt::Debug;
 use std::hint::black_box;
@@ -42,7 +42,7 @@ fn acquired_records_do_not_allocate() {
 
             let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), version).unwrap();
             let (mut window, mut peer) = (Window::new(&mut window), Peer::new(&body, Chunks::Of(9)));
-            let (mut acquired, mut count) = (ChunkedAcquired::<16>::new(), 0);
+            let (mut acquired, mut count) = (ChunkedAcquiredReader::<16>::new(), 0);
             loop {
                 match events.next_with(&mut window, &mut decompressor).unwrap() {
                     Next::More => peer.send(&mut window),
@@ -95,7 +95,7 @@ fn offsets_coordinators_and_versions_do_not_allocate() {
             }
             "ApiVersionsResponse" => {
                 let response = api_versions::ApiVersionsResponseView::decode(&body, version).unwrap();
-                show(response.version_for(&produce::ProduceRequest::default()));
+                show(response.best_version_for(&produce::ProduceRequest::default()));
                 counts[2] += 1;
             }
             _ => {}
@@ -114,7 +114,7 @@ fn constructors_do_not_allocate() {
             name, 2,
         )]));
         send(delete_records::DeleteRecordsRequest::new(&[]));
-        send(delete_topics::DeleteTopicsRequest::new(&[name]));
+        send(delete_topics::DeleteTopicsRequest::by_name(&[name]));
         send(describe_acls::DescribeAclsRequest::all());
         send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
         send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
@@ -122,12 +122,16 @@ fn constructors_do_not_allocate() {
         send(elect_leaders::ElectLeadersRequest::all_partitions());
         send(fetch::FetchRequest::new(level, &[]));
         show(fetch::FetchPartition::new(0, 0));
-        send(find_coordinator::FindCoordinatorRequest::new(find_coordinator::CoordinatorType::GROUP, &name, version));
+        send(find_coordinator::FindCoordinatorRequest::single_key(
+            find_coordinator::CoordinatorType::GROUP,
+            &name,
+            version,
+        ));
         send(init_producer_id::InitProducerIdRequest::idempotent());
         send(init_producer_id::InitProducerIdRequest::transactional(name));
         send(list_offsets::ListOffsetsRequest::new(level, &[]));
         show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
-        send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::new(name)]));
+        send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::by_name(name)]));
         send(metadata::MetadataRequest::all_topics());
         send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
         send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));

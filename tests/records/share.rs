@@ -14,7 +14,7 @@ use kafka_view::messages::share_fetch::{
     ShareFetchResponse, ShareFetchResponseEvent as Event, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquired, ShareError};
+use kafka_view::share::{AcknowledgeType as Type, Acknowledgements, ChunkedAcquiredReader, ShareError};
 use kafka_view::{Decode, Encode, ErrorCode, Request, Uuid, Window};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -86,7 +86,7 @@ impl Chunked {
         let (mut window, mut memory) = (vec![0; self.window], vec![0; self.memory.unwrap_or(0)]);
         let (mut window, mut decompressor) = (Window::new(&mut window), Decompressor::new(&mut memory, 1 << 24));
         let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), self.version).unwrap();
-        let (mut acquired, mut acks) = (ChunkedAcquired::<N>::new(), Acknowledgements::<N>::new());
+        let (mut acquired, mut acks) = (ChunkedAcquiredReader::<N>::new(), Acknowledgements::<N>::new());
         let (mut peer, mut candidates, mut outcome) =
             (Peer::new(body, self.chunks), BTreeMap::new(), Outcome::default());
         loop {

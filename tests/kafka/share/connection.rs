@@ -28,7 +28,7 @@ impl Connection {
     }
 
     pub fn call<R: Request>(&mut self, request: &R) -> R::Response<'static> {
-        self.call_in(self.versions.version_for(request).unwrap(), request)
+        self.call_in(self.versions.best_version_for(request).unwrap(), request)
     }
 
     pub fn call_in<R: Request>(&mut self, version: i16, request: &R) -> R::Response<'static> {
@@ -45,14 +45,15 @@ impl Connection {
 
     pub fn topic_id(&mut self, name: &str) -> Uuid {
         eventually("the topic exists", || {
-            let topic = self.call(&MetadataRequest::new(&[MetadataRequestTopic::new(name)])).topics.iter().next()?;
+            let topic =
+                self.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name(name)])).topics.iter().next()?;
             topic.error_code.is_ok().then_some(topic.topic_id)
         })
     }
 
     pub fn await_coordinator(&mut self, key_type: CoordinatorType, key: &str) {
         eventually("there is a coordinator", || {
-            self.call(&FindCoordinatorRequest::new(key_type, &key.into(), 4)).coordinator().ok()
+            self.call(&FindCoordinatorRequest::single_key(key_type, &key.into(), 4)).coordinator().ok()
         });
     }
 }

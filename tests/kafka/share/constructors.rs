@@ -106,11 +106,12 @@ fn coordinators_and_offsets_are_found_in_every_version() {
     broker.await_coordinator(CoordinatorType::GROUP, "constructors-offsets");
     let name = Str::from("constructors-offsets");
     for version in 0..=6 {
-        let response = broker.call_in(version, &FindCoordinatorRequest::new(CoordinatorType::GROUP, &name, version));
+        let response =
+            broker.call_in(version, &FindCoordinatorRequest::single_key(CoordinatorType::GROUP, &name, version));
         let node = response.coordinator().unwrap();
         assert_eq!(format!("{}:{}", node.host, node.port), crate::support::java::broker());
     }
-    let failed = broker.call(&FindCoordinatorRequest::new(CoordinatorType::SHARE, &name, 6));
+    let failed = broker.call(&FindCoordinatorRequest::single_key(CoordinatorType::SHARE, &name, 6));
     assert_eq!(
         (failed.error_code, failed.coordinator().unwrap_err().code),
         (ErrorCode::NONE, ErrorCode::INVALID_REQUEST)
@@ -129,7 +130,7 @@ fn coordinators_and_offsets_are_found_in_every_version() {
     let groups = [OffsetFetchRequestGroup::new(name, &topics)];
     for version in 1..=10 {
         let request = match version {
-            ..=7 => OffsetFetchRequest::single_group(name, Some(&old_topics), version),
+            ..=7 => OffsetFetchRequest::single_group(name, Some((&old_topics).into()), version),
             _ => OffsetFetchRequest::new(&groups),
         };
         let offsets: Vec<_> =
@@ -181,6 +182,6 @@ fn topics_grow_shrink_and_go() {
     let topics = [DeleteRecordsTopic { name, partitions: (&partitions).into(), ..Default::default() }];
     let response = broker.call(&DeleteRecordsRequest::new(&topics));
     assert!(response.topics.iter().flat_map(|topic| topic.partitions).map(|result| result.low_watermark).eq([1]));
-    let response = broker.call(&DeleteTopicsRequest::new(&[name]));
+    let response = broker.call(&DeleteTopicsRequest::by_name(&[name]));
     assert!(response.responses.iter().map(|result| result.error_code).eq([ErrorCode::NONE]));
 }

@@ -14,7 +14,7 @@ use kafka_view::messages::incremental_alter_configs::{
 };
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 use kafka_view::messages::share_fetch::{
-    CLOSE_SESSION, FetchPartition, FetchTopic, OPEN_SESSION, RECORD_LIMIT, ShareFetchRequest,
+    FINAL_EPOCH, FetchPartition, FetchTopic, INITIAL_EPOCH, ShareAcquireMode, ShareFetchRequest,
 };
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::share::{AcknowledgeType as Type, Acknowledgements};
@@ -30,7 +30,8 @@ fn share_groups_consume_every_kind_of_log() {
     let all: Vec<_> = (0..25).collect();
     let uncommitted: Vec<_> = (0..20).filter(|offset| offset % 4 != 3).collect();
     let join = |group, topic| Member::<16>::join(group, topic, "read_uncommitted");
-    let limited: Tune = |request| (request.share_acquire_mode, request.max_records) = (RECORD_LIMIT, 7);
+    let limited: Tune =
+        |request| (request.share_acquire_mode, request.max_records) = (ShareAcquireMode::RECORD_LIMIT.0, 7);
     let rows = [
         Member { version: 1, ..join("codecs", "share-codecs") }.consume(&all, 25),
         Member { tune: limited, ..join("record-limit", "share-codecs") }.consume(&all, 25),
@@ -120,7 +121,7 @@ impl<const N: usize> Member<N> {
             topic_id,
             version: 2,
             tune: |_| (),
-            session: OPEN_SESSION,
+            session: INITIAL_EPOCH,
             acks: Acknowledgements::new(),
             rows: Vec::new(),
         }
@@ -139,7 +140,7 @@ impl<const N: usize> Member<N> {
             (state.start_offset == end || state.lag == 0).then_some(())
         });
         assert_eq!(offsets, expected, "{}", self.group);
-        self.session = CLOSE_SESSION;
+        self.session = FINAL_EPOCH;
         self.acknowledge();
         self.rows
     }

@@ -329,7 +329,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
     use kafka_view::messages::share_fetch::{
         AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
     };
-    use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired, ShareError};
+    use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareError};
 
     let [mut found, mut offsets, mut fetched] = [const { Vec::new() }; 3];
     FindCoordinatorResponse { host: text, ..Default::default() }.append_to(1, &mut found).unwrap();
@@ -354,7 +354,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
     let mut window = Window::new(&mut memory);
     window.filled(len);
     let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(len, 1).unwrap();
-    let mut chunked = ChunkedAcquired::<16>::new();
+    let mut chunked = ChunkedAcquiredReader::<16>::new();
     let range = (0..len).find_map(|_| {
         chunked.observe(&events.next_with(&mut window, &mut decompressor).unwrap()).unwrap();
         chunked.next_range(&mut acks)
@@ -366,7 +366,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
         CoordinatorNode: FindCoordinatorResponseView::decode(&found, 1).unwrap().coordinator().unwrap();
         CoordinatorType: CoordinatorType(i8::MIN);
         IsolationLevel: IsolationLevel(i8::MIN);
-        VersionError: VersionError::TopicLost;
+        VersionError: VersionError::MissingTopicNameOrId;
         CommittedOffset: committed;
         BrokerError: error;
         ErrorScope: error.scope;
@@ -376,7 +376,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
         AcquiredReader: reader;
         Acknowledgements: acks;
         AcquiredRange: range.unwrap();
-        ChunkedAcquired: chunked;
+        ChunkedAcquiredReader: chunked;
     }
     .into()
 }

@@ -9,7 +9,7 @@ use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::messages::*;
-use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{Decode, Request, Str, Uuid, Window};
 
 pub fn run() {
@@ -40,7 +40,7 @@ fn acquired() {
 
 fn acquired_in_chunks() {
     let Ok(mut events) = ChunkedEvents::<ShareFetchResponseView<'_>>::new(black_box(0), number()) else { return };
-    let (mut memory, mut acquired) = ([0; 64], ChunkedAcquired::<4>::new());
+    let (mut memory, mut acquired) = ([0; 64], ChunkedAcquiredReader::<4>::new());
     let mut window = Window::new(&mut memory);
     let next = events.next(black_box(&mut window)).unwrap_or(Next::End);
     report(black_box(&mut acquired).observe(black_box(&next)));
@@ -78,7 +78,7 @@ fn responses() {
         response.results().for_each(output);
     }
     if let Ok(response) = api_versions::ApiVersionsResponseView::decode(input(), number()) {
-        report(response.version_for(&black_box(produce::ProduceRequest::default())));
+        report(response.best_version_for(&black_box(produce::ProduceRequest::default())));
     }
 }
 
@@ -91,7 +91,7 @@ fn requests(name: Str<'_>, version: i16) {
     send(api_versions::ApiVersionsRequest::new(name, name));
     send(create_partitions::CreatePartitionsRequest::new(&[create_partitions::CreatePartitionsTopic::new(name, 2)]));
     send(delete_records::DeleteRecordsRequest::new(&[]));
-    send(delete_topics::DeleteTopicsRequest::new(&[name]));
+    send(delete_topics::DeleteTopicsRequest::by_name(&[name]));
     send(describe_acls::DescribeAclsRequest::all());
     send(describe_delegation_token::DescribeDelegationTokenRequest::all_owners());
     send(describe_log_dirs::DescribeLogDirsRequest::all_topics());
@@ -99,12 +99,16 @@ fn requests(name: Str<'_>, version: i16) {
     send(elect_leaders::ElectLeadersRequest::all_partitions());
     send(fetch::FetchRequest::new(level, &[]));
     show(fetch::FetchPartition::new(0, 0));
-    send(find_coordinator::FindCoordinatorRequest::new(find_coordinator::CoordinatorType::GROUP, &name, version));
+    send(find_coordinator::FindCoordinatorRequest::single_key(
+        find_coordinator::CoordinatorType::GROUP,
+        &name,
+        version,
+    ));
     send(init_producer_id::InitProducerIdRequest::idempotent());
     send(init_producer_id::InitProducerIdRequest::transactional(name));
     send(list_offsets::ListOffsetsRequest::new(level, &[]));
     show(list_offsets::ListOffsetsPartition::new(0, list_offsets::LATEST));
-    send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::new(name)]));
+    send(metadata::MetadataRequest::new(&[metadata::MetadataRequestTopic::by_name(name)]));
     send(metadata::MetadataRequest::all_topics());
     send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::new(name, &[])]));
     send(offset_fetch::OffsetFetchRequest::new(&[offset_fetch::OffsetFetchRequestGroup::all_topics(name)]));

@@ -24,7 +24,7 @@ use core::ops::RangeInclusive;
 /// ```
 /// use kafka_view::events::{ChunkedEvents, Next};
 /// use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
-/// use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquired};
+/// use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
 /// use kafka_view::{Window, records::BatchEvent};
 /// # use std::{collections::BTreeMap, io::Read};
 ///
@@ -34,7 +34,7 @@ use core::ops::RangeInclusive;
 /// let mut memory = [0; 128];
 /// let mut window = Window::new(&mut memory);
 /// let mut events = ChunkedEvents::<ShareFetchResponseView>::new(body_len, 1)?;
-/// let (mut acquired, mut acks) = (ChunkedAcquired::<16>::new(), Acknowledgements::<16>::new());
+/// let (mut acquired, mut acks) = (ChunkedAcquiredReader::<16>::new(), Acknowledgements::<16>::new());
 /// let mut timestamps = BTreeMap::new();
 /// loop {
 ///     let next = events.next(&mut window)?;
@@ -71,7 +71,7 @@ use core::ops::RangeInclusive;
 ///
 /// Records that you make the events skip are released. So are compressed messages of magic 0 and 1, with an error: only
 /// an [`AcquiredReader`](super::AcquiredReader) reads those.
-pub struct ChunkedAcquired<const N: usize> {
+pub struct ChunkedAcquiredReader<const N: usize> {
     topic_id: Uuid,
     partition_index: i32,
     /// Candidates as `ACCEPT`, and offsets without a record as `GAP`. Nothing is known about other offsets.
@@ -108,12 +108,12 @@ impl Batch {
     }
 }
 
-impl<const N: usize> ChunkedAcquired<N> {
+impl<const N: usize> ChunkedAcquiredReader<N> {
     /// Starts a response.
     #[must_use]
     pub const fn new() -> Self {
         const { assert!(N > 0, "confirming records takes room for at least one run") };
-        ChunkedAcquired {
+        ChunkedAcquiredReader {
             topic_id: Uuid::ZERO,
             partition_index: -1,
             runs: Acknowledgements::new(),
@@ -155,8 +155,8 @@ impl<const N: usize> ChunkedAcquired<N> {
             }
             Next::Event(Event::PartitionData(partition)) => {
                 if let (Some(partition_index), Some(code)) = (partition.partition_index(), partition.error_code()) {
-                    *self = ChunkedAcquired { topic_id: self.topic_id, partition_index, ..Self::new() };
-                    ErrorScope::Partition(partition_index).check(code)?;
+                    *self = ChunkedAcquiredReader { topic_id: self.topic_id, partition_index, ..Self::new() };
+                    ErrorScope::Partition { index: partition_index }.check(code)?;
                 }
             }
             Next::Event(Event::AcquiredRecords(range)) => {
@@ -262,13 +262,13 @@ impl<const N: usize> ChunkedAcquired<N> {
     }
 }
 
-impl<const N: usize> Default for ChunkedAcquired<N> {
+impl<const N: usize> Default for ChunkedAcquiredReader<N> {
     fn default() -> Self {
         Self::new()
     }
 }
 
-show!([const N: usize] ChunkedAcquired<N>, |acquired| { topic_id, partition_index, seen, verified });
+show!([const N: usize] ChunkedAcquiredReader<N>, |acquired| { topic_id, partition_index, seen, verified });
 
 /// Offsets that the member has acquired, and whose records arrived intact.
 #[derive(Clone, Copy, PartialEq, Eq)]
