@@ -7,7 +7,7 @@
 //! ```text
 //! message! {
 //!     /// What the message is for.
-//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker [; topics METHOD] {
+//!     request NAME, VIEW, EVENT: key 78, versions 0..=2, flexible 0.., listeners broker [; topics METHOD] [; since METHOD] {
 //!         /// What the field means.
 //!         KafkaName rust_name: TYPE [nullable[(VERSIONS)]] [@(VERSIONS)] [= DEFAULT]
 //!             [, has_records] [, ignorable] [, map_key] [, entity(NAME)] [, our_entity(NAME)];
@@ -24,6 +24,8 @@
 //!   pair ([`Request`]).
 //! - `topics` is for a request that drops topic names or IDs in some versions. The method says whether a version still
 //!   identifies every topic of a value, for [`Request::best_version`].
+//! - `since` is for a request with values that older versions encode but do not understand. The method returns the first
+//!   version that understands them all.
 //! - `flexible none` is a message without flexible versions.
 //! - VERSIONS are `1..`, `..=7` or `2..=7`. A field without them is in all versions of the message.
 //! - A TYPE is one of Kafka's: `bool`, `int8`, `int16`, `int32`, `int64`, `uint16`, `uint32`, `float64`, `uuid`,
@@ -248,7 +250,15 @@ pub trait Request: Encode {
     /// Why no version fits.
     fn best_version(&self, supported: RangeInclusive<i16>) -> Result<i16, VersionError> {
         let attempt = |version| self.keeps_topics(version).then(|| self.encoded_len(version));
-        version::highest(Self::SCHEMA.versions(), supported, &attempt)
+        let version = version::highest(Self::SCHEMA.versions(), supported, &attempt)?;
+        let needed = self.min_version();
+        if version < needed { Err(VersionError::TooOld { needed }) } else { Ok(version) }
+    }
+
+    /// The first version that understands the values in this request.
+    #[doc(hidden)]
+    fn min_version(&self) -> i16 {
+        i16::MIN
     }
 
     /// Whether a version identifies every topic of this request.

@@ -11,14 +11,15 @@
 macro_rules! message {
     ($(#[doc = $about:literal])* $kind:ident $name:ident, $view:ident, $event:ident :
         $(key $key:literal,)? versions $first:literal ..= $last:literal, flexible $flexible:tt $(..)?
-        $(, listeners $($listener:ident)+)? $(; topics $check:ident)? { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
+        $(, listeners $($listener:ident)+)? $(; topics $check:ident)? $(; since $since:ident)?
+        { $($fields:tt)* } $(tagged { $($tagged:tt)* })?
      $( $(#[doc = $sabout:literal])* struct $sname:ident, $sview:ident $(named $kafka:ident)? { $($sfields:tt)* }
         $(tagged { $($stagged:tt)* })? )*
      $( uses $uname:ident, $uview:ident; )*) => {
         message_struct! { [$($about)*] $name, $view { $($fields)* $($($tagged)*)? } }
         $( message_struct! { [$($sabout)*] $sname, $sview $(named $kafka)? { $($sfields)* $($($stagged)*)? } } )*
         message_events! { $event of $name, $view: $( $sname, $sview; )* $( $uname, $uview; )* }
-        message_pair! { $kind $name, $view $(, $key)? $(, $check)? }
+        message_pair! { $kind $name, $view $(, $key)? $(, $check)? $(; $since)? }
 
         const _: () = {
             use $crate::message::{Decode, Encode, MessageStruct, StructId, WithLifetime};
@@ -57,11 +58,12 @@ macro_rules! message {
 
 /// Makes the request and the response of a module a pair.
 macro_rules! message_pair {
-    (request $name:ident, $view:ident, $key:literal $(, $check:ident)?) => {
+    (request $name:ident, $view:ident, $key:literal $(, $check:ident)? $(; $since:ident)?) => {
         impl $crate::message::Request for $name<'_> {
             type Response<'a> = Response<'a>;
             const API_KEY: $crate::ApiKey = $crate::ApiKey($key);
             $( fn keeps_topics(&self, version: i16) -> bool { self.$check(version) } )?
+            $( fn min_version(&self) -> i16 { self.$since() } )?
         }
     };
     (response $name:ident, $view:ident, $key:literal) => {
@@ -353,19 +355,33 @@ macro_rules! part_type {
     ($declared:tt) => { view_type!($declared) };
 }
 macro_rules! part_value {
-    ($e:expr; ([$name:ident, $view:ident] [] $($rest:tt)*)) => { $e.len() };
-    ($e:expr; ([$name:ident, $view:ident] $($rest:tt)*)) => { $e.map(|array| array.len()) };
-    ($e:expr; $declared:tt) => { $e };
+    ($e:expr; ([$name:ident, $view:ident] [] $($rest:tt)*)) => {
+        $e.len()
+    };
+    ($e:expr; ([$name:ident, $view:ident] $($rest:tt)*)) => {
+        $e.map(|array| array.len())
+    };
+    ($e:expr; $declared:tt) => {
+        $e
+    };
 }
 
 // ---- Versions
 
 /// Whether a version is in a range.
 macro_rules! in_versions {
-    ($v:ident) => { true };
-    ($v:ident ($first:literal ..= $last:literal)) => { $v >= $first && $v <= $last };
-    ($v:ident ($first:literal ..)) => { $v >= $first };
-    ($v:ident (..= $last:literal)) => { $v <= $last };
+    ($v:ident) => {
+        true
+    };
+    ($v:ident ($first:literal ..= $last:literal)) => {
+        $v >= $first && $v <= $last
+    };
+    ($v:ident ($first:literal ..)) => {
+        $v >= $first
+    };
+    ($v:ident (..= $last:literal)) => {
+        $v <= $last
+    };
 }
 /// Whether a field may be null in a version.
 macro_rules! allows_null {
@@ -374,28 +390,54 @@ macro_rules! allows_null {
 }
 /// A range as its first and last version.
 macro_rules! bounds {
-    () => { (0, i16::MAX) };
-    (($first:literal ..= $last:literal)) => { ($first, $last) };
-    (($first:literal ..)) => { ($first, i16::MAX) };
-    ((..= $last:literal)) => { (0, $last) };
+    () => {
+        (0, i16::MAX)
+    };
+    (($first:literal ..= $last:literal)) => {
+        ($first, $last)
+    };
+    (($first:literal ..)) => {
+        ($first, i16::MAX)
+    };
+    ((..= $last:literal)) => {
+        (0, $last)
+    };
 }
 
 // ---- The default of a field
 
 /// The default as a value.
 macro_rules! default {
-    (($t:tt [] $versions:tt $tag:tt [])) => { Default::default() };
-    (($t:tt [] $versions:tt $tag:tt [$default:expr])) => { $default };
-    (($t:tt $nullable:tt $versions:tt $tag:tt [])) => { Some(Default::default()) };
-    (($t:tt $nullable:tt $versions:tt $tag:tt [$default:expr])) => { None };
+    (($t:tt [] $versions:tt $tag:tt [])) => {
+        Default::default()
+    };
+    (($t:tt [] $versions:tt $tag:tt [$default:expr])) => {
+        $default
+    };
+    (($t:tt $nullable:tt $versions:tt $tag:tt [])) => {
+        Some(Default::default())
+    };
+    (($t:tt $nullable:tt $versions:tt $tag:tt [$default:expr])) => {
+        None
+    };
 }
 /// Whether a field of a view or of a value holds its default.
 macro_rules! is_default {
-    ($e:expr; (float64 [] $versions:tt $tag:tt [])) => { $e.to_bits() == 0 };
-    ($e:expr; ([$($t:tt)*] [] $versions:tt $tag:tt [])) => { $e.is_empty() };
-    ($e:expr; ([$($t:tt)*] $nullable:tt $versions:tt $tag:tt [])) => { $e.is_some_and(|e| e.is_empty()) };
-    ($e:expr; ($t:tt [nullable $($nv:tt)?] $versions:tt $tag:tt [$default:expr])) => { $e.is_none() };
-    ($e:expr; $declared:tt) => { equal(&$e, &default!($declared)) };
+    ($e:expr; (float64 [] $versions:tt $tag:tt [])) => {
+        $e.to_bits() == 0
+    };
+    ($e:expr; ([$($t:tt)*] [] $versions:tt $tag:tt [])) => {
+        $e.is_empty()
+    };
+    ($e:expr; ([$($t:tt)*] $nullable:tt $versions:tt $tag:tt [])) => {
+        $e.is_some_and(|e| e.is_empty())
+    };
+    ($e:expr; ($t:tt [nullable $($nv:tt)?] $versions:tt $tag:tt [$default:expr])) => {
+        $e.is_none()
+    };
+    ($e:expr; $declared:tt) => {
+        equal(&$e, &default!($declared))
+    };
 }
 
 // ---- Reading
@@ -434,7 +476,14 @@ macro_rules! read_field {
         value
     } };
 }
-macro_rules! not_null { ([] $e:expr) => { $e.unwrap_or_default() }; ($nullable:tt $e:expr) => { $e }; }
+macro_rules! not_null {
+    ([] $e:expr) => {
+        $e.unwrap_or_default()
+    };
+    ($nullable:tt $e:expr) => {
+        $e
+    };
+}
 
 /// Reads the value of a field.
 macro_rules! read_value {
@@ -444,8 +493,12 @@ macro_rules! read_value {
 }
 /// Reads the tag section of a struct. One without known tags needs no closure.
 macro_rules! read_tags {
-    ([] $r:ident $known:expr) => { $r.unknown_tagged() };
-    ($tags:tt $r:ident $known:expr) => { $r.tagged($known) };
+    ([] $r:ident $known:expr) => {
+        $r.unknown_tagged()
+    };
+    ($tags:tt $r:ident $known:expr) => {
+        $r.tagged($known)
+    };
 }
 /// Reads a field into a variable if it has this tag.
 macro_rules! read_tagged_field {
@@ -551,11 +604,21 @@ macro_rules! records_within {
 
 /// A view's field as a value's.
 macro_rules! to_value {
-    ($e:expr; (($name:ident, $view:ident) [] $($rest:tt)*)) => { $e.into() };
-    ($e:expr; (($name:ident, $view:ident) $($rest:tt)*)) => { $e.map($name::from) };
-    ($e:expr; ([$($t:tt)*] [] $($rest:tt)*)) => { $e.into() };
-    ($e:expr; ([$($t:tt)*] $($rest:tt)*)) => { $e.map($crate::Items::from) };
-    ($e:expr; $declared:tt) => { $e };
+    ($e:expr; (($name:ident, $view:ident) [] $($rest:tt)*)) => {
+        $e.into()
+    };
+    ($e:expr; (($name:ident, $view:ident) $($rest:tt)*)) => {
+        $e.map($name::from)
+    };
+    ($e:expr; ([$($t:tt)*] [] $($rest:tt)*)) => {
+        $e.into()
+    };
+    ($e:expr; ([$($t:tt)*] $($rest:tt)*)) => {
+        $e.map($crate::Items::from)
+    };
+    ($e:expr; $declared:tt) => {
+        $e
+    };
 }
 /// Whether a field is shown to a visitor: a tagged one that holds its default is not, as it is not on the wire either.
 macro_rules! is_shown {
@@ -564,15 +627,27 @@ macro_rules! is_shown {
 }
 /// Whether a field is the same in two values. Floats are compared by their bits.
 macro_rules! is_equal {
-    ($a:expr, $b:expr; (float64 $($rest:tt)*)) => { $a.to_bits() == $b.to_bits() };
-    ($a:expr, $b:expr; $declared:tt) => { $a == $b };
+    ($a:expr, $b:expr; (float64 $($rest:tt)*)) => {
+        $a.to_bits() == $b.to_bits()
+    };
+    ($a:expr, $b:expr; $declared:tt) => {
+        $a == $b
+    };
 }
 /// A field as `show!` prints it: not all of its bytes.
 macro_rules! shown {
-    ($e:expr; (bytes [] $($rest:tt)*)) => { $crate::wire::DebugBytes($e) };
-    ($e:expr; (bytes $($rest:tt)*)) => { $e.map($crate::wire::DebugBytes) };
-    ($e:expr; (float64 $($rest:tt)*)) => { $crate::wire::DebugFloat($e) };
-    ($e:expr; $declared:tt) => { $e };
+    ($e:expr; (bytes [] $($rest:tt)*)) => {
+        $crate::wire::DebugBytes($e)
+    };
+    ($e:expr; (bytes $($rest:tt)*)) => {
+        $e.map($crate::wire::DebugBytes)
+    };
+    ($e:expr; (float64 $($rest:tt)*)) => {
+        $crate::wire::DebugFloat($e)
+    };
+    ($e:expr; $declared:tt) => {
+        $e
+    };
 }
 
 // ---- The table
@@ -599,17 +674,54 @@ macro_rules! flags {
     ([$($flag:ident $(($entity:ident))?)*]) => { Flags::NONE $(.$flag($(Entity::$entity)?))* };
 }
 macro_rules! default_value {
-    ($nullable:tt []) => { DefaultValue::Zero };
-    ([] [$default:expr]) => { DefaultValue::Int($default as i64) };
-    ($nullable:tt [$default:expr]) => { DefaultValue::null(stringify!($default)) };
+    ($nullable:tt []) => {
+        DefaultValue::Zero
+    };
+    ([] [$default:expr]) => {
+        DefaultValue::Int($default as i64)
+    };
+    ($nullable:tt [$default:expr]) => {
+        DefaultValue::null(stringify!($default))
+    };
 }
-macro_rules! kafka_name { ($name:ident) => { stringify!($name) }; ($name:ident $kafka:ident) => { stringify!($kafka) }; }
+macro_rules! kafka_name {
+    ($name:ident) => {
+        stringify!($name)
+    };
+    ($name:ident $kafka:ident) => {
+        stringify!($kafka)
+    };
+}
 macro_rules! message_kind {
-    (request) => { $crate::schema::MessageKind::Request }; (response) => { $crate::schema::MessageKind::Response };
-    (header) => { $crate::schema::MessageKind::Header }; (data) => { $crate::schema::MessageKind::Data };
+    (request) => {
+        $crate::schema::MessageKind::Request
+    };
+    (response) => {
+        $crate::schema::MessageKind::Response
+    };
+    (header) => {
+        $crate::schema::MessageKind::Header
+    };
+    (data) => {
+        $crate::schema::MessageKind::Data
+    };
 }
-macro_rules! option { () => { None }; ($e:expr) => { Some($e) }; }
-macro_rules! flexible_from { (none) => { $crate::schema::NEVER_FLEXIBLE }; ($from:literal) => { $from }; }
+macro_rules! option {
+    () => {
+        None
+    };
+    ($e:expr) => {
+        Some($e)
+    };
+}
+macro_rules! flexible_from {
+    (none) => {
+        $crate::schema::NEVER_FLEXIBLE
+    };
+    ($from:literal) => {
+        $from
+    };
+}
 
 // ---- Documentation
 
@@ -627,10 +739,18 @@ macro_rules! facts {
 }
 #[cfg(doc)]
 macro_rules! versions_text {
-    () => { "every version" };
-    (($first:literal ..= $last:literal)) => { concat!("versions ", $first, "-", $last) };
-    (($first:literal ..)) => { concat!("versions ", $first, "+") };
-    ((..= $last:literal)) => { concat!("versions 0-", $last) };
+    () => {
+        "every version"
+    };
+    (($first:literal ..= $last:literal)) => {
+        concat!("versions ", $first, "-", $last)
+    };
+    (($first:literal ..)) => {
+        concat!("versions ", $first, "+")
+    };
+    ((..= $last:literal)) => {
+        concat!("versions 0-", $last)
+    };
 }
 #[cfg(doc)]
 macro_rules! other_versions_text {
@@ -641,7 +761,25 @@ macro_rules! other_versions_text {
 }
 #[cfg(doc)]
 macro_rules! kafka_type {
-    (error_code) => { "int16" }; (api_key) => { "int16" }; (classic_string) => { "string with a 16-bit length" };
-    ([$name:ident, $view:ident]) => { concat!("[]", stringify!($name)) }; ([$t:tt]) => { concat!("[]", kafka_type!($t)) };
-    (($name:ident, $view:ident)) => { stringify!($name) }; ($t:ident) => { stringify!($t) };
+    (error_code) => {
+        "int16"
+    };
+    (api_key) => {
+        "int16"
+    };
+    (classic_string) => {
+        "string with a 16-bit length"
+    };
+    ([$name:ident, $view:ident]) => {
+        concat!("[]", stringify!($name))
+    };
+    ([$t:tt]) => {
+        concat!("[]", kafka_type!($t))
+    };
+    (($name:ident, $view:ident)) => {
+        stringify!($name)
+    };
+    ($t:ident) => {
+        stringify!($t)
+    };
 }

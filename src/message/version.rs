@@ -1,6 +1,7 @@
 //! Chooses the version of a request.
 
 use crate::error::EncodeError;
+use crate::show::padded;
 use crate::wire::{Str, Uuid};
 use core::fmt;
 use core::ops::RangeInclusive;
@@ -14,6 +15,11 @@ pub enum VersionError {
     Unsupported,
     /// Every common version needs a name or an ID that one of the topics lacks.
     MissingTopicNameOrId,
+    /// The request has a value that the common versions do not understand, such as a special timestamp of ListOffsets.
+    TooOld {
+        /// The first version that does.
+        needed: i16,
+    },
     /// No version that keeps the topics can hold the request. This is the error of the highest one.
     Encode(EncodeError),
 }
@@ -23,6 +29,7 @@ impl fmt::Display for VersionError {
         match self {
             VersionError::Unsupported => f.pad("no version in common with the broker"),
             VersionError::MissingTopicNameOrId => f.pad("a topic lacks the name or ID that the broker's versions need"),
+            VersionError::TooOld { needed } => padded(f, &|f| write!(f, "the request needs version {needed} or later")),
             VersionError::Encode(error) => error.fmt(f),
         }
     }

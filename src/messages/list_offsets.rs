@@ -8,7 +8,7 @@ message! {
     ///
     /// Version 0 finds only segment boundaries, and returns several offsets. Later versions return one (KIP-79).
     request ListOffsetsRequest, ListOffsetsRequestView, ListOffsetsRequestEvent:
-        key 2, versions 0..=11, flexible 6.., listeners broker {
+        key 2, versions 0..=11, flexible 6.., listeners broker; since timestamps_known_in {
         /// Broker ID of the follower; -1 for a client, -2 for a debugging client, which any replica answers.
         ReplicaId      replica_id:      int32, entity(brokerId);
         /// 0 read uncommitted, 1 read committed (KIP-98). With 1, the latest offset is the last stable offset,
@@ -103,6 +103,18 @@ impl<'a> ListOffsetsRequest<'a> {
             timeout_ms: 30_000,
             ..Default::default()
         }
+    }
+
+    fn timestamps_known_in(&self) -> i16 {
+        let partitions = self.topics.iter().flat_map(|topic| topic.partitions.iter());
+        let versions = partitions.map(|partition| match partition.timestamp {
+            MAX_TIMESTAMP => 7,
+            EARLIEST_LOCAL => 8,
+            LATEST_TIERED => 9,
+            EARLIEST_PENDING_UPLOAD => 11,
+            _ => 0,
+        });
+        versions.fold(0, i16::max)
     }
 }
 

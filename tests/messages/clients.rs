@@ -210,3 +210,15 @@ fn constructors_replace_the_defaults_that_mislead() {
     assert!(!MetadataRequest::new(&[]).allow_auto_topic_creation);
     assert_eq!(describe_delegation_token::DescribeDelegationTokenRequest::all_owners().owners, None);
 }
+
+#[test]
+fn special_timestamps_need_their_versions() {
+    use list_offsets::{LATEST, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
+    for (timestamp, needed) in [(-3, 7), (-4, 8), (-5, 9), (-6, 11)] {
+        let partitions = [ListOffsetsPartition::new(0, LATEST), ListOffsetsPartition::new(1, timestamp)];
+        let topics = [ListOffsetsTopic { name: "t".into(), partitions: (&partitions).into(), ..Default::default() }];
+        let request = ListOffsetsRequest::new(IsolationLevel::READ_COMMITTED, &topics);
+        let versions = [needed - 1, needed].map(|max| request.best_version(0..=max));
+        assert_eq!(versions, [Err(VersionError::TooOld { needed }), Ok(needed)]);
+    }
+}
