@@ -18,7 +18,7 @@
 //! # let body = &include_bytes!("../examples/data/share-fetch-response.bin")[9..];
 //! # let (member_id, epoch) = ("S2Fma2EtVmlldy1EZXZpYw", 1);
 //! # let send = |_: &ShareAcknowledgeRequest<'_>| ();
-//! let mut memory = [0; 128 << 10];
+//! let mut memory = vec![0; 2 << 20]; // a snappy batch from librdkafka has to fit as a whole
 //! let mut decompressor = Decompressor::new(&mut memory, 16 << 20);
 //! for (topic_id, partition) in ShareFetchResponseView::decode(body, 1)?.partitions()? {
 //!     let mut acks = Acknowledgements::<64>::new();
@@ -43,10 +43,17 @@
 //! |---|---|
 //! | a transaction marker, or removed by compaction | a gap |
 //! | in or next to a batch that is corrupt, or needs another codec or more memory | released |
+//! | in or next to two batches that overlap or go backwards | released |
 //! | after the last whole batch | released |
+//!
+//! Each release uses up one of a record's deliveries, five by default. After the last, the broker archives the record
+//! unprocessed. So stop at an error of [configuration](ShareError::is_configuration), which every delivery would repeat.
 //!
 //! The broker never delivers a gap again, so an offset is a gap only if intact batches show that it has no record.
 //! Kafka's Java consumer differs: it rejects a corrupt batch, and takes offsets after the last batch for gaps.
+//!
+//! No checksum covers the base offset of a batch. If a corrupt one leaves the whole batches of a response in order, it
+//! looks like compaction: the records get wrong offsets, and their true offsets can become gaps.
 //!
 //! If the [`Acknowledgements`] have no room for such offsets, the broker redelivers them when their lock expires.
 

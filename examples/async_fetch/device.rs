@@ -81,7 +81,7 @@ pub async fn fetch<S: Read + Write>(
     let mut result = Ok(());
     loop {
         let next = events.next(window)?;
-        match acquired.observe(&next) {
+        match acquired.observe(&events, &next) {
             Ok(Some(event)) => worker.stage(event),
             Ok(None) => {}
             Err(error) => result = result.and(Err(error)),

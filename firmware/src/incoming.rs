@@ -1,39 +1,35 @@
 //! Reads the response to a ShareFetch, which may be larger than memory.
 //!
 //! Only the end of a partition tells which of its records this member has acquired. So each record is printed and judged
-//! as it arrives, and the verdict counts once [`ChunkedAcquiredReader`] confirms it. Nearly all records are accepted, and only
-//! the exceptions are stored.
+//! as it arrives, and the verdict counts once [`ChunkedAcquiredReader`] confirms it.
 
 use crate::broker::{Broker, Error};
 use crate::console::say;
+use crate::verdicts::{RANGES, Verdicts};
 use core::fmt::Write;
 use heapless::{String, Vec};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::records::{BatchEvent, RecordPart};
-use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ChunkedAcquiredReader, ShareError};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{ApiKey, ErrorCode, Str};
-
-/// How many ranges of offsets a partition can acknowledge in one request.
-const RANGES: usize = 16;
 
 /// How many bytes of a key are printed.
 const KEY: usize = 40;
-
-/// A record that is delivered this often is accepted instead of released. The broker gives up after five deliveries.
-const LAST_DELIVERY: i16 = 4;
 
 /// An assigned partition.
 pub struct Assigned {
     pub index: i32,
     /// Acknowledgements for the next request. Its response, which has their result, replaces them.
     pub acks: Acknowledgements<RANGES>,
+    /// Where [`Verdicts`] last ran out of room.
+    deferred: i64,
 }
 
 impl Assigned {
     pub fn new(index: i32) -> Self {
-        Assigned { index, acks: Acknowledgements::new() }
+        Assigned { index, acks: Acknowledgements::new(), deferred: 0 }
     }
 
     /// Prints the result of the acknowledgements, and drops them. Refused ones are not sent again: the records belong to
@@ -70,16 +66,16 @@ pub struct Response {
 pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [Assigned]) -> Result<Response, Error> {
     let api = ApiKey::SHARE_FETCH;
     let mut response = Response { error_code: ErrorCode::NONE, records: 0, slow: None };
-    let (mut acquired, mut verdicts) = (ChunkedAcquiredReader::<RANGES>::new(), Verdicts::default());
+    let (mut acquired, mut processor) = (ChunkedAcquiredReader::<RANGES>::new(), Processor::default());
     let mut lock = 0;
     let mut events = broker.receive::<ShareFetchResponseView<'_>>(api)?;
     let size = events.left();
     loop {
         let next = events.next_with(&mut broker.window, codecs).map_err(|error| Error::Decode(api, error))?;
-        let candidate = acquired.observe(&next);
+        let candidate = acquired.observe(&events, &next);
         let index = acquired.partition_index();
         match candidate {
-            Ok(Some(event)) => verdicts.read(index, event),
+            Ok(Some(event)) => processor.read(index, event),
             Ok(None) => {}
             Err(error) => say!("error in {index}: {error}"),
         }
@@ -93,7 +89,11 @@ pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [
             (Next::Event(Event::PartitionData(data)), Some(partition)) => {
                 if let Some(code) = data.acknowledge_error_code() {
                     partition.settle(code);
-                    verdicts = Verdicts::default();
+                    (processor.verdicts, processor.slow_record) = (Verdicts::new(partition.deferred), None);
+                }
+                if let Some(offset) = processor.verdicts.deferred.filter(|_| data.is_end()) {
+                    say!("deferred {index} from {offset}: too many ranges for one delivery");
+                    partition.deferred = offset;
                 }
             }
             (Next::Records(Ok(BatchEvent::Begin(batch))), _) => {
@@ -105,12 +105,10 @@ pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [
                     let (first, last) = (range.first_offset, range.last_offset);
                     say!("acquired {index} {first} {last} delivery {}", range.delivery_count);
                     response.records += usize::try_from((last - first).saturating_add(1)).unwrap_or_default();
-                    if verdicts.slow_record.is_some_and(|offset| range.offsets().contains(&offset)) {
+                    if processor.slow_record.is_some_and(|offset| range.offsets().contains(&offset)) {
                         response.slow = u32::try_from(lock).ok();
                     }
-                    if let Err(error) = verdicts.acknowledge(range, &mut partition.acks) {
-                        say!("{error}: locks in {index} {first} {last} will expire");
-                    }
+                    processor.verdicts.acknowledge(range.offsets(), range.delivery_count, &mut partition.acks);
                 }
             }
             _ => {}
@@ -124,11 +122,8 @@ pub fn read(broker: &mut Broker, codecs: &mut Decompressor<'_>, assigned: &mut [
 
 /// What the firmware has made of the records of a partition.
 #[derive(Default)]
-struct Verdicts {
-    /// The records that are not accepted.
-    exceptions: Acknowledgements<RANGES>,
-    /// The first exception that found no room. All records from there on are released.
-    overflow: Option<i64>,
+struct Processor {
+    verdicts: Verdicts,
     /// The offset of a record that takes long to process.
     slow_record: Option<i64>,
     large: LargeRecord,
@@ -164,7 +159,7 @@ impl Value {
     }
 }
 
-impl Verdicts {
+impl Processor {
     /// Takes a record, or a piece of one.
     fn read(&mut self, partition: i32, event: BatchEvent<'_>) {
         match event {
@@ -193,35 +188,14 @@ impl Verdicts {
     /// Prints a record. For the test, the start of its value determines how it is acknowledged.
     fn judge(&mut self, partition: i32, offset: i64, key: Str<'_>, value: &Value) {
         say!("record {partition} {offset} {key} {} {:08x}", value.len, value.hash);
-        if value.start.starts_with(b"[reject]") {
-            self.add_exception(offset, AcknowledgeType::REJECT);
-        } else if value.start.starts_with(b"[release]") {
-            self.add_exception(offset, AcknowledgeType::RELEASE);
-        } else if value.start.starts_with(b"[slow]") {
+        let kind = match &value.start {
+            start if start.starts_with(b"[reject]") => AcknowledgeType::REJECT,
+            start if start.starts_with(b"[release]") => AcknowledgeType::RELEASE,
+            _ => AcknowledgeType::ACCEPT,
+        };
+        self.verdicts.add(offset, kind);
+        if value.start.starts_with(b"[slow]") {
             self.slow_record = Some(offset);
         }
-    }
-
-    fn add_exception(&mut self, offset: i64, kind: AcknowledgeType) {
-        if self.overflow.is_none() && self.exceptions.add(offset..=offset, kind).is_err() {
-            self.overflow = Some(offset);
-        }
-    }
-
-    /// Acknowledges a range from its start, so that running out of room never accepts an exception.
-    fn acknowledge(&self, range: AcquiredRange, acks: &mut Acknowledgements<RANGES>) -> Result<(), ShareError> {
-        let mut done = range.first_offset - 1;
-        let mut add_through = |last: i64, kind| {
-            let last = last.min(range.last_offset);
-            if done < last { acks.add(core::mem::replace(&mut done, last) + 1..=last, kind) } else { Ok(()) }
-        };
-        for (offsets, kind) in self.exceptions.iter() {
-            if kind != AcknowledgeType::RELEASE || range.delivery_count < LAST_DELIVERY {
-                add_through(offsets.start() - 1, AcknowledgeType::ACCEPT)?;
-                add_through(*offsets.end(), kind)?;
-            }
-        }
-        add_through(self.overflow.map_or(i64::MAX, |offset| offset - 1), AcknowledgeType::ACCEPT)?;
-        add_through(i64::MAX, AcknowledgeType::RELEASE)
     }
 }

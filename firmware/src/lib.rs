@@ -11,3 +11,4 @@ pub mod retry;
 pub mod share;
 pub mod stack;
 pub mod tcp;
+pub mod verdicts;

@@ -170,7 +170,7 @@ impl Producer {
         let code = partition.send(batch.as_bytes(), self.topic, self.topic_id, broker)?;
         match code.action() {
             ErrorAction::Continue => {
-                (0..count).for_each(|_| drop(partition.waiting.pop_front()));
+                (0..count).for_each(|_| _ = partition.waiting.pop_front());
                 (partition.next_sequence, partition.unconfirmed) = (next_sequence, 0);
             }
             ErrorAction::SplitBatch if count > 1 => {

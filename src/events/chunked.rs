@@ -252,6 +252,11 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.wanted = 0;
     }
 
+    /// Whether [`skip_batch`](Self::skip_batch) dropped anything between the latest two batch events.
+    pub(crate) fn follows_skip(&self) -> bool {
+        self.records.follows_skip
+    }
+
     /// Skips the rest of the message, even after an error. Returns `false` if parts of it have not arrived: receive more and
     /// call again.
     pub fn skip_rest(&mut self, window: &mut Window<'_>) -> bool {
@@ -281,6 +286,8 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     ///
     /// An lz4 or zstd block, a snappy chunk and a raw snappy payload must fit into the window. Kafka's producers write blocks
     /// of at most 64 KiB. There is no such limit for gzip.
+    ///
+    /// Each record must fit into the decompressor's memory. One that does not is an error, and the rest of its batch is skipped.
     ///
     /// # Errors
     /// Same as [`next`](Self::next). Errors in a batch are returned as [`Next::Records`].

@@ -33,6 +33,10 @@ pub(crate) struct ChunkedRecords {
     stated_crc: u32,
     crc: Checksum,
     large: Large,
+    /// Whether records, or parts of one, were skipped after the latest event.
+    has_skipped: bool,
+    /// The same, between that event and the one before it.
+    pub(crate) follows_skip: bool,
 }
 
 /// What comes next.
@@ -87,18 +91,22 @@ impl ChunkedRecords {
             stated_crc: 0,
             crc: Checksum::crc32c(),
             large: Large { end: 0, part_end: 0, headers: 0 },
+            has_skipped: false,
+            follows_skip: false,
         }
     }
 
     /// Skips the rest of the current batch. Its end is still reported.
     pub(crate) fn skip_batch(&mut self) {
+        let is_read = matches!(self.state, State::Record | State::Compressed) && self.records.left == 0;
         self.state = match self.state {
             State::Message => State::Skip,
             State::Whole | State::Count | State::Record | State::Length(_) | State::Piece(_) | State::Compressed => {
                 State::End
             }
-            state => state,
+            _ => return,
         };
+        self.has_skipped = !is_read;
     }
 
     /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
@@ -116,7 +124,11 @@ impl ChunkedRecords {
                 }
                 Err(ReadError::WindowTooSmall { needed }.into())
             }
-            result => result,
+            Err(halt) => Err(halt),
+            event => {
+                self.follows_skip = core::mem::take(&mut self.has_skipped);
+                event
+            }
         }
     }
 

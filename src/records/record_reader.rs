@@ -72,17 +72,38 @@ impl<'a, 'w> RecordReader<'a, 'w> {
         self.decompressor
     }
 
-    /// Returns the offset of the next record, without taking the record.
+    /// Returns the offset of the next record, without taking the record. Only its numbers have to fit into memory.
     pub(crate) fn peek_offset(&mut self) -> Result<Option<i64>, ReadError> {
-        let size = self.records.fill(&mut self.payload, self.decompressor);
-        let Some(size) = size.map_err(|halt| halt.into_error(self.payload.end()))? else { return Ok(None) };
-        let unread = self.decompressor.unread();
-        let (start, _) = record_size(unread).unwrap_or_default();
-        match RecordNumbers::read(&mut unread.get(start..size).unwrap_or_default(), &self.records.base) {
-            Ok(numbers) => Ok(Some(numbers.offset)),
-            // Reading the record gives the error with its position.
-            Err(_) => self.next_record().map(|_| None),
+        while self.records.left > 0 {
+            let unread = self.decompressor.unread();
+            let (len, (start, size)) = (unread.len(), record_size(unread).unwrap_or_default());
+            let mut fields = unread.get(start..size.min(len)).unwrap_or_default();
+            if let Ok(numbers) = RecordNumbers::read(&mut fields, &self.records.base) {
+                return Ok(Some(numbers.offset));
+            }
+            if len >= RecordNumbers::MAX_SIZE || !self.fill_to(len.saturating_add(1))? {
+                break;
+            }
         }
+        // This checks the end of the payload, or gives the error with its position.
+        self.next_record().map(|_| None)
+    }
+
+    /// Streams past the record that [`peek_offset`](Self::peek_offset) found, even after it proved too large to read.
+    pub(crate) fn skip_record(&mut self) -> Result<(), ReadError> {
+        let (start, mut left) = (self.position(), needed(self.decompressor.unread()));
+        while left > 0 {
+            if !self.fill_to(1)? {
+                return Err(fault(Kind::InvalidLength, start, 0).into_error(self.payload.end()));
+            }
+            left = left.saturating_sub(self.decompressor.take_record(left).len());
+        }
+        (self.records.left, self.has_failed) = (self.records.left.saturating_sub(1), false);
+        Ok(())
+    }
+
+    fn fill_to(&mut self, n: usize) -> Result<bool, DecompressError> {
+        self.decompressor.fill_to(n, &mut self.payload).map_err(|halt| halt.into_error(self.payload.end()))
     }
 
     /// Returns the next record. `None` after the last one, and after an error.

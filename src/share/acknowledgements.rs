@@ -35,7 +35,8 @@ use zerocopy::{Immutable, IntoBytes};
 ///
 /// Compacted and transactional topics can have a gap after every record. When room runs out, gaps therefore join an
 /// accepted or released neighbor, which affects no record. So a member that accepts each record as it reads it needs
-/// one range for each acquired range, and two more for each record that it treats differently.
+/// one range for each acquired range, and two more for each record that it treats differently. Check
+/// [`has_room`](Self::has_room) before you process a record.
 ///
 /// Adding in ascending order takes constant time while there is room. Otherwise the work is linear in `N`.
 #[derive(Clone)]
@@ -112,6 +113,14 @@ impl<const N: usize> Acknowledgements<N> {
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.len == 0
+    }
+
+    /// Whether any one acknowledgement is sure to fit. That takes two free ranges, because it may split another one.
+    ///
+    /// If not, send the acknowledgements, [`clear`](Self::clear) them, and continue with the same reader.
+    #[must_use]
+    pub const fn has_room(&self) -> bool {
+        N.saturating_sub(self.len) >= 2
     }
 
     /// Removes all ranges, once they are sent.
@@ -192,23 +201,15 @@ impl<const N: usize> Acknowledgements<N> {
                 self.keep(position);
             }
         }
-        self.insert(new) || self.extend_last(new)
+        let joined = self.entries().iter().find_map(|old| old.join(&new).or_else(|| new.join(old)));
+        self.insert(new) || joined.is_some_and(|joined| self.insert(joined))
     }
 
-    /// Joins `next` to the last entry, if they touch and no record changes its type.
+    /// Joins `next` to the last entry, if possible.
     fn extend_last(&mut self, next: Entry) -> bool {
-        use AcknowledgeType as Type;
-        let last = self.entries.get_mut(self.len.wrapping_sub(1));
-        let Some(last) = last.filter(|last| last.last() == next.first() - 1) else { return false };
-        // A rejected gap could reach a dead-letter topic, and a renewed one would stay locked.
-        let kind = match (last.kind(), next.kind()) {
-            (kind @ (Type::ACCEPT | Type::RELEASE), Type::GAP) | (Type::GAP, kind @ (Type::ACCEPT | Type::RELEASE)) => {
-                kind
-            }
-            (kind, other) if kind == other => kind,
-            _ => return false,
-        };
-        *last = Entry::new(last.first(), next.last(), kind);
+        let Some(last) = self.entries.get_mut(self.len.wrapping_sub(1)) else { return false };
+        let Some(joined) = last.join(&next) else { return false };
+        *last = joined;
         true
     }
 }
@@ -245,6 +246,20 @@ impl Entry {
     const fn new(first: i64, last: i64, kind: AcknowledgeType) -> Self {
         let (first_offset, last_offset) = (I64::new(first), I64::new(last));
         Entry { first_offset, last_offset, types_length: 2, acknowledge_type: kind.0, tag_count: 0 }
+    }
+
+    /// One entry for both, if `next` follows directly and no record changes its type.
+    fn join(&self, next: &Entry) -> Option<Entry> {
+        use AcknowledgeType as Type;
+        // A rejected gap could reach a dead-letter topic, and a renewed one would stay locked.
+        let kind = match (self.kind(), next.kind()) {
+            (kind @ (Type::ACCEPT | Type::RELEASE), Type::GAP) | (Type::GAP, kind @ (Type::ACCEPT | Type::RELEASE)) => {
+                kind
+            }
+            (kind, other) if kind == other => kind,
+            _ => return None,
+        };
+        (self.last() == next.first() - 1).then(|| Entry::new(self.first(), next.last(), kind))
     }
 
     const fn first(&self) -> i64 {

@@ -5,10 +5,10 @@ use super::batch_cursor::BatchCursor;
 use super::range_cursor::RangeCursor;
 use super::share_error::ShareError;
 use crate::broker_error::{BrokerError, ErrorScope};
-use crate::compression::Decompressor;
+use crate::compression::{DecompressError, DecompressErrorKind::MemoryTooSmall, Decompressor};
 use crate::messages::share_fetch::{AcknowledgeType, AcquiredRecordsView, PartitionDataView};
 use crate::read_error::ReadError;
-use crate::records::{Batches, Record};
+use crate::records::{Batches, Record, RecordBatch};
 use crate::wire::ArrayIter;
 use core::ops::Deref;
 
@@ -26,6 +26,7 @@ impl<'a> PartitionDataView<'a> {
             ranges: self.acquired_records.iter(),
             range: RangeCursor::new(),
             batches: self.records.unwrap_or_default().batches(),
+            previous_last: -1,
             records: BatchCursor::new(decompressor),
             state: State::BETWEEN_BATCHES,
         })
@@ -40,6 +41,8 @@ pub struct AcquiredReader<'a, 'w> {
     ranges: ArrayIter<'a, AcquiredRecordsView<'a>>,
     range: RangeCursor,
     batches: Batches<'a>,
+    /// The last offset of the latest batch that was intact and in order.
+    previous_last: i64,
     records: BatchCursor<'a, 'w>,
     state: State,
 }
@@ -57,9 +60,9 @@ impl State {
     const END: Self = State { last_offset: Some(i64::MAX), missing: AcknowledgeType::RELEASE };
 
     /// Gives up the batch. Its header may be wrong, so any offset before the next good record may have been in it.
-    fn fail(&mut self, error: ReadError) -> ShareError {
+    fn fail(&mut self, error: impl Into<ShareError>) -> ShareError {
         *self = State { last_offset: None, missing: AcknowledgeType::RELEASE };
-        ShareError::Batch(error)
+        error.into()
     }
 }
 
@@ -71,16 +74,26 @@ impl AcquiredReader<'_, '_> {
     /// pass `Acknowledgements::<0>`.
     ///
     /// # Errors
-    /// [`Batch`](ShareError::Batch) or [`InvalidRange`](ShareError::InvalidRange). Neither ends the partition: the next
-    /// call releases what could not be read, and continues after it. A truncated last batch is not an error.
+    /// [`Batch`](ShareError::Batch), [`BatchOrder`](ShareError::BatchOrder) or [`InvalidRange`](ShareError::InvalidRange).
+    /// None ends the partition: further calls release what could not be read, and continue after it. A record that is
+    /// too large for the decompressor's memory is released alone. A truncated last batch is not an error.
+    ///
+    /// Each release uses up a delivery, so stop at an error of [configuration](ShareError::is_configuration).
     pub fn next_record<const N: usize>(
         &mut self,
         acks: &mut Acknowledgements<N>,
     ) -> Result<Option<AcquiredRecord<'_>>, ShareError> {
         let Some(offset) = self.seek(acks)? else { return Ok(None) };
-        let record = self.records.take().map_err(|error| self.state.fail(error))?;
+        let (record, delivery_count) = (self.records.take(), self.range.delivery_count);
         self.range.take_through(offset);
-        Ok(record.map(|record| AcquiredRecord { record, delivery_count: self.range.delivery_count }))
+        record.map(|record| record.map(|record| AcquiredRecord { record, delivery_count })).map_err(|error| {
+            let _ = acks.release(offset); // without room, its lock expires
+            match error {
+                // The batch is intact, and the next call skips the record.
+                ReadError::Decompress(DecompressError { kind: MemoryTooSmall { .. }, .. }) => error.into(),
+                _ => self.state.fail(error),
+            }
+        })
     }
 
     /// Moves to the next acquired record, and returns its offset. Each step passes a range, a batch or a record, or the
@@ -106,25 +119,40 @@ impl AcquiredReader<'_, '_> {
             self.state.missing = AcknowledgeType::GAP;
             match found {
                 Some(offset) if offset == wanted => return Ok(found),
-                Some(_) => _ = self.records.take().map_err(|error| self.state.fail(error))?,
+                Some(_) => self.records.skip().map_err(|error| self.state.fail(error))?,
                 None => self.state = State::BETWEEN_BATCHES,
             }
         }
     }
 
-    fn next_batch(&mut self, wanted: i64) -> Result<(), ReadError> {
+    fn next_batch(&mut self, wanted: i64) -> Result<(), ShareError> {
         self.records.clear();
         match self.batches.next() {
             Some(Ok(batch)) => {
-                batch.verify_crc()?;
+                batch.verify_crc().map_err(ReadError::Decode)?;
+                self.check_order(&batch)?;
                 self.state.last_offset = Some(batch.last_offset());
                 if !batch.is_control() && wanted <= batch.last_offset() {
                     self.records.start(&batch)?;
                 }
             }
-            Some(Err(error)) if !error.is_incomplete() => return Err(error.into()),
+            Some(Err(error)) if !error.is_incomplete() => return Err(ReadError::Decode(error).into()),
             _ => self.state = State::END,
         }
+        Ok(())
+    }
+
+    /// No checksum covers base offsets. If the next batch contradicts this one, either may be wrong, so both are dropped.
+    fn check_order(&mut self, batch: &RecordBatch<'_>) -> Result<(), ShareError> {
+        if batch.base_offset() <= self.previous_last {
+            return Err(ShareError::BatchOrder);
+        }
+        let mut later = self.batches.clone();
+        if later.find_map(Result::ok).is_some_and(|next| next.base_offset() <= batch.last_offset()) {
+            self.batches = later;
+            return Err(ShareError::BatchOrder);
+        }
+        self.previous_last = batch.last_offset();
         Ok(())
     }
 }

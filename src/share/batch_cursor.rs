@@ -8,7 +8,7 @@ use crate::records::{Record, RecordBatch, RecordIter, RecordReader};
 /// The unread records of a batch.
 ///
 /// A decompressed record borrows from the cursor. So the caller decides by [`peek`](Self::peek) whether it will return
-/// the record or skip it, and only then calls [`take`](Self::take).
+/// the record or skip it, and only then calls [`take`](Self::take) or [`skip`](Self::skip).
 pub(super) struct BatchCursor<'a, 'w> {
     reader: RecordReader<'a, 'w>,
     source: Source<'a>,
@@ -75,6 +75,14 @@ impl<'a, 'w> BatchCursor<'a, 'w> {
                 let record = next_message(&mut position.clone(), *len, self.reader.decompressor())?;
                 Ok(record.map(|record| record.offset))
             }
+        }
+    }
+
+    /// Skips the record that [`peek`](Self::peek) found. It need not fit into memory.
+    pub(super) fn skip(&mut self) -> Result<(), ReadError> {
+        match self.source {
+            Source::Compressed => self.reader.skip_record(),
+            _ => self.take().map(|_| ()),
         }
     }
 

@@ -5,19 +5,20 @@ use super::range_cursor::RangeCursor;
 use super::share_error::ShareError;
 use crate::broker_error::ErrorScope;
 use crate::error::DecodeErrorKind as Kind;
-use crate::events::Next;
-use crate::messages::share_fetch::{AcknowledgeType, ShareFetchResponseEvent as Event};
+use crate::events::{ChunkedEvents, Next};
+use crate::messages::share_fetch::{AcknowledgeType, ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use crate::read_error::ReadError;
 use crate::records::{BatchEvent, BatchHeader};
 use crate::wire::Uuid;
 use core::ops::RangeInclusive;
 
-/// Finds the acquired records among the [`ChunkedEvents`](crate::ChunkedEvents) of a ShareFetch response.
+/// Finds the acquired records among the [`ChunkedEvents`] of a ShareFetch response.
 ///
 /// Kafka sends the acquired offsets of a partition **after** its records. So reading in one pass takes two steps:
 ///
 /// 1. [`observe`](Self::observe) returns candidates. Keep what you need of each, but do not act on it: it may belong to
-///    another member, an aborted transaction or a corrupt batch.
+///    another member, an aborted transaction or a corrupt batch. After corruption an offset can come again, which
+///    voids the candidates from that offset on.
 /// 2. [`next_range`](Self::next_range) confirms the candidates that are acquired and intact. Act on those and
 ///    acknowledge them. Drop the others at the end of the partition.
 ///
@@ -38,7 +39,7 @@ use core::ops::RangeInclusive;
 /// let mut timestamps = BTreeMap::new();
 /// loop {
 ///     let next = events.next(&mut window)?;
-///     match acquired.observe(&next)? {
+///     match acquired.observe(&events, &next)? {
 ///         Some(BatchEvent::Record(record)) => _ = timestamps.insert(record.offset, record.timestamp),
 ///         Some(BatchEvent::LargeRecord { numbers, .. }) => _ = timestamps.insert(numbers.offset, numbers.timestamp),
 ///         _ => {}
@@ -69,8 +70,9 @@ use core::ops::RangeInclusive;
 /// It remembers `N` runs of records and gaps for a partition. If there are more, confirmed ranges also span gaps. After
 /// `N` unreadable batches, the rest of the partition may be released instead of confirmed.
 ///
-/// Records that you make the events skip are released. So are compressed messages of magic 0 and 1, with an error: only
-/// an [`AcquiredReader`](super::AcquiredReader) reads those.
+/// Records that you make the events skip, even in part, are released. Two cases that an
+/// [`AcquiredReader`](super::AcquiredReader) can read are released with an error: compressed messages of magic 0 and 1,
+/// and the rest of a compressed batch after a record that is too large for the decompressor's memory.
 pub struct ChunkedAcquiredReader<const N: usize> {
     topic_id: Uuid,
     partition_index: i32,
@@ -82,6 +84,10 @@ pub struct ChunkedAcquiredReader<const N: usize> {
     complete: i64,
     /// The same, at the last checksum that matched.
     verified: i64,
+    /// The same, one batch earlier. No checksum covers a base offset, so the next batch can still contradict it.
+    ordered: i64,
+    /// The last offset in the header of the latest batch that was intact and in order.
+    previous_last: i64,
     /// Whether records may have been missed after `seen`.
     has_missed: bool,
     batch: Batch,
@@ -91,7 +97,6 @@ pub struct ChunkedAcquiredReader<const N: usize> {
 /// The batch that is being read.
 struct Batch {
     last_offset: i64,
-    records_left: i32,
     is_control: bool,
     has_failed: bool,
     /// Whether the current record is a candidate.
@@ -99,13 +104,7 @@ struct Batch {
 }
 
 impl Batch {
-    const NONE: Self =
-        Batch { last_offset: -1, records_left: 0, is_control: false, has_failed: false, in_candidate: false };
-
-    fn new(header: &BatchHeader<'_>) -> Self {
-        let records_left = header.records_count().unwrap_or(1);
-        Batch { last_offset: header.last_offset(), records_left, is_control: header.is_control(), ..Self::NONE }
-    }
+    const NONE: Self = Batch { last_offset: -1, is_control: false, has_failed: false, in_candidate: false };
 }
 
 impl<const N: usize> ChunkedAcquiredReader<N> {
@@ -120,6 +119,8 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
             seen: -1,
             complete: -1,
             verified: -1,
+            ordered: -1,
+            previous_last: -1,
             has_missed: false,
             batch: Batch::NONE,
             range: RangeCursor::new(),
@@ -138,14 +139,18 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         self.partition_index
     }
 
-    /// Takes each event of the response. Returns it if it belongs to a candidate: a [`Record`](BatchEvent::Record), or a
-    /// [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
+    /// Takes each event that `events` returns. Returns it if it belongs to a candidate: a [`Record`](BatchEvent::Record),
+    /// or a [`LargeRecord`](BatchEvent::LargeRecord) and its [`Piece`](BatchEvent::Piece)s.
     ///
     /// # Errors
-    /// [`Broker`](ShareError::Broker), [`Batch`](ShareError::Batch) or [`InvalidRange`](ShareError::InvalidRange). You
-    /// can continue with the next event after each. A truncated last batch is not an error.
+    /// Any [`ShareError`] but `Full`. You can continue with the next event after each, but see
+    /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
-    pub fn observe<'x>(&mut self, next: &Next<'x, Event<'x>>) -> Result<Option<BatchEvent<'x>>, ShareError> {
+    pub fn observe<'x>(
+        &mut self,
+        events: &ChunkedEvents<ShareFetchResponseView<'_>>,
+        next: &Next<'x, Event<'x>>,
+    ) -> Result<Option<BatchEvent<'x>>, ShareError> {
         match next {
             Next::Event(Event::ShareFetchResponse(response)) => {
                 ErrorScope::Request.check(response.error_code().unwrap_or_default())?;
@@ -163,7 +168,12 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
                 self.rewind(self.verified);
                 self.range.start(&range.fields)?;
             }
-            Next::Records(Ok(event)) => return self.batch_event(*event).map_err(|error| self.fail(error)),
+            Next::Records(Ok(event)) => {
+                if events.follows_skip() && !self.batch.is_control {
+                    self.abandon_batch(self.complete);
+                }
+                return self.batch_event(*event);
+            }
             Next::Records(Err(ReadError::Decode(error))) if error.is_incomplete() => {}
             Next::Records(Err(error)) => return Err(self.fail(*error)),
             _ => {}
@@ -192,15 +202,18 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         }
     }
 
-    fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ReadError> {
+    fn batch_event<'x>(&mut self, mut event: BatchEvent<'x>) -> Result<Option<BatchEvent<'x>>, ShareError> {
         if let BatchEvent::Whole(batch) = event {
             // Unless it is compressed, this is a single message of magic 0 or 1.
-            self.batch = Batch::new(&batch);
-            let Some(record) = batch.records()?.next() else { return Ok(None) };
-            event = BatchEvent::Record(record?);
+            if batch.magic() < 2 {
+                self.begin_batch(&batch)?;
+            }
+            let record = batch.records().and_then(|mut records| records.next().transpose());
+            let Some(record) = record.map_err(|error| self.fail(error.into()))? else { return Ok(None) };
+            event = BatchEvent::Record(record);
         }
         match event {
-            BatchEvent::Begin(header) => self.batch = Batch::new(&header),
+            BatchEvent::Begin(header) => self.begin_batch(&header)?,
             BatchEvent::Record(record) => {
                 self.begin_record(record.offset);
                 self.complete = self.seen;
@@ -212,9 +225,19 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
         Ok(self.batch.in_candidate.then_some(event))
     }
 
+    fn begin_batch(&mut self, header: &BatchHeader<'_>) -> Result<(), ShareError> {
+        if header.base_offset() <= self.previous_last {
+            // Either batch may be the wrong one, so both are dropped.
+            (self.verified, self.previous_last, self.batch) = (self.ordered, self.ordered, Batch::NONE);
+            self.abandon_batch(self.ordered);
+            return Err(ShareError::BatchOrder);
+        }
+        self.batch = Batch { last_offset: header.last_offset(), is_control: header.is_control(), ..Batch::NONE };
+        Ok(())
+    }
+
     fn begin_record(&mut self, offset: i64) {
         self.complete = self.seen;
-        self.batch.records_left = self.batch.records_left.saturating_sub(1);
         // The checksum is not verified yet. A corrupt offset must not pass for one of another batch.
         self.batch.in_candidate = !self.batch.is_control && self.seen < offset && offset <= self.batch.last_offset;
         if self.batch.in_candidate {
@@ -224,11 +247,12 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     }
 
     fn end_batch(&mut self) {
-        if self.batch.has_failed || (self.batch.records_left > 0 && !self.batch.is_control) {
+        if self.batch.has_failed {
             self.rewind(self.complete);
         } else {
             self.pass_gap(self.batch.last_offset);
         }
+        (self.ordered, self.previous_last) = (self.verified, self.previous_last.max(self.batch.last_offset));
         (self.complete, self.verified, self.batch) = (self.seen, self.seen, Batch::NONE);
     }
 
@@ -250,9 +274,14 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// Records before an error are good, unless the error is the checksum, which covers the whole batch.
     fn fail(&mut self, error: ReadError) -> ShareError {
         let is_corrupt = matches!(error, ReadError::Decode(error) if matches!(error.kind, Kind::CrcMismatch));
-        self.rewind(if is_corrupt { self.verified } else { self.complete });
-        self.batch.has_failed = true;
+        self.abandon_batch(if is_corrupt { self.verified } else { self.complete });
         ShareError::Batch(error)
+    }
+
+    /// Gives up the batch after the offset `last`.
+    fn abandon_batch(&mut self, last: i64) {
+        self.rewind(last);
+        self.batch.has_failed = true;
     }
 
     /// Forgets the offsets after `last`.

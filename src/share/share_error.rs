@@ -1,6 +1,8 @@
 //! Errors of a share consumer.
 
 use crate::broker_error::BrokerError;
+use crate::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
+use crate::error::DecodeErrorKind::Compressed;
 use crate::read_error::ReadError;
 use core::fmt;
 
@@ -11,13 +13,40 @@ use core::fmt;
 pub enum ShareError {
     /// The broker refused the request, or the fetch from a partition.
     Broker(BrokerError),
-    /// A batch is corrupt, or needs another codec or more memory.
+    /// A batch is corrupt, or needs another codec or more memory. [`is_configuration`](Self::is_configuration) tells which.
     Batch(ReadError),
+    /// Batches overlap or go backwards, so a base offset is corrupt.
+    BatchOrder,
     /// A range of offsets is negative or reversed, or a response lists it out of order.
     InvalidRange,
     /// The [`Acknowledgements`](super::Acknowledgements) have no room for another range. Send and clear them, then try
     /// again.
     Full,
+}
+
+impl ShareError {
+    /// Whether this member lacks the memory, limit or codec for a batch, as opposed to the batch being corrupt.
+    ///
+    /// Stop consuming and correct the configuration. Otherwise every delivery fails in the same way, until the broker
+    /// archives the records. When reading in chunks, corruption can also cause such an error; a checksum mismatch then
+    /// follows at the end of the batch.
+    #[must_use]
+    pub const fn is_configuration(&self) -> bool {
+        match self {
+            ShareError::Batch(ReadError::Decompress(error)) => {
+                matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
+            }
+            ShareError::Batch(ReadError::Decode(error)) => matches!(error.kind, Compressed(_)),
+            ShareError::Batch(ReadError::WindowTooSmall { .. }) => true,
+            _ => false,
+        }
+    }
+}
+
+impl From<ReadError> for ShareError {
+    fn from(error: ReadError) -> Self {
+        ShareError::Batch(error)
+    }
 }
 
 impl From<BrokerError> for ShareError {
@@ -31,6 +60,7 @@ impl fmt::Display for ShareError {
         match self {
             ShareError::Broker(error) => error.fmt(f),
             ShareError::Batch(error) => error.fmt(f),
+            ShareError::BatchOrder => f.pad("batch offsets overlap or go backwards"),
             ShareError::InvalidRange => f.pad("offset range is negative, reversed or out of order"),
             ShareError::Full => f.pad("no room for another acknowledgement range"),
         }
@@ -42,7 +72,7 @@ impl core::error::Error for ShareError {
         match self {
             ShareError::Broker(error) => Some(error),
             ShareError::Batch(error) => Some(error),
-            ShareError::InvalidRange | ShareError::Full => None,
+            ShareError::BatchOrder | ShareError::InvalidRange | ShareError::Full => None,
         }
     }
 }

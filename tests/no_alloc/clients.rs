@@ -47,7 +47,7 @@ fn acquired_records_do_not_allocate() {
                 match events.next_with(&mut window, &mut decompressor).unwrap() {
                     Next::More => peer.send(&mut window),
                     Next::End => return count,
-                    next => show(acquired.observe(&next).unwrap()),
+                    next => show(acquired.observe(&events, &next).unwrap()),
                 }
                 while let Some(range) = acquired.next_range(&mut acks) {
                     show((&acquired, acquired.topic_id(), acquired.partition_index(), range));
@@ -66,6 +66,7 @@ fn acknowledgements_do_not_allocate() {
         acks.add(0..=0, AcknowledgeType::GAP).unwrap();
         acks.accept(1).and(acks.release(2)).and(acks.reject(3)).and(acks.renew(4)).unwrap();
         show(format_args!("{}", acks.accept(9).unwrap_err()));
+        assert!(!acks.has_room() && !acks.accept(9).unwrap_err().is_configuration());
         assert_eq!((acks.len(), acks.iter().count()), (4, 4));
         let partitions = [share_fetch::FetchPartition::new(0, &acks)];
         let topics = [share_fetch::FetchTopic::new(Uuid::ZERO, &partitions)];

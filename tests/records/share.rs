@@ -74,12 +74,12 @@ struct Chunked {
     window: usize,
     /// The memory of the decompressor, if there is one.
     memory: Option<usize>,
-    /// Runs after each candidate.
-    interfere: fn(&mut ChunkedEvents<ShareFetchResponseView<'static>>),
+    /// Runs after each event.
+    interfere: fn(&mut ChunkedEvents<ShareFetchResponseView<'static>>, &Next<'_, Event<'_>>),
 }
 
 const CHUNKED: Chunked =
-    Chunked { version: 1, chunks: Chunks::Any(1), window: 512, memory: Some(MEMORY), interfere: |_| () };
+    Chunked { version: 1, chunks: Chunks::Any(1), window: 512, memory: Some(MEMORY), interfere: |_, _| () };
 
 impl Chunked {
     fn read<const N: usize>(&self, body: &[u8]) -> Outcome {
@@ -94,10 +94,9 @@ impl Chunked {
                 Some(_) => events.next_with(&mut window, &mut decompressor).unwrap(),
                 None => events.next(&mut window).unwrap(),
             };
-            match acquired.observe(&next) {
+            match acquired.observe(&events, &next) {
                 Ok(Some(BatchEvent::Record(record))) => {
                     candidates.insert(record.offset, record_json(&record));
-                    (self.interfere)(&mut events);
                 }
                 Ok(Some(BatchEvent::LargeRecord { numbers, .. })) => {
                     candidates.insert(numbers.offset, json!({ "offset": numbers.offset, "large": true }));
@@ -105,6 +104,7 @@ impl Chunked {
                 Ok(other) => assert!(matches!(other, None | Some(BatchEvent::Piece { .. }))),
                 Err(error) => outcome.errors.push(error),
             }
+            (self.interfere)(&mut events, &next);
             while let Some(range) = acquired.next_range(&mut acks) {
                 for (_, record) in candidates.range(range.offsets()) {
                     outcome.deliver(record.clone(), range.delivery_count);
@@ -303,7 +303,10 @@ fn a_corrupt_batch_is_released_and_the_others_are_read() {
                     [(0..=2, Type::ACCEPT), (3..=5, Type::RELEASE), (6..=8, Type::ACCEPT)],
                     "{at}"
                 );
-                assert!(outcome.records == good && !outcome.errors.is_empty(), "{at}: {outcome:?}");
+                assert!(
+                    outcome.records == good && !outcome.errors.last().unwrap().is_configuration(),
+                    "{at}: {outcome:?}"
+                );
             }
         }
     }
@@ -316,17 +319,141 @@ fn a_batch_that_does_not_fit_is_released() {
     let [small, none] = [Some(9), None].map(|memory| Chunked { memory, ..CHUNKED }.read::<8>(&body));
     for outcome in [by_view::<8>(&body, 1, 9), small, none] {
         assert_eq!((outcome.delivered(), outcome.acknowledged(Type::RELEASE)), (vec![0, 1, 2, 6, 7, 8], vec![3, 4, 5]));
-        assert!(matches!(outcome.errors[..], [ShareError::Batch(_)]), "{outcome:?}");
+        assert!(matches!(outcome.errors[..], [error] if error.is_configuration()), "{outcome:?}");
     }
     assert_eq!(by_view::<8>(&response(&log, &[(0, 2), (6, 8)]), 1, 0).errors, [], "it is not acquired");
 }
 
 #[test]
+fn a_record_that_does_not_fit_is_released_alone() {
+    let (mut plain, mut compressed, value) = (vec![0; 3 * MEMORY], vec![0; 3 * MEMORY], vec![7; 2 * MEMORY]);
+    let mut builder = RecordBatchBuilder::new(&mut plain, BatchSettings::default()).unwrap();
+    for len in [9, value.len(), 9, 9] {
+        builder.push(&NewRecord { value: Some(&value[..len]), ..Default::default() }).unwrap();
+    }
+    let batch = builder.finish().unwrap();
+    for codec in [Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
+        let log = batch.compress(codec, &mut compressed).unwrap().as_bytes().to_vec();
+        let body = response(&log, &[(0, 3)]);
+        let outcome = by_view::<8>(&body, 1, MEMORY);
+        assert_eq!(outcome.acks, [(0..=0, Type::ACCEPT), (1..=1, Type::RELEASE), (2..=3, Type::ACCEPT)], "{codec}");
+        assert!(matches!(outcome.errors[..], [error] if error.is_configuration()), "{codec}");
+        let outcome = by_view::<8>(&response(&log, &[(2, 3)]), 1, MEMORY);
+        assert_eq!((outcome.delivered(), outcome.errors), (vec![2, 3], vec![]), "{codec}");
+        let outcome = Chunked { window: MEMORY, ..CHUNKED }.read::<8>(&body);
+        assert_eq!(outcome.acknowledged(Type::RELEASE), [1, 2, 3], "chunks give up the rest of the batch");
+    }
+}
+
+#[test]
+fn batches_out_of_order_are_released() {
+    let batches = [0, 3, 6, 9, 12].map(|first| batch(&[first, first + 1, first + 2], Codec::None));
+    let good = read(&response(&batches.concat(), &[(0, 14)])).records;
+    for (position, bit) in (1..4).flat_map(|position| (0..64).map(move |bit| (position, bit))) {
+        let (mut batches, base) = (batches.clone(), 3 * position as i64);
+        let wrong = base ^ (1 << bit);
+        batches[position][..8].copy_from_slice(&wrong.to_be_bytes());
+        let outcome = read(&response(&batches.concat(), &[(0, 14)]));
+        let released = if wrong < base { base - 3..base + 3 } else { base..base + 6 };
+        let mut others = good.clone();
+        others.drain(released.start as usize..released.end as usize);
+        assert_eq!(outcome.acknowledged(Type::RELEASE), Vec::from_iter(released));
+        assert_eq!((outcome.records, outcome.errors), (others, vec![ShareError::BatchOrder]));
+    }
+}
+
+fn is_record(next: &Next<'_, Event<'_>>) -> bool {
+    matches!(next, Next::Records(Ok(BatchEvent::Record(_) | BatchEvent::LargeRecord { .. })))
+}
+
+#[test]
+fn skipping_at_the_last_record_releases_it_only_if_pieces_are_missing() {
+    let body = response(&batch(&[0], Codec::None), &[(0, 0)]);
+    for (window, kind) in [(64, Type::RELEASE), (512, Type::ACCEPT)] {
+        let skipping = Chunked {
+            window,
+            interfere: |events, next| {
+                if is_record(next) {
+                    events.skip_batch()
+                }
+            },
+            ..CHUNKED
+        };
+        assert_eq!(skipping.read::<8>(&body).acks, [(0..=0, kind)]);
+    }
+}
+
+#[test]
+fn a_skipped_message_of_an_older_format_is_no_gap() {
+    // The message has magic 0 and offset 0. It fits into the window, but only after the bytes before it are consumed.
+    let mut log = vec![0; 500];
+    log[8..12].copy_from_slice(&488_i32.to_be_bytes());
+    log.extend(batch(&[1], Codec::None));
+    let skipping = Chunked {
+        chunks: Chunks::All,
+        interfere: |events, next| {
+            if matches!(next, Next::More) {
+                events.skip_batch()
+            }
+        },
+        ..CHUNKED
+    };
+    let outcome = skipping.read::<8>(&response(&log, &[(0, 1)]));
+    assert_eq!((outcome.acks, outcome.errors), (vec![(0..=0, Type::RELEASE), (1..=1, Type::ACCEPT)], vec![]));
+}
+
+#[test]
+fn a_table_full_of_gaps_takes_the_records_between_them() {
+    for offsets in [[0, 2, 4, 6], [6, 4, 2, 0], [4, 0, 6, 2]] {
+        let mut acks = Acknowledgements::<4>::new();
+        for gap in [1, 3, 5, 7] {
+            acks.add(gap..=gap, Type::GAP).unwrap();
+        }
+        assert_eq!(offsets.map(|offset| acks.accept(offset)), [Ok(()); 4]);
+        assert!(acks.iter().flat_map(|(offsets, _)| offsets).eq(0..=7));
+    }
+}
+
+#[test]
+fn sending_when_room_runs_out_acknowledges_every_offset() {
+    let log: Vec<_> = (0..250).flat_map(|n| batch(&[2 * n + 1], Codec::None)).collect();
+    let body = response(&log, &[(0, 499)]);
+    let (_, partition) = ShareFetchResponseView::decode(&body, 1).unwrap().partitions().unwrap().next().unwrap();
+    let (mut decompressor, mut acks) = (Decompressor::new(&mut [], 0), Acknowledgements::<8>::new());
+    let (mut records, mut sent) = (partition.acquired(&mut decompressor).unwrap(), Vec::new());
+    while let Some(record) = records.next_record(&mut acks).unwrap() {
+        if !acks.has_room() {
+            sent.extend(acks.iter());
+            acks.clear();
+        }
+        acks.reject(record.offset).unwrap();
+    }
+    sent.extend(acks.iter());
+    assert_eq!(sent, Vec::from_iter((0..500).map(|n| (n..=n, if n % 2 == 0 { Type::GAP } else { Type::REJECT }))));
+}
+
+#[test]
 fn skipped_records_are_released_and_large_ones_confirmed() {
     let body = response(&three_batches(Codec::None).concat(), &[(0, 7)]);
-    let outcome = Chunked { interfere: ChunkedEvents::skip_batch, ..CHUNKED }.read::<8>(&body);
+    let outcome = Chunked {
+        interfere: |events, next| {
+            if is_record(next) {
+                events.skip_batch()
+            }
+        },
+        ..CHUNKED
+    }
+    .read::<8>(&body);
     assert_eq!((outcome.delivered(), outcome.acknowledged(Type::RELEASE)), (vec![0, 3, 6], vec![1, 2, 4, 5, 7]));
-    assert_eq!(Chunked { interfere: ChunkedEvents::skip, ..CHUNKED }.read::<8>(&body).acks, [(0..=7, Type::RELEASE)]);
+    let skipping = Chunked {
+        interfere: |events, next| {
+            if is_record(next) {
+                events.skip()
+            }
+        },
+        ..CHUNKED
+    };
+    assert_eq!(skipping.read::<8>(&body).acks, [(0..=7, Type::RELEASE)]);
     let outcome = Chunked { window: 64, ..CHUNKED }.read::<8>(&body);
     assert_eq!(outcome.records.iter().filter(|record| record["large"] == true).count(), 8);
     assert_eq!(outcome.acks, [(0..=7, Type::ACCEPT)]);
@@ -363,9 +490,13 @@ fn acknowledge_at_random<const N: usize>(rng: &mut Rng) -> usize {
     for _ in 0..30 {
         let first = rng.below(24) as i64;
         let (offsets, kind) = (first..=first + rng.below(6) as i64, Type(rng.below(5) as i8));
+        let had_room = acks.has_room();
         match acks.add(offsets.clone(), kind) {
             Ok(()) => model.extend(offsets.map(|offset| (offset, kind))),
-            Err(error) => refused += usize::from(error == ShareError::Full),
+            Err(error) => {
+                assert_eq!((error, had_room), (ShareError::Full, false));
+                refused += 1;
+            }
         }
         let each: Vec<_> = acks.iter().flat_map(|(offsets, kind)| offsets.map(move |offset| (offset, kind))).collect();
         assert!(each.iter().map(|(offset, _)| offset).eq(model.keys()));

@@ -327,7 +327,8 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
         CoordinatorType, FindCoordinatorResponse, FindCoordinatorResponseView,
     };
     use kafka_view::messages::share_fetch::{
-        AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
+        AcquiredRecords, PartitionData, ShareAcquireMode, ShareFetchResponse, ShareFetchResponseView,
+        ShareFetchableTopicResponse,
     };
     use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader, ShareError};
 
@@ -356,7 +357,8 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
     let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(len, 1).unwrap();
     let mut chunked = ChunkedAcquiredReader::<16>::new();
     let range = (0..len).find_map(|_| {
-        chunked.observe(&events.next_with(&mut window, &mut decompressor).unwrap()).unwrap();
+        let next = events.next_with(&mut window, &mut decompressor).unwrap();
+        chunked.observe(&events, &next).unwrap();
         chunked.next_range(&mut acks)
     });
     let (_, partition) = ShareFetchResponseView::decode(&fetched, 1).unwrap().partitions().unwrap().next().unwrap();
@@ -366,6 +368,7 @@ fn client_types(text: Str<'_>, batch: &[u8]) -> Vec<(&'static str, Vec<String>)>
         CoordinatorNode: FindCoordinatorResponseView::decode(&found, 1).unwrap().coordinator().unwrap();
         CoordinatorType: CoordinatorType(i8::MIN);
         IsolationLevel: IsolationLevel(i8::MIN);
+        ShareAcquireMode: ShareAcquireMode(i8::MIN);
         VersionError: VersionError::MissingTopicNameOrId;
         CommittedOffset: committed;
         BrokerError: error;

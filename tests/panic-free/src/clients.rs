@@ -43,7 +43,7 @@ fn acquired_in_chunks() {
     let (mut memory, mut acquired) = ([0; 64], ChunkedAcquiredReader::<4>::new());
     let mut window = Window::new(&mut memory);
     let next = events.next(black_box(&mut window)).unwrap_or(Next::End);
-    report(black_box(&mut acquired).observe(black_box(&next)));
+    report(black_box(&mut acquired).observe(black_box(&events), black_box(&next)));
     while let Some(range) = acquired.next_range(black_box(&mut Acknowledgements::<4>::new())) {
         output((range.offsets(), acquired.topic_id(), acquired.partition_index()));
         show(range);
@@ -55,7 +55,8 @@ fn acknowledgements() {
     let (mut acks, offset) = (black_box(Acknowledgements::<4>::new()), || black_box(0));
     report(acks.add(offset()..=offset(), black_box(AcknowledgeType::GAP)));
     output((acks.accept(offset()), acks.release(offset()), acks.reject(offset()), acks.renew(offset())));
-    output((acks.len(), acks.is_empty()));
+    output((acks.len(), acks.is_empty(), acks.has_room()));
+    output(black_box(acks.accept(offset())).map_err(|error| error.is_configuration()));
     acks.iter().for_each(show);
     let partitions = [share_fetch::FetchPartition::new(0, &acks)];
     let topics = [share_fetch::FetchTopic::new(Uuid::ZERO, &partitions)];
