@@ -1,6 +1,7 @@
 //! The operations that the benches measure. `docs/performance.md` describes each workload.
 //!
 //! Each module covers one kind of message, read or written with this crate. [`floor`] does the same by hand.
+#![allow(clippy::len_without_is_empty, clippy::new_without_default, reason = "only the benchmarks use this crate")]
 
 pub mod allocations;
 pub mod codecs;
