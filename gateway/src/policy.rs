@@ -2,6 +2,7 @@
 
 pub mod check;
 pub mod guard;
+pub mod request;
 
 use crate::config::Listener;
 use guard::{Allowed, Denied, Verdict};

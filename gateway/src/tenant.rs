@@ -3,7 +3,8 @@
 pub mod configs;
 
 use crate::pattern;
-use crate::policy::guard::{Allowed, Denied, Request, Verdict};
+use crate::policy::guard::{Allowed, Denied, Verdict};
+use crate::policy::request::Request;
 use crate::sync::lock;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::rewrite::Field;

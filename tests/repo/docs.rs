@@ -47,9 +47,9 @@ fn mentioned_pages_exist() {
     // This file names missing pages on purpose.
     for file in files("".as_ref()).into_iter().filter(|file| file != Path::new(file!())) {
         for name in mentions(&read(&file)) {
-            // A script that generates a page writes links that climb to the root from that page.
-            let exists =
-                project(name.trim_start_matches("../")).exists() || project(file.with_file_name(name)).exists();
+            // A script that generates a table writes links from the folder of the tables.
+            let places = [name.into(), file.with_file_name(name), Path::new("docs/performance").join(name)];
+            let exists = places.iter().any(|place| project(place).exists());
             if !exists && !EXTERNAL.contains(&name) {
                 missing.push(format!("{}: {name}", file.display()));
             }

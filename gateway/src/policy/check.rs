@@ -1,8 +1,10 @@
 //! Validates a request while it streams.
 
-use super::guard::{Allowed, Denied, Verdict, split};
+use super::guard::{Allowed, Denied, Verdict};
 use kafka_view::frame::PREFIX;
-use kafka_view::schema::{Entity, Field, FieldType, Schema, Value};
+use kafka_view::messages::Message;
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::schema::{Entity, Field, FieldType, MessageKind, Schema, Value};
 use kafka_view::{DecodeError, DecodeErrorKind as Kind, varint};
 
 /// Reads a request of any size by its schema, and tells which bytes may go upstream.
@@ -224,6 +226,14 @@ impl<'a> Input<'a> {
     fn error(&self, kind: Kind) -> Halt {
         Halt::Denied(DecodeError { kind, offset: 0, missing: 0 }.shifted(self.at).into())
     }
+}
+
+/// The header, schema and body of a request in a known version.
+pub(super) fn split(content: &[u8]) -> Result<(RequestHeaderView<'_>, &'static Schema, &[u8]), DecodeError> {
+    const UNKNOWN: DecodeError = DecodeError { kind: Kind::UnsupportedVersion, offset: 0, missing: 0 };
+    let (header, body) = RequestHeaderView::split(content)?;
+    let schema = Message::of(header.request_api_key, MessageKind::Request).map(Message::schema);
+    Ok((header, schema.filter(|schema| schema.has_version(header.request_api_version)).ok_or(UNKNOWN)?, body))
 }
 
 #[cfg(test)]

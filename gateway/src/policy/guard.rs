@@ -1,15 +1,11 @@
-//! What a guard sees of a request, and what it can decide.
+//! What a guard can decide.
 //!
 //! Kafka reads some bytes that the library rejects, such as a known tag with a wrong size. A decode error therefore says nothing about
 //! what a broker would do with the request, and must never count as "nothing found".
 
-use super::check::Check;
 use crate::failure::Failure;
-use crate::fields;
-use kafka_view::messages::Message;
-use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
-use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
-use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, ErrorCode};
+use kafka_view::messages::header::RequestPreamble;
+use kafka_view::{DecodeError, ErrorCode};
 
 /// A guard's result: allowed, refused or unreadable. `?` turns a decode error into the last.
 pub type Verdict = Result<Allowed, Denied>;
@@ -41,67 +37,4 @@ impl From<DecodeError> for Denied {
     fn from(error: DecodeError) -> Self {
         Denied::Unreadable(error)
     }
-}
-
-/// A request whose names and IDs have all arrived and decode. Guards get no other access to its bytes.
-pub struct Request<'a> {
-    pub api: ApiKey,
-    version: i16,
-    schema: &'static Schema,
-    body: &'a [u8],
-    /// Whether the end of the body has yet to arrive.
-    is_partial: bool,
-}
-
-impl<'a> Request<'a> {
-    /// Validates the whole content of a frame. Bytes after the body are ignored, as Kafka ignores them.
-    pub fn whole(content: &'a [u8]) -> Result<Self, DecodeError> {
-        let request = Self::split(content)?;
-        schema::skip(request.schema, request.body, request.version)?;
-        Ok(request)
-    }
-
-    /// The start of a request that `check` has read. It must include the last name or ID.
-    pub fn start<G>(content: &'a [u8], check: &Check<G>) -> Result<Self, DecodeError> {
-        if check.expects_names() {
-            return Self::whole(content);
-        }
-        Ok(Request { is_partial: true, ..Self::split(content)? })
-    }
-
-    fn split(content: &'a [u8]) -> Result<Self, DecodeError> {
-        let (header, schema, body) = split(content)?;
-        let (api, version) = (header.request_api_key, header.request_api_version);
-        Ok(Request { api, version, schema, body, is_partial: false })
-    }
-
-    /// The fields that identify one of these entities.
-    pub fn select(
-        &self,
-        entities: &[Entity],
-    ) -> Result<impl Iterator<Item = Result<Selected<'a>, DecodeError>>, DecodeError> {
-        let fields = Select::new(self.schema, self.body, self.version, entities)?;
-        Ok(fields.filter(|field| !(self.is_partial && field.is_err_and(|error| error.is_incomplete()))))
-    }
-
-    /// The number with this name in the message itself. `None` if this API or version has none.
-    pub fn number(&self, name: &str) -> Result<Option<i64>, DecodeError> {
-        Ok(fields::find(self.api, MessageKind::Request, self.version, self.body, name)?.map(|(value, _)| value))
-    }
-
-    /// The whole request as a `V`. `None` if it belongs to another API.
-    pub fn view<V: Decode<'a>>(&self) -> Result<Option<V>, DecodeError> {
-        if V::SCHEMA.api_key != Some(self.api) {
-            return Ok(None);
-        }
-        V::decode_prefix(self.body, self.version).map(|(view, _)| Some(view))
-    }
-}
-
-/// The header, schema and body of a request in a known version.
-pub(super) fn split(content: &[u8]) -> Result<(RequestHeaderView<'_>, &'static Schema, &[u8]), DecodeError> {
-    const UNKNOWN: DecodeError = DecodeError { kind: DecodeErrorKind::UnsupportedVersion, offset: 0, missing: 0 };
-    let (header, body) = RequestHeaderView::split(content)?;
-    let schema = Message::of(header.request_api_key, MessageKind::Request).map(Message::schema);
-    Ok((header, schema.filter(|schema| schema.has_version(header.request_api_version)).ok_or(UNKNOWN)?, body))
 }

@@ -1,6 +1,7 @@
 //! Configuration values that name a topic.
 
-use crate::policy::guard::{Allowed, Denied, Request, Verdict};
+use crate::policy::guard::{Allowed, Denied, Verdict};
+use crate::policy::request::Request;
 use kafka_view::messages::alter_configs::AlterConfigsRequestView;
 use kafka_view::messages::incremental_alter_configs::IncrementalAlterConfigsRequestView;
 use kafka_view::{ErrorCode, Str};

@@ -1,7 +1,7 @@
 //! Compares `Check` with the library's readers.
 
 use super::*;
-use crate::policy::guard::Request;
+use crate::policy::request::Request;
 use kafka_view::messages::header::RequestHeader;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::{ApiKey, Encode, frame};
