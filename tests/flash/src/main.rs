@@ -195,7 +195,9 @@ mod fetch {
     use super::{device, input, output};
     use core::task::{Context, Waker};
     use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
-    use kafka_view::{Window, messages::share_fetch::ShareFetchRequest};
+    use kafka_view::records::BatchEvent;
+    use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange};
+    use kafka_view::{Uuid, Window, messages::share_fetch::ShareFetchRequest};
 
     struct Socket;
     impl ErrorType for Socket {
@@ -217,13 +219,25 @@ mod fetch {
         }
     }
 
+    struct Worker;
+    impl device::Worker for Worker {
+        fn stage(&mut self, event: BatchEvent<'_>) {
+            output(event);
+        }
+        fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType {
+            output((partition, range));
+            core::hint::black_box(AcknowledgeType::ACCEPT)
+        }
+        fn finish(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<{ device::RANGES }>) {
+            output((topic_id, partition, &acks));
+        }
+    }
+
     pub fn fetch() {
         let mut memory = [0; 512];
         let (mut window, request) = (Window::new(&mut memory), core::hint::black_box(ShareFetchRequest::default()));
-        let mut socket = Socket;
-        let future = device::fetch(&mut socket, &mut window, &request, 1, |partition, record| {
-            output((partition, *record));
-        });
+        let (mut socket, mut worker) = (Socket, Worker);
+        let future = device::fetch(&mut socket, &mut window, &request, 1, 1, &mut worker);
         let mut future = core::pin::pin!(future);
         output(future.as_mut().poll(&mut Context::from_waker(Waker::noop())));
     }
