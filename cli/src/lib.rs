@@ -9,35 +9,22 @@
     warn(clippy::cast_possible_truncation, clippy::indexing_slicing, clippy::panic, clippy::unwrap_used)
 )]
 
-pub mod apis;
 pub mod args;
-mod budget;
-mod changes;
-pub mod conversation;
-pub mod diff;
-pub mod encode;
+mod commands;
 pub mod error;
-mod examples;
-pub mod explain;
-mod html;
 mod input;
-mod install;
-pub mod json;
-pub mod lines;
+mod inspect;
 mod names;
-mod payload;
-pub mod pcap;
-pub mod records;
-pub mod sample;
-pub mod schema;
-mod site;
-pub mod tap;
-pub mod text;
-mod tree;
+mod output;
+mod traffic;
 mod value;
 
+pub use commands::{apis, conversation, diff, encode, explain, json, lines, pcap, records, sample, schema, tap};
+pub use output::text;
+
 use args::{Command, CommandLine};
-use clap::Parser;
+use clap::{CommandFactory, Parser};
+use commands::{install, site};
 use error::Error;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufWriter, Write};
@@ -102,7 +89,7 @@ pub fn execute(
         Command::Records(args) => records::run(args, stdin, text, notes),
         Command::Schema { name, version } => schema::run(name, *version, text),
         Command::Apis { json } => Ok(apis::run(*json, text.out)?),
-        Command::Completions { shell } => Ok(install::completions(*shell, text.out)?),
-        Command::Man { dir } => install::man(dir),
+        Command::Completions { shell } => Ok(install::completions(CommandLine::command(), *shell, text.out)?),
+        Command::Man { dir } => install::man(CommandLine::command(), dir),
     }
 }

@@ -1,6 +1,5 @@
 //! Finds messages by name, and names the types and fields of messages.
 
-use crate::args::Coding;
 use crate::error::Error;
 use kafka_view::ApiKey;
 use kafka_view::messages::Message;
@@ -60,14 +59,6 @@ pub fn check_version(message: Message, version: i16) -> Result<(), Error> {
     } else {
         format!("{name} has versions {first} to {last}, not {version}")
     }))
-}
-
-/// The message and version that `json` or `encode` converts.
-pub(crate) fn message_and_version(args: &Coding) -> Result<(Message, i16), Error> {
-    let message = message(args.message.as_deref().unwrap_or_default())?;
-    let version = args.version.unwrap_or_default();
-    check_version(message, version)?;
-    Ok((message, version))
 }
 
 fn unknown(name: &str) -> Error {

@@ -21,6 +21,21 @@ fn modules_do_not_import_each_other() {
     }
 }
 
+/// Two folders can import each other although no two of their files do.
+#[test]
+fn the_folders_of_the_command_import_only_lower_ones() {
+    let layers = ["value", "error", "names", "input", "inspect", "output", "traffic", "commands", "args"];
+    let level = |module: &str| {
+        layers.iter().position(|layer| *layer == module).unwrap_or_else(|| panic!("{module:?} is in no layer"))
+    };
+    for (module, imports) in Sources::read("cli/src").imports(&layers) {
+        // The crate's root only re-exports, and `pub(crate)` is not an import.
+        for import in imports.iter().filter(|import| !import.is_empty()) {
+            assert!(level(import) < level(&module), "{module} imports {import}");
+        }
+    }
+}
+
 #[test]
 fn cycles_are_found() {
     let sources = Sources::from([

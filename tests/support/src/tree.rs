@@ -1,6 +1,6 @@
 //! Reads and writes any message as a tree of values, through its table. The tree is the command's.
 
-#[path = "../../../cli/src/tree.rs"]
+#[path = "../../../cli/src/input/tree.rs"]
 mod node;
 
 use kafka_view::messages::Message;

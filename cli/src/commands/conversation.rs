@@ -1,0 +1,50 @@
+//! `conversation`: shows both directions of a connection, message by message.
+
+pub use crate::traffic::{
+    COLUMNS, ClientId, Connection, Context, Conversation, Counts, Dir, Each, Entry, Group, MAX_LENGTH, MAX_OF_ALL,
+    MAX_OF_MESSAGE, Peers, Row, Summary, Timing, Traffic, What, Why, json, print,
+};
+
+use crate::error::Error;
+use crate::input;
+use crate::output::text::Text;
+use clap::{ArgAction, Args};
+use std::io::BufRead;
+
+/// Arguments of `conversation`.
+#[derive(Debug, Args)]
+pub struct Arguments {
+    /// The bytes from the client to the broker: a file, or - for standard input
+    #[arg(value_name = "C2S")]
+    pub c2s: String,
+    /// The bytes from the broker to the client: a file, or - for standard input
+    #[arg(value_name = "S2C")]
+    pub s2c: String,
+    /// When the bytes arrived: {"chunks": [[0 for C2S or 1 for S2C, offset, length, microseconds], ..]}
+    #[arg(long, value_name = "FILE")]
+    pub timing: Option<String>,
+    /// Show the object tree of each message; -vv also shows its bytes
+    #[arg(short, long, action = ArgAction::Count)]
+    pub verbose: u8,
+    /// Print each message as a line of JSON
+    #[arg(long, conflicts_with = "verbose")]
+    pub json: bool,
+}
+
+/// Runs the command.
+pub(crate) fn run(args: &Arguments, stdin: &mut dyn BufRead, text: &mut Text<'_>) -> Result<(), Error> {
+    input::check_standard_input([Some(&args.c2s), Some(&args.s2c), args.timing.as_ref()])?;
+    let (c2s, s2c) = (input::read(&args.c2s, stdin)?, input::read(&args.s2c, stdin)?);
+    let timing = args.timing.as_ref().map(|path| Timing::parse(&input::read(path, stdin)?)).transpose()?;
+    // Show the bar first, because finding all requests takes a while.
+    let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
+    let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
+    let mut progress = |done| bar.set_position(done as u64);
+    let errors = if args.json {
+        json(&mut conversation, text.out, &mut progress)?
+    } else {
+        print(&mut conversation, args.verbose, text, &mut progress)?
+    };
+    bar.finish_and_clear();
+    Error::result_of(errors)
+}

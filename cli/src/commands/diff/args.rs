@@ -1,0 +1,30 @@
+//! The arguments of `diff`.
+
+use clap::Args;
+
+/// Arguments of `diff`.
+#[derive(Debug, Args)]
+pub struct Diff {
+    /// Read both messages as requests of this API, regardless of their headers
+    #[arg(long, value_name = "API", group = "api", requires = "version")]
+    pub request: Option<String>,
+    /// Read both messages as responses of this API
+    #[arg(long, value_name = "API", group = "api", requires = "version")]
+    pub response: Option<String>,
+    /// The version of both messages, or the versions of A and B, such as 12,17
+    #[arg(long, value_name = "N", requires = "api", value_delimiter = ',', num_args = 1)]
+    pub version: Vec<i16>,
+    /// The messages have no length prefix
+    #[arg(long)]
+    pub unframed: bool,
+    /// The messages are bodies, without a header
+    #[arg(long, requires = "api", conflicts_with = "unframed")]
+    pub body: bool,
+    /// The messages are hex; spaces and line breaks are ignored
+    #[arg(long)]
+    pub hex: bool,
+    /// A file with one message, - for standard input, or an API and a version, such as Fetch:12
+    pub a: String,
+    /// What to compare it with: another file, or another version, such as Fetch:17
+    pub b: String,
+}

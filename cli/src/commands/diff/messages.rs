@@ -1,0 +1,241 @@
+//! Compares two messages field by field.
+
+use super::args::Diff;
+use crate::commands::explain::{self, Explain};
+use crate::error::{Error, Faults};
+use crate::input;
+use crate::inspect::budget::Budget;
+use crate::inspect::changes::Change;
+use crate::inspect::payload::each_record;
+use crate::inspect::{Decoded, explain};
+use crate::names::{self, camel_case};
+use crate::output::batch_json::{Shape, batch_json, record_json};
+use crate::output::change::line;
+use crate::output::json::decode;
+use crate::output::text::Line;
+use crate::value::{count, number, safe};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kafka_view::Records;
+use kafka_view::messages::Message;
+use kafka_view::schema::FieldType;
+use serde_json::{Map, Value};
+use std::io::BufRead;
+
+/// The differences between the messages in two files.
+pub(super) fn compare_files(args: &Diff, stdin: &mut dyn BufRead) -> Result<Vec<Line>, Error> {
+    input::check_standard_input([Some(&args.a), Some(&args.b)])?;
+    if args.version.len() > 2 {
+        return Err(Error::Usage("there are two messages, but more versions".to_owned()));
+    }
+    let version = |at: usize| args.version.get(at).or(args.version.last()).copied();
+    let a = read(args, &args.a, version(0), stdin)?;
+    let b = read(args, &args.b, version(1), stdin)?;
+    let mut lines = Vec::new();
+    let place = |message: Message| ComparedField { of: Some((message, 0)), ..ComparedField::new(0, message.name()) };
+    for (at, (message, json)) in a.iter().enumerate() {
+        let other = b.get(at).filter(|(other, _)| other == message).map(|(_, json)| json);
+        compare(place(*message), [Some(json), other], &mut lines);
+    }
+    for (at, (message, json)) in b.iter().enumerate() {
+        if a.get(at).is_none_or(|(other, _)| other != message) {
+            compare(place(*message), [None, Some(json)], &mut lines);
+        }
+    }
+    Ok(lines)
+}
+
+/// The header and the body of a message.
+type Parts = Vec<(Message, Value)>;
+
+/// Reads the message in a file.
+fn read(args: &Diff, input: &str, version: Option<i16>, stdin: &mut dyn BufRead) -> Result<Parts, Error> {
+    let how = Explain {
+        request: args.request.clone(),
+        response: args.response.clone(),
+        version,
+        unframed: args.unframed,
+        body: args.body,
+        hex: args.hex,
+        strict: false,
+        json: false,
+        html: false,
+        input: input.to_owned(),
+    };
+    let bytes = input::read_bytes(input, args.hex, stdin)?;
+    let explained = explain(&bytes, 0, explain::what(&how)?, explain::starts_with(&how));
+    let input = input::name(input);
+    let mut faults = Faults::default();
+    explained.faults.iter().for_each(|fault| faults.add(|| format!("{input}: {}", fault.report(&bytes))));
+    faults.into_result()?;
+    if explained.end < bytes.len() {
+        let end = explained.end;
+        return Err(Error::input(format_args!("{input} has more than one message: the second begins at byte {end}")));
+    }
+    let part = |part: &Decoded| {
+        let decoded = decode(part.message, part.version, bytes.get(part.start..part.end)?).ok()?;
+        Some((part.message, decoded.json))
+    };
+    let mut parts: Parts = explained.parts.iter().filter_map(part).collect();
+    let trailing = explained.parts.last().and_then(|part| bytes.get(part.end..explained.end)).unwrap_or_default();
+    if let (Some((_, Value::Object(fields))), false) = (parts.last_mut(), trailing.is_empty()) {
+        fields.insert("trailing bytes".to_owned(), hex::encode(trailing).into());
+    }
+    Ok(parts)
+}
+
+/// A place in both messages.
+#[derive(Clone, Copy)]
+struct ComparedField<'p> {
+    depth: usize,
+    name: &'p str,
+    /// The meaning of the field.
+    about: &'p str,
+    /// The type of the field, or of its elements. `None` outside of Kafka's schemas.
+    field_type: Option<FieldType>,
+    /// The struct in this place, or in the array there.
+    of: Option<(Message, u8)>,
+}
+
+impl<'p> ComparedField<'p> {
+    const fn new(depth: usize, name: &'p str) -> Self {
+        ComparedField { depth, name, about: "", field_type: None, of: None }
+    }
+
+    fn line(&self, change: Change, values: [String; 2]) -> Line {
+        line(change, self.depth, self.name, values, self.about)
+    }
+
+    const fn inner_depth(&self) -> usize {
+        self.depth.saturating_add(1)
+    }
+}
+
+/// Adds a line for each difference between two values.
+fn compare(place: ComparedField<'_>, values: [Option<&Value>; 2], lines: &mut Vec<Line>) {
+    match values {
+        [a, b] if a == b => {}
+        [Some(Value::Object(a)), Some(Value::Object(b))] => compare_objects(place, a, b, lines),
+        [Some(Value::Array(a)), Some(Value::Array(b))] => compare_arrays(place, a, b, lines),
+        _ => {
+            let text = |value: &Value| match (value.as_i64(), place.field_type) {
+                (Some(value), Some(field_type)) => number(value, field_type),
+                _ => safe(&value.to_string()),
+            };
+            let texts = values.map(|value| value.map_or_else(String::new, text));
+            lines.push(place.line(Change::between(&values), excerpts(&texts)));
+        }
+    }
+}
+
+fn compare_objects(place: ComparedField<'_>, a: &Map<String, Value>, b: &Map<String, Value>, lines: &mut Vec<Line>) {
+    lines.push(place.line(Change::Inside, Default::default()));
+    let only_in_b = b.keys().filter(|key| !a.contains_key(*key));
+    for key in a.keys().chain(only_in_b) {
+        let values = [a.get(key), b.get(key)];
+        let field = place.of.and_then(|(message, node)| {
+            let (field, info) = names::fields(message, node).find(|(_, info)| camel_case(info.name) == *key)?;
+            Some((message, field, info))
+        });
+        let Some((message, field, info)) = field else {
+            compare(ComparedField::new(place.inner_depth(), key), values, lines);
+            continue;
+        };
+        let inner = ComparedField { about: info.about, ..ComparedField::new(place.inner_depth(), info.name) };
+        if field.field_type() == FieldType::Records {
+            let batches = values.map(|value| value.map(batches));
+            compare(inner, batches.each_ref().map(Option::as_ref), lines);
+        } else {
+            let of = field.struct_id().map(|node| (message, node));
+            compare(ComparedField { field_type: Some(field.field_type()), of, ..inner }, values, lines);
+        }
+    }
+}
+
+fn compare_arrays(place: ComparedField<'_>, a: &[Value], b: &[Value], lines: &mut Vec<Line>) {
+    lines.push(place.line(Change::Inside, [a, b].map(|items| count(items.len(), "element", "elements"))));
+    let keys = keys(place.of);
+    // Elements with a key are found by it, others by their index.
+    let find = |item: &Value, at: usize, items: &[Value]| {
+        let is_same = |other: &Value| keys.iter().all(|key| item.get(key) == other.get(key));
+        if keys.is_empty() { Some(at).filter(|&at| at < items.len()) } else { items.iter().position(is_same) }
+    };
+    let mut compare_items = |item: &Value, at: usize, values: [Option<&Value>; 2]| {
+        let name = format!("[{}]", label(item, &keys, at));
+        compare(ComparedField { depth: place.inner_depth(), name: &name, about: "", ..place }, values, lines);
+    };
+    for (at, item) in a.iter().enumerate() {
+        let other = find(item, at, b).and_then(|at| b.get(at));
+        compare_items(item, at, [Some(item), other]);
+    }
+    for (at, item) in b.iter().enumerate().filter(|(at, item)| find(item, *at, a).is_none()) {
+        compare_items(item, at, [None, Some(item)]);
+    }
+}
+
+/// The names of the fields that identify an element of an array.
+fn keys(of: Option<(Message, u8)>) -> Vec<String> {
+    let fields = of.into_iter().flat_map(|(message, node)| names::fields(message, node));
+    fields.filter(|(_, info)| info.is_map_key).map(|(_, info)| camel_case(info.name)).collect()
+}
+
+/// The key of an element, or its index.
+fn label(item: &Value, keys: &[String], at: usize) -> String {
+    let values: Vec<_> = keys.iter().filter_map(|key| item.get(key)).map(|value| safe(&value.to_string())).collect();
+    if values.is_empty() { at.to_string() } else { values.join(", ") }
+}
+
+/// The batches and records in a records field.
+fn batches(records: &Value) -> Value {
+    let Some(bytes) = records.as_str().and_then(|text| BASE64_STANDARD.decode(text).ok()) else {
+        return records.clone();
+    };
+    let budget = Budget::of(bytes.len());
+    let batch = |batch| {
+        let Ok(batch) = batch else { return Value::from("incomplete or damaged") };
+        let mut records = Vec::new();
+        let result = each_record(&batch, &budget, |record| {
+            records.push(record_json(record, batch.is_control(), Shape::Compared))
+        });
+        let mut fields: Map<_, _> = batch_json(&batch, None, Shape::Compared);
+        fields.insert("records".to_owned(), records.into());
+        if let Err(fault) = result {
+            fields.insert("error".to_owned(), fault.to_string().into());
+        }
+        fields.into()
+    };
+    Records::from(bytes.as_slice()).batches().map(batch).collect()
+}
+
+/// The parts of two texts that fit into their columns. Long texts begin shortly before their first difference.
+fn excerpts(texts: &[String; 2]) -> [String; 2] {
+    const SHOWN: usize = 40;
+    const BEFORE: usize = 8;
+    let [a, b] = texts;
+    let same =
+        if a.is_empty() || b.is_empty() { 0 } else { a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count() };
+    texts.each_ref().map(|text| {
+        let length = text.chars().count();
+        if length <= SHOWN {
+            return text.clone();
+        }
+        let from = same.saturating_sub(BEFORE).min(length.saturating_sub(SHOWN));
+        let shown: String = text.chars().skip(from).take(SHOWN).collect();
+        let (front, back) = (from > 0, from.saturating_add(SHOWN) < length);
+        format!("{}{shown}{}", if front { "…" } else { "" }, if back { "…" } else { "" })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn excerpts_show_the_difference() {
+        let long = |end: &str| format!("{}{end}", "x".repeat(100));
+        let [a, b] = excerpts(&[long("1"), long("2")]);
+        assert_eq!((a.as_str(), b.as_str()), (&*format!("…{}1", "x".repeat(39)), &*format!("…{}2", "x".repeat(39))));
+        assert_eq!(excerpts(&["1".to_owned(), String::new()]), ["1".to_owned(), String::new()]);
+        let [a, _] = excerpts(&[long(""), "y".to_owned()]);
+        assert_eq!(a, format!("{}…", "x".repeat(40)));
+    }
+}

@@ -1,0 +1,23 @@
+//! `encode`: converts JSON to a message body.
+
+pub use crate::input::json::{Unknown, encode};
+
+use super::coding::Coding;
+use crate::error::Error;
+use crate::input;
+use crate::output::text::Text;
+use std::io::BufRead;
+
+/// Runs the command.
+pub(crate) fn run(args: &Coding, stdin: &mut dyn BufRead, text: &mut Text<'_>) -> Result<(), Error> {
+    let (message, version) = args.message_and_version()?;
+    let json = input::read(&args.input, stdin)?;
+    let json = serde_json::from_slice(&json).map_err(|error| Error::input(format_args!("invalid JSON: {error}")))?;
+    let bytes = encode(message, version, &json, &[]).map_err(Error::input)?;
+    if args.hex {
+        writeln!(text.out, "{}", hex::encode(bytes))?;
+    } else {
+        text.out.write_all(&bytes)?;
+    }
+    Ok(())
+}

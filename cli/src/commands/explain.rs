@@ -1,0 +1,134 @@
+//! `explain`: shows what each byte of a message means.
+
+pub use crate::inspect::{Explained, StartsWith, What, explain, explain_within, rows};
+
+use crate::error::{Error, Faults};
+use crate::inspect::budget::Budget;
+use crate::inspect::strict;
+use crate::output::html::{Assets, Page};
+use crate::output::text::Text;
+use crate::{input, names};
+use clap::Args;
+use kafka_view::schema::MessageKind;
+use maud::Markup;
+use std::io::{self, BufRead, Write};
+use std::path::Path;
+
+/// Arguments of `explain`.
+#[derive(Debug, Args)]
+pub struct Explain {
+    /// Read the input as requests of this API, regardless of their headers
+    #[arg(long, value_name = "API", group = "what", requires = "version")]
+    pub request: Option<String>,
+    /// Read the input as responses of this API
+    #[arg(long, value_name = "API", group = "what", requires = "version")]
+    pub response: Option<String>,
+    /// The version of the request or response
+    #[arg(long, value_name = "N", requires = "what")]
+    pub version: Option<i16>,
+    /// The input is one message without its length prefix: a header and a body
+    #[arg(long)]
+    pub unframed: bool,
+    /// The input is one body, without a header
+    #[arg(long, requires = "what", conflicts_with = "unframed")]
+    pub body: bool,
+    /// The input is hex; spaces and line breaks are ignored
+    #[arg(long)]
+    pub hex: bool,
+    /// Also report what Kafka accepts but never writes, such as overlong varints, tags out of order and invalid UTF-8
+    ///
+    /// The exit status is 1 if there is anything to report.
+    #[arg(long)]
+    pub strict: bool,
+    /// Print each row of the tree as a line of JSON
+    #[arg(long)]
+    pub json: bool,
+    /// Print a web page that needs no other file
+    #[arg(long, conflicts_with = "json")]
+    pub html: bool,
+    /// A file, or - for standard input; it holds requests unless an option says otherwise
+    pub input: String,
+}
+
+/// Runs the command. Notes that are not part of the output go to `notes`.
+pub(crate) fn run(
+    args: &Explain,
+    stdin: &mut dyn BufRead,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
+    let what = what(args)?;
+    let starts_with = starts_with(args);
+    let bytes = input::read_bytes(&args.input, args.hex, stdin)?;
+    // Some bodies are empty.
+    if bytes.is_empty() && starts_with != StartsWith::Body {
+        return Err(Error::input("the input is empty"));
+    }
+    // The strict check decompresses records a second time, so it has its own budget.
+    let (budget, strict_budget) = (Budget::of(bytes.len()), Budget::of(bytes.len()));
+    let (mut at, mut faults) = (0, Faults::default());
+    let mut page = args.html.then(Page::default);
+    loop {
+        let explained = explain_within(&budget, &bytes, at, what, starts_with);
+        if page.is_none() {
+            if at > 0 && !args.json {
+                writeln!(text.out)?;
+            }
+            print(text, &bytes, &explained, args.json)?;
+        }
+        if args.json {
+            for note in &explained.notes {
+                writeln!(notes, "kafka-view: note: {note}")?;
+            }
+        }
+        at = explained.end;
+        let known = bytes.get(..at).unwrap_or(&bytes);
+        let mut found = Faults::default();
+        explained.faults.iter().for_each(|fault| found.add(|| fault.report(known)));
+        if args.strict {
+            strict::check(&strict_budget, known, &explained, &mut found);
+        }
+        if let Some(page) = &mut page {
+            page.add(None, &bytes, &explained, found.texts(), &Markup::default())?;
+        }
+        faults.append(found);
+        if at >= bytes.len() {
+            break;
+        }
+    }
+    if let Some(page) = page {
+        let title = Path::new(input::name(&args.input)).file_name().unwrap_or_default().to_string_lossy();
+        page.write(&title, Assets::Inside, &Markup::default(), text.out)?;
+    }
+    faults.into_result()
+}
+
+/// What the input starts with, according to the command line.
+pub(crate) fn starts_with(args: &Explain) -> StartsWith {
+    match (args.unframed, args.body) {
+        (_, true) => StartsWith::Body,
+        (true, _) => StartsWith::Header,
+        _ => StartsWith::Frame,
+    }
+}
+
+/// Determines from the command line what the input contains.
+pub(crate) fn what(args: &Explain) -> Result<What, Error> {
+    let names = [(&args.request, MessageKind::Request), (&args.response, MessageKind::Response)];
+    let name = names.into_iter().find_map(|(name, kind)| Some((name.as_deref()?, kind)));
+    let (Some((name, kind)), Some(version)) = (name, args.version) else { return Ok(What::Requests) };
+    let message = names::of_kind(name, kind)?;
+    names::check_version(message, version)?;
+    Ok(message.schema().api_key.map_or(What::Requests, |api| What::Known { kind, api, version }))
+}
+
+/// Prints a message as text, or each row of its tree as a line of JSON.
+pub(crate) fn print(text: &mut Text<'_>, input: &[u8], explained: &Explained, json: bool) -> io::Result<()> {
+    if !json {
+        return text.message(input, explained);
+    }
+    for row in &explained.rows {
+        writeln!(text.out, "{}", row.json(&explained.name))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,388 @@
+//! `json --lines` and `encode --lines`: answers each line of JSON with one line, even if the input is invalid.
+
+use super::json;
+use crate::error::Fault;
+use crate::inspect::budget::{self, Budget};
+use crate::inspect::embedded::is_embedded;
+use crate::inspect::payload::each_record;
+use crate::names;
+use crate::output::batch_json::{Shape, batch_json, record_json};
+use crate::output::json::{Decoded, Unknown, decode_with_path};
+use crate::value::safe;
+use kafka_view::frame::{self, FrameKind};
+use kafka_view::in_flight::{InFlight, Sent};
+use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::RequestHeaderView};
+use kafka_view::records::{Batches, Record};
+use kafka_view::schema::MessageKind;
+use kafka_view::{ApiKey, DecodeError, DecodeErrorKind, varint};
+use serde_json::{Map, Value, json};
+use std::cell::RefCell;
+use std::io::{self, BufRead, Write};
+
+/// Answers each line, in order.
+///
+/// # Errors
+/// Fails if the input cannot be read or the output cannot be written.
+pub fn run(input: &mut dyn BufRead, out: &mut dyn Write, answer: fn(&[u8]) -> Value) -> io::Result<()> {
+    let mut line = Vec::new();
+    while input.read_until(b'\n', &mut line)? > 0 {
+        writeln!(out, "{}", safe(&answer(line.trim_ascii_end()).to_string()))?;
+        // A program may wait for this answer before it writes the next line.
+        out.flush()?;
+        line.clear();
+    }
+    Ok(())
+}
+
+/// Converts bytes to JSON: `{"message","version","hex"}` to `{"ok","json","rest","unknown"?}`.
+///
+/// The bytes are a message body unless `"entry"` names something else:
+///
+/// | entry | bytes |
+/// |---|---|
+/// | `header` | a header, named by `"message"` |
+/// | `header-peek` | the first 8 bytes of any request |
+/// | `request`, `response` | a header and a body |
+/// | `versioned` | an int16 version and a body; a newer subscription or assignment is read as the newest known version |
+/// | `api-versions-fallback` | the response body for an ApiVersions request of `"version"`, possibly in version 0 |
+/// | `frame` | frames of at most `"limit"` bytes; `"context"` is `request`, `response` or `raw` |
+/// | `records` | a records field |
+/// | `record` | a record of magic 2 |
+/// | `sasl` | the frames that a client sends to authenticate |
+/// | `uvarint`, `varint`, `varlong` | a number |
+#[must_use]
+pub fn decode(line: &[u8]) -> Value {
+    try_decode(line).unwrap_or_else(|fault| failure(&fault))
+}
+
+/// Converts JSON to bytes: `{"message","version","json","unknown"?}` to `{"ok","hex"}`.
+#[must_use]
+pub fn encode(line: &[u8]) -> Value {
+    try_encode(line).unwrap_or_else(|fault| failure(&fault))
+}
+
+/// The answer to an invalid line: `{"ok","kind","incomplete","missing","offset","path"}`.
+fn failure(fault: &Fault) -> Value {
+    let mut answer = Map::from_iter([("ok".to_owned(), false.into())]);
+    if let Value::Object(fields) = fault.json() {
+        answer.extend(fields);
+    }
+    answer.into()
+}
+
+/// The answer for a sequence of values. If one of them is invalid, the answer includes the values before it.
+fn answer_for_all(json: Value, consumed: usize, fault: Option<&Fault>) -> Value {
+    let Some(fault) = fault else { return answer(Decoded { json, unknown: Vec::new(), rest: 0 }) };
+    let mut answer = failure(fault);
+    if let Value::Object(fields) = &mut answer {
+        fields.insert("json".to_owned(), json);
+        fields.insert("consumed".to_owned(), consumed.into());
+    }
+    answer
+}
+
+fn answer(decoded: Decoded) -> Value {
+    let mut answer = json!({ "ok": true, "json": decoded.json, "rest": decoded.rest });
+    if let (Value::Object(fields), false) = (&mut answer, decoded.unknown.is_empty()) {
+        fields.insert("unknown".to_owned(), decoded.unknown.iter().map(Unknown::json).collect());
+    }
+    answer
+}
+
+/// The fields of a line.
+struct Line(Map<String, Value>);
+
+impl Line {
+    fn parse(line: &[u8]) -> Result<Self, Fault> {
+        match serde_json::from_slice(line) {
+            Ok(Value::Object(fields)) => Ok(Line(fields)),
+            Ok(_) => Err(Fault::new("a line must be a JSON object")),
+            Err(error) => Err(Fault::new(format!("invalid JSON: {error}"))),
+        }
+    }
+
+    fn get(&self, name: &str) -> Result<&Value, Fault> {
+        self.0.get(name).ok_or_else(|| Fault::new(format!("the line has no \"{name}\"")))
+    }
+
+    fn text(&self, name: &str) -> Result<&str, Fault> {
+        text(self.get(name)?, name)
+    }
+
+    fn message(&self) -> Result<Message, Fault> {
+        let name = self.text("message")?;
+        Message::from_name(name).ok_or_else(|| Fault::new(format!("unknown message {name}")))
+    }
+
+    /// The message, which must be of this kind.
+    fn message_of(&self, kind: MessageKind) -> Result<Message, Fault> {
+        let message = self.message()?;
+        if message.schema().kind == kind {
+            return Ok(message);
+        }
+        let what = match kind {
+            MessageKind::Request => "request",
+            MessageKind::Response => "response",
+            MessageKind::Header => "header",
+            _ => "message in a bytes field or a record",
+        };
+        Err(Fault::new(format!("{} is not a {what}", message.name())))
+    }
+
+    fn frame_kind(&self) -> Result<FrameKind, Fault> {
+        match self.text("context")? {
+            "request" => Ok(FrameKind::Request),
+            "response" => Ok(FrameKind::Response),
+            "raw" => Ok(FrameKind::Raw),
+            other => Err(Fault::new(format!("\"context\" must be request, response or raw, not {other}"))),
+        }
+    }
+
+    /// The maximum size of a frame, or the maximum decompressed size of a batch.
+    fn limit(&self, default: usize) -> Result<usize, Fault> {
+        let limit = match self.0.get("limit") {
+            None | Some(Value::Null) => return Ok(default),
+            Some(limit) => limit.as_u64().and_then(|limit| usize::try_from(limit).ok()),
+        };
+        limit.ok_or_else(|| Fault::new("\"limit\" must be a number of bytes"))
+    }
+
+    fn version(&self) -> Result<i16, Fault> {
+        let version = self.get("version")?.as_i64().and_then(|version| i16::try_from(version).ok());
+        version.ok_or_else(|| Fault::new("\"version\" must be a 16-bit number"))
+    }
+}
+
+fn text<'v>(value: &'v Value, name: &str) -> Result<&'v str, Fault> {
+    value.as_str().ok_or_else(|| Fault::new(format!("\"{name}\" must be a string")))
+}
+
+fn unhex(text: &str) -> Result<Vec<u8>, Fault> {
+    hex::decode(text).map_err(|error| Fault::new(format!("invalid hex: {error}")))
+}
+
+fn try_decode(line: &[u8]) -> Result<Value, Fault> {
+    let line = Line::parse(line)?;
+    let entry = line.0.get("entry").map_or(Ok("message"), |entry| text(entry, "entry"))?;
+    let bytes = unhex(line.text("hex")?)?;
+    Ok(answer(match entry {
+        "message" => body(line.message()?, line.version()?, &bytes, 0)?,
+        "header" => body(line.message_of(MessageKind::Header)?, line.version()?, &bytes, 0)?,
+        "header-peek" => peek(&bytes)?,
+        "request" => request(&line, &bytes)?,
+        "response" => response(line.message_of(MessageKind::Response)?, line.version()?, &bytes)?,
+        "versioned" => versioned(line.message_of(MessageKind::Data)?, &bytes)?,
+        "api-versions-fallback" => fallback(line.message_of(MessageKind::Response)?, line.version()?, &bytes)?,
+        "frame" => return frames(line.frame_kind()?, line.limit(usize::MAX)?, &bytes),
+        "records" => return Ok(records(&bytes, line.limit(budget::LIMIT)?)),
+        "record" => record(&bytes)?,
+        "sasl" => return sasl(&bytes),
+        "uvarint" => number(varint::unsigned(&bytes), bytes.len())?,
+        "varint" => number(varint::signed(&bytes), bytes.len())?,
+        "varlong" => number(varint::signed_long(&bytes), bytes.len())?,
+        _ => return Err(Fault::new(format!("unsupported entry {entry}"))),
+    }))
+}
+
+fn check_version(message: Message, version: i16) -> Result<(), Fault> {
+    names::check_version(message, version).map_err(|error| Fault::new(error.to_string()))
+}
+
+/// Decodes a message that begins at offset `from`.
+fn body(message: Message, version: i16, bytes: &[u8], from: usize) -> Result<Decoded, Fault> {
+    check_version(message, version)?;
+    decode_with_path(message, version, bytes.get(from..).unwrap_or(&[])).map_err(|fault| fault.shifted(from as u64))
+}
+
+fn peek(bytes: &[u8]) -> Result<Decoded, Fault> {
+    let preamble = RequestHeaderView::preamble(bytes)?;
+    let json = json!({
+        "requestApiKey": preamble.api_key.0, "requestApiVersion": preamble.api_version,
+        "correlationId": preamble.correlation_id,
+    });
+    Ok(Decoded { json, unknown: Vec::new(), rest: bytes.len().saturating_sub(8) })
+}
+
+fn request(line: &Line, bytes: &[u8]) -> Result<Decoded, Fault> {
+    let preamble = RequestHeaderView::preamble(bytes).map_err(|error| Fault::from(error).in_field("header"))?;
+    // The header identifies the request. If the line names a message too, both must agree.
+    if line.0.get("message").is_some_and(|name| !name.is_null()) {
+        let expected = line.message_of(MessageKind::Request)?;
+        if Message::of(preamble.api_key, MessageKind::Request).is_some_and(|message| message != expected) {
+            return Err(Fault::new(format!("the header is for API {}", preamble.api_key)));
+        }
+    }
+    request_with_header(bytes)
+}
+
+/// Decodes a request, which its header identifies.
+fn request_with_header(bytes: &[u8]) -> Result<Decoded, Fault> {
+    let preamble = RequestHeaderView::preamble(bytes).map_err(|error| Fault::from(error).in_field("header"))?;
+    let header_version = preamble.api_key.request_header_version(preamble.api_version);
+    let message = Message::of(preamble.api_key, MessageKind::Request);
+    with_header("RequestHeader", header_version, message, preamble.api_version, bytes)
+}
+
+fn response(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, Fault> {
+    let header_version = message.schema().api_key.and_then(|api| api.response_header_version(version));
+    with_header("ResponseHeader", header_version, Some(message), version, bytes)
+}
+
+/// Decodes a header and the body after it.
+fn with_header(
+    header: &str,
+    header_version: Option<i16>,
+    message: Option<Message>,
+    version: i16,
+    bytes: &[u8],
+) -> Result<Decoded, Fault> {
+    let Some(message) = message else { return Err(Fault::new("the messages of this API are not supported")) };
+    check_version(message, version)?;
+    let (Some(header), Some(header_version)) = (Message::from_name(header), header_version) else {
+        return Err(Fault::new(DecodeErrorKind::UnsupportedVersion));
+    };
+    let path_in = |part: &str, path: &str| if path.is_empty() { part.to_owned() } else { format!("{part}.{path}") };
+    let inside = |part: &'static str| {
+        move |fault: Fault| {
+            let path = path_in(part, &fault.path);
+            fault.in_field(path)
+        }
+    };
+    let header = body(header, header_version, bytes, 0).map_err(inside("header"))?;
+    let from = bytes.len().saturating_sub(header.rest);
+    let body = body(message, version, bytes, from).map_err(inside("body"))?;
+    let mut unknown = Vec::new();
+    for (part, found) in [("header", header.unknown), ("body", body.unknown)] {
+        unknown.extend(found.into_iter().map(|field| Unknown { path: path_in(part, &field.path), ..field }));
+    }
+    let json = json!({ "headerVersion": header_version, "header": header.json, "body": body.json });
+    Ok(Decoded { json, unknown, rest: body.rest })
+}
+
+/// Decodes an int16 version and a body. Only subscriptions and assignments may be newer than the known versions.
+fn versioned(message: Message, bytes: &[u8]) -> Result<Decoded, Fault> {
+    let stated = bytes.first_chunk().map(|version| i16::from_be_bytes(*version));
+    let version = match (message.schema().split_version(bytes), stated) {
+        (Ok((readable, _)), _) if is_embedded(message) => readable,
+        (_, Some(stated)) => stated,
+        (readable, None) => readable?.0,
+    };
+    body(message, version, bytes, 2)
+}
+
+/// Decodes a records field: all batches and records, including their checksums. An invalid batch is part of the answer
+/// if its header can be read.
+fn records(bytes: &[u8], limit: usize) -> Value {
+    let (mut batches, budget) = (Batches::new(bytes), Budget::with_limit(limit, bytes.len()));
+    let mut found = Vec::new();
+    let (consumed, fault) = loop {
+        let consumed = batches.consumed();
+        let batch = match batches.next() {
+            None => break (consumed, None),
+            Some(Err(error)) => break (consumed, Some(Fault::from(error))),
+            Some(Ok(batch)) => batch,
+        };
+        let crc = batch.verify_crc();
+        let mut records = Vec::new();
+        let read = crc.map_err(Fault::from).and_then(|()| {
+            each_record(&batch, &budget, |record| records.push(record_json(record, batch.is_control(), Shape::Wire)))
+        });
+        let mut json = batch_json(&batch, None, Shape::Wire);
+        json.insert("records".to_owned(), records.into());
+        found.push(Value::from(json));
+        if let Err(fault) = read {
+            break (consumed, Some(fault));
+        }
+    };
+    answer_for_all(json!({ "batches": found }), consumed, fault.as_ref())
+}
+
+/// Decodes a record of magic 2, as if its batch had base offset 0 and base timestamp 0.
+fn record(bytes: &[u8]) -> Result<Decoded, Fault> {
+    let (record, rest) = Record::decode_prefix(bytes)?;
+    Ok(Decoded { json: record_json(&record, false, Shape::Wire), unknown: Vec::new(), rest: rest.len() })
+}
+
+/// Decodes the response to an ApiVersions request. It is in version 0 if the broker does not support the version of the
+/// request.
+fn fallback(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, Fault> {
+    if message.schema().api_key != Some(ApiKey::API_VERSIONS) {
+        return Err(Fault::new(format!("{} has no other version to fall back to", message.name())));
+    }
+    body(message, ApiVersionsResponseView::answered_version(bytes, version), bytes, 0)
+}
+
+/// Splits a stream into frames, and returns the content of each in hex.
+fn frames(kind: FrameKind, limit: usize, bytes: &[u8]) -> Result<Value, Fault> {
+    each_frame(limit, bytes, || kind, |content| Ok(hex::encode(content).into()))
+}
+
+/// Decodes what a client sends to authenticate: requests and raw tokens.
+fn sasl(bytes: &[u8]) -> Result<Value, Fault> {
+    let in_flight = RefCell::new(InFlight::<1>::new());
+    let read = |content: &[u8]| {
+        let mut in_flight = in_flight.borrow_mut();
+        // No responses arrive here, so drop the last request.
+        in_flight.forget_oldest();
+        if in_flight.request(content) == Ok(Sent::Token) {
+            return Ok(json!({ "rawToken": hex::encode(content) }));
+        }
+        let decoded = request_with_header(content)?;
+        Ok(json!({ "header": decoded.json.get("header"), "body": decoded.json.get("body") }))
+    };
+    each_frame(usize::MAX, bytes, || in_flight.borrow().request_kind(), read)
+}
+
+/// Reads frames up to the first error.
+fn each_frame(
+    limit: usize,
+    bytes: &[u8],
+    kind: impl Fn() -> FrameKind,
+    read: impl Fn(&[u8]) -> Result<Value, Fault>,
+) -> Result<Value, Fault> {
+    let (mut frames, mut rest, mut fault) = (Vec::new(), bytes, None);
+    while !rest.is_empty() && fault.is_none() {
+        let start = bytes.len().saturating_sub(rest.len());
+        let in_input = |fault: Fault| fault.shifted(start as u64);
+        let in_content = |fault: Fault| in_input(fault.shifted(frame::PREFIX as u64));
+        let frame = frame::split(rest, kind(), limit).map_err(|error| in_input(error.into()));
+        match frame.and_then(|(content, rest)| Ok((read(content).map_err(in_content)?, rest))) {
+            Ok((frame, next)) => {
+                frames.push(frame);
+                rest = next;
+            }
+            Err(error) => fault = Some(error),
+        }
+    }
+    let consumed = bytes.len().saturating_sub(rest.len());
+    Ok(answer_for_all(json!({ "frames": frames }), consumed, fault.as_ref()))
+}
+
+fn number<T: Into<Value>>(read: Result<(T, usize), DecodeError>, len: usize) -> Result<Decoded, Fault> {
+    let (value, size) = read?;
+    Ok(Decoded { json: value.into(), unknown: Vec::new(), rest: len.saturating_sub(size) })
+}
+
+fn try_encode(line: &[u8]) -> Result<Value, Fault> {
+    let line = Line::parse(line)?;
+    let (message, version, json) = (line.message()?, line.version()?, line.get("json")?);
+    check_version(message, version)?;
+    let unknown = match line.0.get("unknown") {
+        Some(Value::Array(unknown)) => unknown.iter().map(parse_unknown).collect::<Result<Vec<_>, _>>()?,
+        Some(Value::Null) | None => Vec::new(),
+        Some(_) => return Err(Fault::new("\"unknown\" must be an array")),
+    };
+    let bytes = json::encode(message, version, json, &unknown)?;
+    Ok(json!({ "ok": true, "hex": hex::encode(bytes) }))
+}
+
+fn parse_unknown(value: &Value) -> Result<Unknown, Fault> {
+    let field =
+        |name: &str| value.get(name).ok_or_else(|| Fault::new(format!("an unknown tagged field has no \"{name}\"")));
+    let tag = field("tag")?.as_u64().and_then(|tag| u32::try_from(tag).ok());
+    Ok(Unknown {
+        path: text(field("path")?, "path")?.to_owned(),
+        tag: tag.ok_or_else(|| Fault::new("\"tag\" must be a 32-bit number"))?,
+        bytes: unhex(text(field("hex")?, "hex")?)?,
+    })
+}

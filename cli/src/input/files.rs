@@ -1,0 +1,105 @@
+//! Reads files, standard input and hex, and shows progress.
+
+use crate::error::Error;
+use indicatif::{ProgressBar, ProgressStyle};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+
+/// Reads a file, or standard input for `-`.
+///
+/// # Errors
+/// Fails if the file cannot be read.
+pub fn read(input: &str, stdin: &mut dyn Read) -> Result<Vec<u8>, Error> {
+    let mut bytes = Vec::new();
+    let read = match input {
+        "-" => stdin.read_to_end(&mut bytes).map(|_| bytes),
+        path => std::fs::read(path),
+    };
+    read.map_err(|error| cannot_read(input, &error))
+}
+
+/// Like [`read`], but the input may be hex.
+///
+/// # Errors
+/// Fails if the file cannot be read or is not hex.
+pub fn read_bytes(input: &str, hex: bool, stdin: &mut dyn Read) -> Result<Vec<u8>, Error> {
+    let bytes = read(input, stdin)?;
+    if hex { unhex(&bytes) } else { Ok(bytes) }
+}
+
+/// Opens a file, or standard input for `-`, to read it piece by piece. Also returns its size, which is 0 if unknown.
+///
+/// # Errors
+/// Fails if the file cannot be read.
+pub(crate) fn open<'i>(input: &str, stdin: &'i mut dyn BufRead) -> Result<(Box<dyn BufRead + 'i>, u64), Error> {
+    const BUFFER: usize = 1 << 16;
+    if input == "-" {
+        return Ok((Box::new(stdin), 0));
+    }
+    let file = File::open(input).map_err(|error| cannot_read(input, &error))?;
+    let metadata = file.metadata().map_err(|error| cannot_read(input, &error))?;
+    if metadata.is_dir() {
+        return Err(cannot_read(input, &io::ErrorKind::IsADirectory.into()));
+    }
+    Ok((Box::new(BufReader::with_capacity(BUFFER, file)), metadata.len()))
+}
+
+/// Checks that at most one input is standard input, which can be read only once.
+pub(crate) fn check_standard_input<'i>(inputs: impl IntoIterator<Item = Option<&'i String>>) -> Result<(), Error> {
+    if inputs.into_iter().flatten().filter(|input| *input == "-").count() > 1 {
+        return Err(Error::Usage("only one input can be standard input (-)".to_owned()));
+    }
+    Ok(())
+}
+
+/// The name of an input in texts.
+pub(crate) fn name(input: &str) -> &str {
+    if input == "-" { "standard input" } else { input }
+}
+
+/// The error for a file that cannot be read.
+pub(crate) fn cannot_read(input: &str, error: &io::Error) -> Error {
+    let input = name(input);
+    match error.kind() {
+        io::ErrorKind::IsADirectory => Error::input(format_args!("cannot read {input}: it is a directory")),
+        _ => Error::input(format_args!("cannot read {input}: {error}")),
+    }
+}
+
+/// Decodes hex. Spaces and line breaks are ignored.
+///
+/// # Errors
+/// Fails if a character is not a hex digit, or if the number of digits is odd.
+pub fn unhex(text: &[u8]) -> Result<Vec<u8>, Error> {
+    let mut digits = Vec::with_capacity(text.len());
+    for (at, &byte) in text.iter().enumerate() {
+        if byte.is_ascii_hexdigit() {
+            digits.push(byte);
+        } else if !byte.is_ascii_whitespace() {
+            // A character has up to four bytes.
+            let found = String::from_utf8_lossy(text.get(at..text.len().min(at.saturating_add(4))).unwrap_or(&[]));
+            let found = found.chars().next().unwrap_or('?').escape_debug();
+            let line = text.iter().take(at).filter(|&&byte| byte == b'\n').count().saturating_add(1);
+            return Err(Error::input(format_args!("'{found}' at byte {at} (line {line}) is not a hex digit")));
+        }
+    }
+    hex::decode(&digits).map_err(|_| Error::input(format_args!("the number of hex digits is odd: {}", digits.len())))
+}
+
+/// Creates a progress bar on standard error for large inputs. It stays hidden if the output goes to a terminal, which
+/// shows the progress by itself.
+pub(crate) fn progress_bar(size: u64, is_output_on_terminal: bool) -> ProgressBar {
+    /// Inputs of this size take a moment.
+    const LARGE: u64 = 8 << 20;
+    if is_output_on_terminal || size < LARGE {
+        return ProgressBar::hidden();
+    }
+    let bar = ProgressBar::new(size);
+    let bar = match ProgressStyle::with_template("{wide_bar} {bytes} of {total_bytes}, {eta} left") {
+        Ok(style) => bar.with_style(style),
+        Err(_) => bar,
+    };
+    // Show the bar now rather than after the first step.
+    bar.tick();
+    bar
+}

@@ -1,0 +1,149 @@
+//! Converts JSON to a message body. [`crate::output::json`] describes the format and does the reverse.
+
+use super::tree::Node;
+use crate::error::{Fault, FaultKind};
+use crate::names::{self, camel_case};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kafka_view::messages::Message;
+use kafka_view::schema::{Field, FieldType};
+use kafka_view::{NamedEncodeError, TaggedField};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// A tagged field that is not in the schema.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unknown {
+    /// The path of the struct that contains it, such as `topics[0].partitions[1]`. Empty for the message itself.
+    pub path: String,
+    /// Its tag.
+    pub tag: u32,
+    /// Its content.
+    pub bytes: Vec<u8>,
+}
+
+impl Unknown {
+    /// `{"path","tag","hex"}`
+    pub(crate) fn json(&self) -> Value {
+        json!({ "path": self.path, "tag": self.tag, "hex": hex::encode(&self.bytes) })
+    }
+}
+
+/// Encodes JSON as a message body. Missing fields get their defaults.
+///
+/// # Errors
+/// Fails if the JSON does not match the schema or the version.
+pub fn encode(message: Message, version: i16, json: &Value, unknown: &[Unknown]) -> Result<Vec<u8>, Fault> {
+    let mut by_path: BTreeMap<&str, Vec<TaggedField<'_>>> = BTreeMap::new();
+    for field in unknown {
+        by_path.entry(&field.path).or_default().push(TaggedField { tag: field.tag, bytes: &field.bytes });
+    }
+    let mut parser = Parser { message, unknown: by_path };
+    let tree = parser.parse_struct(0, json, String::new())?;
+    if let Some(path) = parser.unknown.keys().next() {
+        return Err(mismatch((*path).to_owned(), "unknown tagged fields are given for a struct that does not exist"));
+    }
+    let mut bytes = Vec::new();
+    message.append_to(version, &tree, &mut bytes).map_err(|error| {
+        let field = NamedEncodeError { error, names: message.names() }.field();
+        let path = field.map_or_else(String::new, |(of, name)| format!("{of}.{name}"));
+        Fault::new(error.kind).in_field(path)
+    })?;
+    Ok(bytes)
+}
+
+fn mismatch(path: String, reason: impl Into<FaultKind>) -> Fault {
+    Fault::new(reason).in_field(path)
+}
+
+/// Converts JSON to the tree of values that the schema describes.
+struct Parser<'u> {
+    message: Message,
+    unknown: BTreeMap<&'u str, Vec<TaggedField<'u>>>,
+}
+
+impl<'u> Parser<'u> {
+    fn parse_struct(&mut self, node: u8, json: &Value, path: String) -> Result<Node<'u>, Fault> {
+        let Value::Object(object) = json else {
+            return Err(mismatch(path, format!("expected an object, found {}", kind(json))));
+        };
+        let message = self.message;
+        let known = |name: &str| names::fields(message, node).find(|(_, info)| camel_case(info.name) == name);
+        let mut parsed = BTreeMap::new();
+        for (name, value) in object {
+            let inner = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+            let Some((field, info)) = known(name) else {
+                let of = message.names().struct_info(node).map_or("the message", |of| of.name);
+                return Err(mismatch(inner, format!("{of} has no such field")));
+            };
+            parsed.insert(info.name, self.parse_field(field, value, inner)?);
+        }
+        let unknown = self.unknown.remove(path.as_str()).unwrap_or_default();
+        Ok(Node::Struct { fields: parsed, unknown })
+    }
+
+    fn parse_field(&mut self, field: &Field, json: &Value, path: String) -> Result<Node<'u>, Fault> {
+        if json.is_null() {
+            return Ok(Node::Null);
+        }
+        if !field.is_array() {
+            return self.parse_value(field, json, path);
+        }
+        let Value::Array(items) = json else {
+            return Err(mismatch(path, format!("expected an array, found {}", kind(json))));
+        };
+        let items = items.iter().enumerate().map(|(i, item)| self.parse_value(field, item, format!("{path}[{i}]")));
+        Ok(Node::Array(items.collect::<Result<_, _>>()?))
+    }
+
+    fn parse_value(&mut self, field: &Field, json: &Value, path: String) -> Result<Node<'u>, Fault> {
+        if let Some(node) = field.struct_id() {
+            return self.parse_struct(node, json, path);
+        }
+        let of = field.field_type();
+        let text = json.as_str();
+        let node = match of {
+            FieldType::Bool => json.as_bool().map(Node::Bool),
+            FieldType::Float64 => match text {
+                Some("NaN") => Some(Node::Float(f64::NAN)),
+                Some("Infinity") => Some(Node::Float(f64::INFINITY)),
+                Some("-Infinity") => Some(Node::Float(f64::NEG_INFINITY)),
+                _ => json.as_f64().map(Node::Float),
+            },
+            FieldType::Uuid => text.and_then(|text| text.parse().ok()).map(Node::Uuid),
+            FieldType::String | FieldType::ClassicString => text.map(|text| Node::String(text.into())),
+            FieldType::Bytes | FieldType::Records => {
+                text.and_then(|text| BASE64_STANDARD.decode(text).ok()).map(Node::Bytes)
+            }
+            _ => json.as_i64().filter(|number| fits(*number, of)).map(Node::Int),
+        };
+        let expected = match of {
+            FieldType::Bytes | FieldType::Records => "a base64 string".to_owned(),
+            FieldType::Uuid => "a UUID of 22 characters".to_owned(),
+            _ if of.name().starts_with('i') => format!("an {}", of.name()),
+            _ => format!("a {}", of.name()),
+        };
+        node.ok_or_else(|| mismatch(path, format!("expected {expected}, found {}", kind(json))))
+    }
+}
+
+/// Whether a number fits its type.
+fn fits(number: i64, field_type: FieldType) -> bool {
+    match field_type {
+        FieldType::Int8 => i8::try_from(number).is_ok(),
+        FieldType::Int16 | FieldType::ErrorCode | FieldType::ApiKey => i16::try_from(number).is_ok(),
+        FieldType::Uint16 => u16::try_from(number).is_ok(),
+        FieldType::Int32 => i32::try_from(number).is_ok(),
+        FieldType::Uint32 => u32::try_from(number).is_ok(),
+        _ => true,
+    }
+}
+
+/// Describes a JSON value in an error message. Of long values, only the type is named.
+fn kind(json: &Value) -> String {
+    match json {
+        Value::Array(_) => "an array".to_owned(),
+        Value::Object(_) => "an object".to_owned(),
+        Value::String(text) if text.len() > 40 => "a long string".to_owned(),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,17 @@
+//! Turns a message into a tree of fields.
+
+mod batches;
+pub(crate) mod budget;
+pub(crate) mod changes;
+pub(crate) mod embedded;
+mod expected;
+pub(crate) mod fields;
+mod message;
+pub(crate) mod part;
+pub(crate) mod payload;
+mod record;
+pub mod rows;
+pub(crate) mod strict;
+
+pub(crate) use message::Decoded;
+pub use message::{Explained, StartsWith, What, explain, explain_within};

@@ -1,0 +1,430 @@
+//! Turns a records field into rows: batches, their headers and their records.
+
+use super::payload::{decompress, in_payload, in_records};
+use super::record::{self, Cursor};
+use super::rows::{Region, Row, Rows};
+use crate::error::Fault;
+use crate::value::{blob, count, date};
+use kafka_view::compression::Codec;
+use kafka_view::records::{Batches, HEADER_LEN, RecordBatch, RecordIter, TimestampType};
+use kafka_view::{DecodeError, DecodeErrorKind, Records};
+use std::ops::Range;
+
+/// Adds the rows of a records field that begins at offset `at`, and returns the number of batches. `path` is the path
+/// of the field. `may_be_cut` means that the field may end inside its last batch.
+pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, path: &dyn Fn() -> String) -> usize {
+    let mut batches = records.batches();
+    let mut found = Vec::new();
+    loop {
+        let start = at.saturating_add(batches.consumed());
+        let Some(entry) = batches.next() else { break };
+        let end = at.saturating_add(batches.consumed());
+        let depth = rows.depth();
+        match entry {
+            Ok(batch) => {
+                let index = found.len();
+                found.push(rows.rows.len());
+                let path = || format!("{}, batch {index}", path());
+                let place = FaultLocation { at, path: &path, wrapper: None };
+                if batch.magic() < 2 {
+                    add_message(rows, &batch, start..end, place);
+                } else {
+                    add_batch(rows, &batch, start..end, place);
+                }
+                rows.close_to(depth, end);
+            }
+            Err(error) => {
+                add_unreadable(rows, error, start..end, batches.rest().len());
+                if !(error.is_incomplete() && may_be_cut) {
+                    rows.faults.push(FaultLocation { at, path, wrapper: None }.fault(error));
+                }
+            }
+        }
+    }
+    if found.len() > 1 {
+        for (i, at) in found.iter().enumerate() {
+            if let Some(row) = rows.rows.get_mut(*at) {
+                row.name = format!("{}[{i}]", row.name);
+            }
+        }
+    }
+    found.len()
+}
+
+/// Locates errors: adds the offset and path of a records field, or of a batch in it, to those of the error.
+#[derive(Clone, Copy)]
+struct FaultLocation<'p> {
+    /// The offset of the records field in the input.
+    at: usize,
+    /// The path of the field, or of a batch in it.
+    path: &'p dyn Fn() -> String,
+    /// The batch, if the errors are in its decompressed records.
+    wrapper: Option<&'p RecordBatch<'p>>,
+}
+
+impl FaultLocation<'_> {
+    fn fault(self, error: DecodeError) -> Fault {
+        let fault = self.wrapper.map_or_else(|| in_records(error), |batch| in_payload(batch, error));
+        fault.shifted(self.at as u64).in_field((self.path)()).expected(expected(error.kind))
+    }
+
+    /// The error for a wrong checksum. `crc` is the correct one.
+    fn wrong_crc(self, error: DecodeError, crc: u32) -> Fault {
+        self.fault(error).expected(format!("{crc:08x} ({crc}), the checksum of the bytes that follow"))
+    }
+}
+
+/// Describes what a valid records field has in place of the error.
+fn expected(kind: DecodeErrorKind) -> &'static str {
+    match kind {
+        DecodeErrorKind::UnsupportedMagic(_) => "format 0, 1 or 2",
+        DecodeErrorKind::BatchTooSmall => {
+            "a length that has room for the header: at least 49 in magic 2, 22 in magic 1, 14 in magic 0"
+        }
+        DecodeErrorKind::Incomplete => "whole batches, as this is not a fetch, whose last batch may be cut off",
+        DecodeErrorKind::RecordCount => "as many records as the batch header declares, and nothing after them",
+        DecodeErrorKind::InvalidLength => "a length or count that fits into the record or batch, or -1 for null",
+        DecodeErrorKind::InvalidVarint => {
+            "a varint of at most 5 bytes that fits into 32 bits, or of 10 bytes and 64 bits for a timestamp"
+        }
+        DecodeErrorKind::UnexpectedNull => "the length of a header's name, which is never null",
+        DecodeErrorKind::RecordSize => "a record whose content has exactly the record's length",
+        DecodeErrorKind::MessageCodec(_) => "gzip, snappy or lz4",
+        DecodeErrorKind::NoMessages => "at least one message",
+        DecodeErrorKind::NestedCompression => "an uncompressed message, as this one is inside a compressed message",
+        DecodeErrorKind::WrapperOffset => "the offset of the last message inside",
+        DecodeErrorKind::ControlKey => "a version and a type, each an int16",
+        _ => "",
+    }
+}
+
+/// Adds a row for an entry that cannot be read. If its end is unknown, the row covers the `rest` of the field.
+fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, rest: usize) {
+    let rest = entry.start..entry.start.saturating_add(rest);
+    match error.kind {
+        DecodeErrorKind::UnsupportedMagic(magic) => {
+            // An empty entry is incomplete. The next error says so and adds the row.
+            if !entry.is_empty() {
+                rows.add(Row::opaque("RecordBatch", &format!("v{magic}"), entry).about("Unknown format."));
+            }
+        }
+        DecodeErrorKind::Incomplete => {
+            let missing = count(error.missing as usize, "byte is", "bytes are");
+            let about = format!("Cut off: at least {missing} missing. Only the last batch of a fetch may be cut off.");
+            rows.add(Row::opaque("RecordBatch", "cut", rest).about(about));
+        }
+        _ => rows.add(Row::opaque("unread", "bytes", rest)),
+    }
+}
+
+/// Adds the batch of magic 2 that occupies `span` of the input.
+fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+    let (codec, payload) = (batch.codec(), batch.payload());
+    let records = batch.records_count().and_then(|count| usize::try_from(count).ok()).unwrap_or(0);
+    let value = match (codec, records) {
+        (_, 0) => "empty".to_owned(),
+        (Codec::None, n) => count(n, "record", "records"),
+        (codec, n) => format!("{}, {codec}", count(n, "record", "records")),
+    };
+    let about = match records {
+        0 => format!("A header of {HEADER_LEN} bytes, and no records."),
+        _ => format!(
+            "Offsets {} to {}: a header of {HEADER_LEN} bytes, then the records.",
+            batch.base_offset(),
+            batch.last_offset()
+        ),
+    };
+    let row = Row::new("RecordBatch", format!("v{}", batch.magic()), span.clone(), Region::Batch);
+    rows.open(row.value(value).about(about));
+    let crc = batch.compute_crc();
+    add_header(rows, batch, span.start, crc);
+    if let Err(error) = batch.verify_crc_with(|_| crc) {
+        rows.faults.push(place.wrong_crc(error, crc));
+    }
+    let mut cursor = Cursor::new(payload, span.start.saturating_add(HEADER_LEN));
+    let fault = match batch.records() {
+        Ok(records) => add_records(rows, batch, records, &mut cursor, place),
+        Err(error) if matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
+            add_compressed(rows, batch, cursor.at..span.end, place);
+            return;
+        }
+        Err(error) => Some(place.fault(error)),
+    };
+    if let Some(fault) = fault {
+        if cursor.at < span.end {
+            rows.add(Row::opaque("unread", "bytes", cursor.at..span.end));
+        }
+        rows.faults.push(fault);
+    }
+}
+
+/// Adds records and returns the first error in them.
+fn add_records(
+    rows: &mut Rows,
+    batch: &RecordBatch<'_>,
+    records: RecordIter<'_>,
+    cursor: &mut Cursor<'_>,
+    place: FaultLocation<'_>,
+) -> Option<Fault> {
+    let (mut hidden, mut shown_to) = (0_usize, cursor.at);
+    let mut fault = None;
+    for (i, record) in records.enumerate() {
+        match record {
+            Ok(record) if rows.has_room(i) => {
+                record::add(rows, batch, i, &record, cursor);
+                shown_to = cursor.at;
+            }
+            Ok(_) => {
+                cursor.skip_record();
+                hidden = hidden.saturating_add(1);
+            }
+            Err(error) => {
+                let path = || format!("{}, record {i}", (place.path)());
+                fault = Some(FaultLocation { path: &path, ..place }.fault(error));
+                break;
+            }
+        }
+    }
+    rows.add_hidden(hidden, "records", shown_to..cursor.at, Region::Record);
+    fault
+}
+
+/// Adds the compressed records that occupy `span` of the input, with the decompressed records below them.
+fn add_compressed(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+    let codec = batch.codec();
+    let name = if batch.magic() < 2 { "value" } else { "records" };
+    let size = count(batch.payload().len(), "byte", "bytes");
+    let row =
+        Row::new(name, codec.to_string(), span.clone(), Region::Record).value(format!("compressed ({codec}), {size}"));
+    let (payload, codec_fault) = decompress(batch, &rows.budget);
+    let codec_fault = codec_fault.map(|fault| fault.shifted(place.at as u64).in_field((place.path)()));
+    if payload.is_empty() {
+        rows.add(row.about("The records of the batch."));
+        rows.faults.extend(codec_fault);
+        return;
+    }
+    let size = count(payload.len(), "byte", "bytes");
+    rows.open(row.about(format!("Decompresses to {size}, whose offsets begin at +0000.")));
+    rows.decompressed = true;
+    let inner_place = FaultLocation { wrapper: Some(batch), ..place };
+    let (fault, end) = match batch.records_in(&payload) {
+        Ok(records) if batch.magic() < 2 => {
+            let end = add_inner_messages(rows, &payload, inner_place);
+            (records.filter_map(Result::err).next().map(|error| inner_place.fault(error)), end)
+        }
+        Ok(records) => {
+            let mut cursor = Cursor::new(&payload, 0);
+            (add_records(rows, batch, records, &mut cursor, inner_place), cursor.at)
+        }
+        Err(error) => (Some(inner_place.fault(error)), 0),
+    };
+    if end < payload.len() {
+        rows.add(Row::opaque("unread", "bytes", end..payload.len()));
+    }
+    rows.decompressed = false;
+    rows.close(span.end);
+    // If decompression fails, the missing records are not a second error.
+    rows.faults.extend(codec_fault.or(fault));
+}
+
+/// Adds the messages inside a decompressed message, and returns the offset at which they end.
+fn add_inner_messages(rows: &mut Rows, payload: &[u8], place: FaultLocation<'_>) -> usize {
+    let depth = rows.depth();
+    let (mut hidden, mut shown_to, mut end) = (0_usize, 0, 0);
+    // A batch of magic 2 is invalid here and ends the messages.
+    let messages = Batches::new(payload).map_while(Result::ok).take_while(|message| message.magic() < 2);
+    for (i, message) in messages.enumerate() {
+        end = message.start().saturating_add(message.size());
+        if rows.has_room(i) {
+            add_message(rows, &message, message.start()..end, place);
+            rows.close_to(depth, end);
+            shown_to = end;
+        } else {
+            hidden = hidden.saturating_add(1);
+        }
+    }
+    rows.add_hidden(hidden, "messages", shown_to..end, Region::Record);
+    end
+}
+
+/// The row of a number in a batch header. `add_numbers` sets its offset.
+fn number(name: &str, kind: &str, size: usize, value: i64, about: &str) -> Row {
+    Row::new(name, kind, 0..size, Region::Batch).value(value).about(about)
+}
+
+/// Adds the numbers of a header that begins at offset `at`, and returns the offset of its end.
+fn add_numbers(rows: &mut Rows, at: usize, numbers: impl IntoIterator<Item = Row>) -> usize {
+    numbers.into_iter().fold(at, |offset, row| {
+        let end = offset.saturating_add(row.size);
+        rows.add(Row { offset, ..row });
+        end
+    })
+}
+
+/// Describes a checksum field. `crc` is the correct checksum.
+fn about_crc(name: &str, batch: &RecordBatch<'_>, crc: u32) -> String {
+    if batch.crc() == crc {
+        format!("{name} of the bytes that follow: correct.")
+    } else {
+        format!("{name} of the bytes that follow: WRONG, it should be {crc}.")
+    }
+}
+
+/// Adds the header of a batch. `crc` is the correct checksum.
+fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, crc: u32) {
+    let dated = |about: &str, time: i64| date(time).map_or_else(|| about.to_owned(), |date| format!("{about} {date}"));
+    let base_timestamp = if batch.delete_horizon().is_some() {
+        "The time from which tombstones may be deleted."
+    } else {
+        "Record timestamps are relative to this."
+    };
+    let numbers = [
+        number("baseOffset", "int64", 8, batch.base_offset(), "Record offsets are relative to this."),
+        number("batchLength", "int32", 4, batch.batch_length().into(), "Number of bytes after this field."),
+        number(
+            "partitionLeaderEpoch",
+            "int32",
+            4,
+            batch.partition_leader_epoch().into(),
+            "Epoch of the leader that appended the batch; -1 from a producer.",
+        ),
+        number("magic", "int8", 1, batch.magic().into(), "Format of the batch."),
+        number("crc", "uint32", 4, batch.crc().into(), &about_crc("crc32c", batch, crc)),
+        number("attributes", "int16", 2, batch.attributes().into(), &about_attributes(batch)),
+        number("lastOffsetDelta", "int32", 4, batch.last_offset_delta().into(), "Last offset minus baseOffset."),
+        number("baseTimestamp", "int64", 8, batch.base_timestamp(), &dated(base_timestamp, batch.base_timestamp())),
+        number(
+            "maxTimestamp",
+            "int64",
+            8,
+            batch.max_timestamp(),
+            &dated("Largest timestamp of the records.", batch.max_timestamp()),
+        ),
+        number("producerId", "int64", 8, batch.producer_id(), "Id of the idempotent producer, or -1."),
+        number("producerEpoch", "int16", 2, batch.producer_epoch().into(), "Epoch of the producer, or -1."),
+        number("baseSequence", "int32", 4, batch.base_sequence().into(), "Sequence number of the first record, or -1."),
+        number("recordsCount", "int32", 4, batch.records_count().unwrap_or(0).into(), "Number of records."),
+    ];
+    add_numbers(rows, at, numbers);
+}
+
+/// Adds the message of magic 0 or 1 that occupies `span` of the input. If it is compressed, it contains other messages.
+fn add_message(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place: FaultLocation<'_>) {
+    let (magic, codec, crc) = (batch.magic(), batch.codec(), batch.compute_crc());
+    let (about, about_offset) = match codec {
+        Codec::None => ("A record in the format before Kafka 0.11.", "Offset of the record; a producer counts from 0."),
+        _ => (
+            "Compressed records in the format before Kafka 0.11: one message whose value holds the others.",
+            "Offset of the last record inside.",
+        ),
+    };
+    rows.count_element();
+    let row = Row::new("Message", format!("v{magic}"), span.clone(), Region::Batch);
+    rows.open(row.value(format!("offset {}", batch.base_offset())).about(about));
+    let numbers = [
+        number("offset", "int64", 8, batch.base_offset(), about_offset),
+        number("messageSize", "int32", 4, batch.batch_length().into(), "Number of bytes after this field."),
+        number("crc", "uint32", 4, batch.crc().into(), &about_crc("crc32", batch, crc)),
+        number("magic", "int8", 1, magic.into(), "Format of the message."),
+        number("attributes", "int8", 1, batch.attributes().into(), &about_attributes(batch)),
+    ];
+    let about_time = date(batch.max_timestamp()).unwrap_or_default();
+    let timestamp = (magic == 1).then(|| number("timestamp", "int64", 8, batch.max_timestamp(), &about_time));
+    let from = add_numbers(rows, span.start, numbers.into_iter().chain(timestamp));
+    if let Err(error) = batch.verify_crc_with(|_| crc) {
+        rows.faults.push(place.wrong_crc(error, crc));
+    }
+    match batch.records().and_then(|mut records| records.next().transpose()) {
+        Err(error) if !matches!(error.kind, DecodeErrorKind::Compressed(_)) => {
+            rows.add(Row::opaque("unread", "bytes", from..span.end));
+            rows.faults.push(place.fault(error));
+        }
+        _ => {
+            let bytes = batch.as_bytes().get(from.saturating_sub(span.start)..).unwrap_or_default();
+            let mut cursor = Cursor::new(bytes, from);
+            for name in ["key", "value"] {
+                let from = cursor.at;
+                let value = match cursor.classic_bytes() {
+                    None => "null".to_owned(),
+                    // A compressed message inside another one is an error and stays compressed.
+                    Some(_) if name == "value" && codec != Codec::None && !rows.decompressed => {
+                        add_compressed(rows, batch, from..cursor.at, place);
+                        continue;
+                    }
+                    Some(bytes) => blob(bytes),
+                };
+                rows.add(Row::new(name, "bytes", from..cursor.at, Region::Record).value(value));
+            }
+        }
+    }
+}
+
+/// Describes the attributes of a batch.
+fn about_attributes(batch: &RecordBatch<'_>) -> String {
+    let mut text = match batch.codec() {
+        Codec::None => "Not compressed".to_owned(),
+        codec => format!("Compressed with {codec}"),
+    };
+    text += match batch.timestamp_type() {
+        TimestampType::LogAppend => ", append time",
+        TimestampType::Create => ", create time",
+        _ => "",
+    };
+    for (is_set, word) in [
+        (batch.is_transactional(), ", transactional"),
+        (batch.is_control(), ", control records"),
+        (batch.delete_horizon().is_some(), ", delete horizon"),
+    ] {
+        text += if is_set { word } else { "" };
+    }
+    text + "."
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::Value;
+
+    /// Compressed batches have their decompressed records below them, with offsets of their own.
+    #[test]
+    fn compressed_records() {
+        let text = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/data/records/batches.jsonl"))
+            .unwrap();
+        let mut codecs = std::collections::BTreeSet::new();
+        for line in text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()) {
+            let batches = line["expect"]["batches"].as_array().unwrap();
+            if batches.len() != 1 || batches[0]["magic"] != 2 || batches[0]["codec"] == "none" {
+                continue;
+            }
+            let bytes = hex::decode(line["hex"].as_str().unwrap()).unwrap();
+            let mut rows = Rows::default();
+            add(&mut rows, Records::from(&bytes[..]), 0, true, &|| "records".to_owned());
+            assert!(rows.faults.is_empty(), "{:?}", rows.faults);
+            let piece = rows.rows.iter().position(|row| row.name == "records").unwrap();
+            assert_eq!(rows.rows[piece].offset + rows.rows[piece].size, bytes.len());
+            assert!(rows.rows[..=piece].iter().all(|row| !row.decompressed));
+            assert!(rows.rows[piece + 1..].iter().all(|row| row.decompressed));
+            let records: Vec<_> = rows.rows.iter().filter(|row| row.name.starts_with("Record[")).collect();
+            assert_eq!(u64::try_from(records.len()).unwrap(), batches[0]["count"].as_u64().unwrap());
+            let mut end = 0;
+            for record in records {
+                assert_eq!(record.offset, end, "{record:?}");
+                end += record.size;
+            }
+            assert!(rows.rows[piece].about.contains(&format!("to {end} bytes")), "{:?}", rows.rows[piece]);
+            assert_eq!(rows.rows[piece + 1].json("")["decompressed"], true);
+
+            // Cut the payload, and shorten the length of the batch to match.
+            let mut cut = bytes[..bytes.len() - 3].to_vec();
+            let length = u32::try_from(cut.len() - 12).unwrap();
+            cut[8..12].copy_from_slice(&length.to_be_bytes());
+            let mut rows = Rows::default();
+            add(&mut rows, Records::from(&cut[..]), 0, true, &|| "records".to_owned());
+            let wanted = format!("compressed data ends too early at byte {} of the compressed", cut.len() - 61);
+            let fault = rows.faults.iter().map(ToString::to_string).find(|fault| fault.contains(&wanted));
+            assert!(fault.is_some(), "{}: {:?}", line["name"], rows.faults);
+            codecs.insert(batches[0]["codec"].as_str().unwrap().to_owned());
+        }
+        assert_eq!(codecs.len(), 4);
+    }
+}

@@ -1,0 +1,191 @@
+//! The object tree as a list of rows, in the order of the bytes.
+
+use super::budget::Budget;
+use crate::error::Fault;
+use crate::value::count;
+use serde_json::{Value, json};
+use std::ops::Range;
+
+/// The part of a message that bytes belong to. Each part has a colour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Region {
+    /// The length of the frame.
+    Frame,
+    /// The request or response header.
+    Header,
+    /// The body of a request.
+    Request,
+    /// The body of a response.
+    Response,
+    /// The header of a record batch.
+    Batch,
+    /// A record, or the compressed records of a batch.
+    Record,
+    /// Tagged fields.
+    Tags,
+    /// Bytes after the body, and bytes that could not be read.
+    Rest,
+}
+
+/// A row of the object tree.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Row {
+    /// Its depth in the tree. The message is at 0.
+    pub depth: usize,
+    /// Kafka's name of the field.
+    pub name: String,
+    /// Its type.
+    pub kind: String,
+    /// Its value as text, if it has one.
+    pub value: Option<String>,
+    /// The offset of its first byte in the input, or in the decompressed records of a batch.
+    pub offset: usize,
+    /// Whether it is in decompressed records.
+    pub decompressed: bool,
+    /// Its size in bytes.
+    pub size: usize,
+    /// What the field means.
+    pub about: String,
+    /// The part of the message that it belongs to.
+    pub region: Region,
+}
+
+impl Row {
+    /// Creates a row without a value or meaning.
+    pub fn new(name: impl Into<String>, kind: impl Into<String>, span: Range<usize>, region: Region) -> Self {
+        let (name, kind, size) = (name.into(), kind.into(), span.end.saturating_sub(span.start));
+        Row {
+            depth: 0,
+            name,
+            kind,
+            value: None,
+            offset: span.start,
+            decompressed: false,
+            size,
+            about: String::new(),
+            region,
+        }
+    }
+
+    /// Creates a row for bytes that are not decoded. Its value is the number of bytes.
+    pub fn opaque(name: &str, kind: &str, span: Range<usize>) -> Self {
+        let row = Row::new(name, kind, span, Region::Rest);
+        Row { value: Some(count(row.size, "byte", "bytes")), ..row }
+    }
+
+    /// Sets the value.
+    #[must_use]
+    pub fn value(self, value: impl ToString) -> Self {
+        Row { value: Some(value.to_string()), ..self }
+    }
+
+    /// Sets the meaning.
+    #[must_use]
+    pub fn about(self, about: impl Into<String>) -> Self {
+        Row { about: about.into(), ..self }
+    }
+
+    /// The row as JSON, including the name of its message.
+    #[must_use]
+    pub fn json(&self, message: &str) -> Value {
+        let mut json = json!({
+            "message": message, "depth": self.depth, "name": self.name, "type": self.kind, "value": self.value,
+            "offset": self.offset, "size": self.size, "about": self.about,
+        });
+        if let (true, Some(json)) = (self.decompressed, json.as_object_mut()) {
+            json.insert("decompressed".to_owned(), true.into());
+        }
+        json
+    }
+}
+
+/// Maximum number of elements to show, per array or batch and per message. A few thousand bytes may hold a million
+/// elements. All are decoded, so the first error is always found.
+const MAX_IN_LIST: usize = 1000;
+const MAX_IN_MESSAGE: usize = 20_000;
+
+/// Collects the rows, errors and notes of a message.
+#[derive(Debug, Default)]
+pub struct Rows {
+    /// The rows so far.
+    pub rows: Vec<Row>,
+    /// The errors in the bytes.
+    pub faults: Vec<Fault>,
+    /// Findings that are unusual but valid.
+    pub notes: Vec<String>,
+    /// Whether the next rows are in decompressed records.
+    pub decompressed: bool,
+    /// Limits the work for compressed records.
+    pub budget: Budget,
+    /// The number of array elements and records that have rows.
+    elements: usize,
+    /// The indices of the open rows, outermost first.
+    open: Vec<usize>,
+}
+
+impl Rows {
+    /// Creates an empty list of rows with a budget, which may be shared.
+    #[must_use]
+    pub fn within(budget: Budget) -> Self {
+        Rows { budget, ..Rows::default() }
+    }
+
+    /// Adds a row below the innermost open one.
+    pub fn add(&mut self, row: Row) {
+        self.rows.push(Row { depth: self.open.len(), decompressed: self.decompressed, ..row });
+    }
+
+    /// Adds a row and opens it: later rows go below it until it is closed.
+    pub fn open(&mut self, row: Row) {
+        let at = self.rows.len();
+        self.add(row);
+        self.open.push(at);
+    }
+
+    /// The innermost open row.
+    pub fn innermost(&mut self) -> Option<&mut Row> {
+        self.rows.get_mut(*self.open.last()?)
+    }
+
+    /// The number of open rows.
+    #[must_use]
+    pub fn depth(&self) -> usize {
+        self.open.len()
+    }
+
+    /// Closes rows until only `depth` are open. The closed rows end at offset `end`.
+    pub fn close_to(&mut self, depth: usize, end: usize) {
+        for at in self.open.drain(depth.min(self.open.len())..) {
+            if let Some(row) = self.rows.get_mut(at) {
+                row.size = end.saturating_sub(row.offset);
+            }
+        }
+    }
+
+    /// Closes the innermost open row.
+    pub fn close(&mut self, end: usize) {
+        self.close_to(self.open.len().saturating_sub(1), end);
+    }
+
+    /// Whether the list element with this index may have rows.
+    #[must_use]
+    pub fn has_room(&self, index: usize) -> bool {
+        let of_budget = !self.decompressed || self.budget.rows() > 0;
+        index < MAX_IN_LIST && self.elements < MAX_IN_MESSAGE && of_budget
+    }
+
+    /// Counts an element that has rows.
+    pub fn count_element(&mut self) {
+        self.elements = self.elements.saturating_add(1);
+        if self.decompressed {
+            self.budget.spend_row();
+        }
+    }
+
+    /// Adds a single row for the last `hidden` elements of a list, if there are any.
+    pub fn add_hidden(&mut self, hidden: usize, kind: &str, span: Range<usize>, region: Region) {
+        if hidden > 0 {
+            self.add(Row::new(format!("and {hidden} more"), kind, span, region).about("Decoded, but not shown."));
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! Writes text, JSON and HTML.
+
+pub(crate) mod batch_json;
+pub(crate) mod change;
+pub(crate) mod html;
+pub(crate) mod json;
+mod message;
+pub(crate) mod records;
+pub(crate) mod schema;
+pub mod text;

@@ -1,0 +1,254 @@
+//! Writes messages as web pages.
+//!
+//! A page holds the rows of [`crate::inspect`] and the bytes of each message as JSON. The script in `html/` draws them.
+//! Without it, the page shows the same text as a terminal.
+
+use super::schema;
+use super::text::Text;
+use crate::error::Error;
+use crate::inspect::Explained;
+use crate::inspect::rows::Region;
+use crate::value::count;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kafka_view::messages::Message;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use serde_json::{Value, json};
+use std::collections::HashMap;
+use std::io::Write;
+
+/// The styles of all pages.
+pub(crate) const STYLES: &str = include_str!("html/page.css");
+/// The script of all pages.
+pub(crate) const SCRIPT: &str = concat!(
+    include_str!("html/message.js"),
+    include_str!("html/lines.js"),
+    include_str!("html/schema.js"),
+    include_str!("html/view.js"),
+    include_str!("html/page.js")
+);
+
+/// Where a page has its styles and its script.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Assets {
+    /// In the page itself.
+    Inside,
+    /// In the files `page.css` and `page.js` beside the page.
+    Beside,
+}
+
+/// A page under construction.
+#[derive(Default)]
+pub(crate) struct Page {
+    /// The id and the name of each message.
+    links: Vec<(String, String)>,
+    sections: Vec<Markup>,
+    /// The declarations of the messages, each once.
+    schemas: Vec<Message>,
+}
+
+impl Page {
+    /// Adds a message. `id` is its name in links, or `None` for its number. `errors` are shown above the bytes, and `more` after them.
+    pub(crate) fn add(
+        &mut self,
+        id: Option<&str>,
+        input: &[u8],
+        message: &Explained,
+        errors: &[String],
+        more: &Markup,
+    ) -> Result<(), Error> {
+        let (id, label) = match id {
+            Some(id) => (id.to_owned(), id.to_owned()),
+            None => (self.links.len().saturating_add(1).to_string(), name(message)),
+        };
+        let mut plain = Vec::new();
+        Text { out: &mut plain, colour: false, width: None }.message(input, message)?;
+        let about = message.rows.first().map_or("", |row| &row.about);
+        self.sections.push(html! {
+            section.message id=(id) data-name=(message.name) data-start=(message.start) data-end=(message.end) {
+                header {
+                    div {
+                        h1 { (message.name) @if let Some(version) = message.version { " " span { "v" (version) } } }
+                        p { (about) }
+                        @for note in &message.notes { p.note { (note) } }
+                    }
+                    (facts(message))
+                }
+                @for error in errors { pre.error { (error) } }
+                (more)
+                script.data type="application/json" { (in_script(&data(input, message))) }
+                pre.plain { (String::from_utf8_lossy(&plain)) }
+            }
+        });
+        self.links.push((id, label));
+        if let Some(declaration) = Message::from_name(&message.name) {
+            if !self.schemas.contains(&declaration) {
+                self.schemas.push(declaration);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the page. `title` is its name, and `more` follows the links to its messages.
+    pub(crate) fn write(self, title: &str, assets: Assets, more: &Markup, out: &mut dyn Write) -> Result<(), Error> {
+        let bar = html! {
+            strong { (title) }
+            @if self.links.len() > 2 {
+                details.messages {
+                    summary { (count(self.links.len(), "message", "messages")) }
+                    nav aria-label="Messages" { @for (id, name) in &self.links { a href={ "#" (id) } { (name) } } }
+                }
+            } @else if self.links.len() == 2 {
+                nav.messages aria-label="Messages" { @for (id, name) in &self.links { a href={ "#" (id) } { (name) } } }
+            }
+            (more)
+            label.search {
+                span.hidden { "Search fields, values and bytes" }
+                input type="search" placeholder="Search fields, values, bytes" autocomplete="off" spellcheck="false";
+                output {}
+                kbd { "/" }
+            }
+        };
+        let main = html! {
+            @for section in &self.sections { (section) }
+            @for message in &self.schemas {
+                details.schema data-name=(message.name()) open {
+                    summary { h2 { (message.name()) " in Kafka's schema JSON" } }
+                    pre { (schema::to_kafka_text(&schema::to_json(*message))) }
+                }
+            }
+        };
+        Ok(out.write_all(document(title, assets, &bar, &main).0.as_bytes())?)
+    }
+}
+
+/// A whole document, from the content of the bar at its top and the content below it.
+pub(crate) fn document(title: &str, assets: Assets, bar: &Markup, main: &Markup) -> Markup {
+    let home = html! { "kafka" b { "view" } };
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                @if assets == Assets::Inside {
+                    // The page loads nothing, whatever a message contains.
+                    meta http-equiv="Content-Security-Policy" content=(NOTHING_ELSE);
+                }
+                title { (title) " · kafka-view" }
+                link rel="icon" href=(ICON);
+                // Tells the styles that the script will draw the messages.
+                script { "document.documentElement.className = 'script'" }
+                @match assets {
+                    Assets::Inside => style { (PreEscaped(STYLES)) },
+                    Assets::Beside => link rel="stylesheet" href="page.css";,
+                }
+            }
+            body {
+                header.bar {
+                    @match assets {
+                        Assets::Inside => span.home { (home) },
+                        Assets::Beside => a.home href="index.html" { (home) },
+                    }
+                    (bar)
+                }
+                main { (main) }
+                @match assets {
+                    Assets::Inside => script { (PreEscaped(SCRIPT)) },
+                    Assets::Beside => script src="page.js" {},
+                }
+            }
+        }
+    }
+}
+
+/// Allows the styles, the script and the icon in the page itself.
+const NOTHING_ELSE: &str =
+    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; base-uri 'none'";
+
+/// Four bytes in the colours of the parts of a message.
+const ICON: &str = "data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'>\
+    <rect width='7' height='7' rx='2' fill='%233f7fd8'/><rect x='9' width='7' height='7' rx='2' fill='%231f9d84'/>\
+    <rect y='9' width='7' height='7' rx='2' fill='%23c08a12'/>\
+    <rect x='9' y='9' width='7' height='7' rx='2' fill='%23d1543f'/></svg>";
+
+/// The name of a message in a list of messages.
+fn name(message: &Explained) -> String {
+    let version = message.version.map_or_else(String::new, |version| format!(" v{version}"));
+    format!("{:04x} {}{version}", message.start, message.name)
+}
+
+/// What is known about a message as a whole.
+fn facts(message: &Explained) -> Markup {
+    let table = Message::from_name(&message.name).map(Message::schema);
+    let records_counts = || message.rows.iter().filter(|row| row.name == "recordsCount");
+    let records: i64 =
+        records_counts().filter_map(|row| row.value.as_ref()?.parse::<i64>().ok()).filter(|count| *count > 0).sum();
+    let facts = [
+        ("API key", table.and_then(|table| table.api_key).map(|api| api.0.to_string())),
+        ("versions", table.map(|table| schema::versions(table.versions()))),
+        ("flexible", table.map(|table| schema::from_on(table.flexible_from()))),
+        ("header", message.header_version.map(|version| format!("v{version}"))),
+        ("bytes", Some(message.end.saturating_sub(message.start).to_string())),
+        ("record batches", Some(records_counts().count()).filter(|count| *count > 0).map(|count| count.to_string())),
+        ("records", Some(records).filter(|count| *count > 0).map(|count| count.to_string())),
+    ];
+    html! {
+        dl.facts {
+            @for (name, value) in facts { @if let Some(value) = value { div { dt { (name) } dd { (value) } } } }
+        }
+    }
+}
+
+/// The bytes and rows of a message, for `Message` in `html/message.js`, which reads the numbers of a row in this order. Names, types, values and meanings
+/// are indices of `texts`, because most texts occur many times.
+fn data(input: &[u8], message: &Explained) -> Value {
+    let mut texts = Texts::default();
+    let rows: Vec<_> = message
+        .rows
+        .iter()
+        .map(|row| {
+            let value = row.value.as_deref().unwrap_or_default();
+            let [name, kind, value, about, region] =
+                [row.name.as_str(), &row.kind, value, &row.about, row.region.class()].map(|text| texts.number(text));
+            [row.depth, name, kind, value, about, region, row.offset, row.size, usize::from(row.decompressed)]
+        })
+        .collect();
+    let bytes = BASE64_STANDARD.encode(input.get(message.start..message.end).unwrap_or(&[]));
+    json!({ "start": message.start, "bytes": bytes, "texts": texts.all, "rows": rows })
+}
+
+/// Texts and their numbers.
+#[derive(Default)]
+struct Texts<'a> {
+    all: Vec<&'a str>,
+    numbers: HashMap<&'a str, usize>,
+}
+
+impl<'a> Texts<'a> {
+    fn number(&mut self, text: &'a str) -> usize {
+        *self.numbers.entry(text).or_insert_with(|| {
+            self.all.push(text);
+            self.all.len().saturating_sub(1)
+        })
+    }
+}
+
+impl Region {
+    /// Its class in the styles, which give it a colour.
+    const fn class(self) -> &'static str {
+        match self {
+            Region::Frame => "frame",
+            Region::Header => "header",
+            Region::Request | Region::Response => "body",
+            Region::Batch => "batch",
+            Region::Record => "record",
+            Region::Tags => "tags",
+            Region::Rest => "rest",
+        }
+    }
+}
+
+/// JSON that is safe inside a `script` element, which ends at the first `</script` even within a string.
+fn in_script(json: &Value) -> PreEscaped<String> {
+    PreEscaped(json.to_string().replace('<', "\\u003c"))
+}

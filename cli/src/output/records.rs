@@ -1,0 +1,331 @@
+//! Prints the batches and records of a log segment or a records field, as a table or as JSON.
+
+mod stored;
+mod table;
+
+use super::batch_json::{Shape, batch_json, record_json};
+use super::text::Text;
+use crate::error::{Error, Fault, Faults};
+use crate::inspect::budget::Budget;
+use crate::inspect::payload::each_record;
+use crate::value::{count, safe};
+use kafka_view::DecodeError;
+use kafka_view::records::{Batches, Record, RecordBatch};
+use kafka_view::storage::Topic;
+use serde_json::{Value, json};
+use std::io::{self, Read, Write};
+use stored::Stored;
+
+/// What to print, and how.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// Print the records of each batch.
+    pub records: bool,
+    /// Print JSON.
+    pub json: bool,
+    /// Check everything, not only the headers and checksums of batches.
+    pub verify: bool,
+    /// The internal topic that the records belong to.
+    pub topic: Option<Topic>,
+}
+
+/// Prints the batches of an input, and calls `progress` with the position after each one.
+///
+/// # Errors
+/// Returns the errors in the input. Batches are still printed, up to the first with an invalid length.
+pub fn print(
+    input: &mut dyn Read,
+    options: Options,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+    mut progress: impl FnMut(u64),
+) -> Result<(), Error> {
+    let mut printer = Printer {
+        options,
+        faults: Faults::default(),
+        position: 0,
+        batches: 0,
+        records: 0,
+        next_offset: None,
+        budget: Budget::default(),
+    };
+    if !options.json {
+        text.title(&table::headings())?;
+    }
+    // Reads one entry at a time, as a segment may be larger than memory.
+    let mut entry = Vec::new();
+    let rest = loop {
+        let size = match first_entry(&entry) {
+            Err(missing) => {
+                let read = input.take(missing).read_to_end(&mut entry).map_err(Error::input)?;
+                if (read as u64) < missing {
+                    break entry.len();
+                }
+                continue;
+            }
+            Ok((Ok(batch), size)) => {
+                printer.budget.earn(batch.size());
+                printer.batch(&batch, text)?;
+                size
+            }
+            Ok((Err(error), size)) => {
+                printer.fault(error.into());
+                if size == 0 {
+                    let rest = io::copy(input, &mut io::sink()).map_err(Error::input)?;
+                    break entry.len().saturating_add(usize::try_from(rest).unwrap_or(usize::MAX));
+                }
+                printer.unreadable(error, size, text)?;
+                size
+            }
+        };
+        printer.position = printer.position.saturating_add(size as u64);
+        progress(printer.position);
+        entry.clear();
+    };
+    printer.end(rest, text, notes)
+}
+
+/// Returns the entry that `bytes` begins with, and its size. The size is 0 if an invalid entry does not tell it.
+///
+/// # Errors
+/// Returns the number of missing bytes if the entry is incomplete.
+fn first_entry(bytes: &[u8]) -> Result<(Result<RecordBatch<'_>, DecodeError>, usize), u64> {
+    let mut batches = Batches::new(bytes);
+    // The first 12 bytes hold the length.
+    let entry = batches.next().ok_or(12_u64)?;
+    if let Err(error) = entry {
+        // An entry in an unknown format may be incomplete, too. In that case, the next error says so.
+        let last = if error.is_incomplete() { Some(error) } else { batches.next().and_then(Result::err) };
+        if let Some(cut) = last.filter(DecodeError::is_incomplete) {
+            return Err(cut.missing.into());
+        }
+    }
+    Ok((entry, batches.consumed()))
+}
+
+struct Printer {
+    options: Options,
+    faults: Faults,
+    /// The offset of the current batch in the input.
+    position: u64,
+    batches: usize,
+    records: usize,
+    budget: Budget,
+    /// The lowest base offset that the next batch may have.
+    next_offset: Option<i64>,
+}
+
+impl Printer {
+    /// Adds an error in the current batch.
+    fn fault(&mut self, fault: Fault) {
+        self.faults.add(|| fault.shifted(self.position).to_string());
+    }
+
+    /// Adds an error that concerns the current batch as a whole.
+    fn batch_fault(&mut self, text: &str) {
+        self.faults.add(|| format!("{text}, in the batch at byte {}", self.position));
+    }
+
+    fn batch(&mut self, batch: &RecordBatch<'_>, text: &mut Text<'_>) -> Result<(), Error> {
+        let options = self.options;
+        let crc = batch.compute_crc();
+        let crc_fault = batch.verify_crc_with(|_| crc).err().map(Fault::from);
+        self.batches = self.batches.saturating_add(1);
+        let mut row = Row { batch, position: self.position, crc, options, is_begun: false };
+        let (mut offsets, mut printed, mut rest) = (Offsets::default(), Ok(()), 0);
+        // If the checksum is wrong, the records are not checked. They are shown only if requested, and marked as
+        // unverified.
+        let is_verified = crc_fault.is_none();
+        let reads_records = if is_verified {
+            options.records || options.json || options.verify || batch.is_control()
+        } else {
+            options.records && !options.json
+        };
+        let mut records_fault = None;
+        if reads_records {
+            let budget = self.budget.clone();
+            // Records are printed one by one, as a small compressed batch may hold millions.
+            let read = each_record(batch, &budget, |record| {
+                let stored = if is_verified {
+                    self.records = self.records.saturating_add(1);
+                    offsets.add(record.offset);
+                    self.check_record(batch, record)
+                } else {
+                    None
+                };
+                if printed.is_ok() {
+                    printed = row.record(record, stored, text);
+                }
+            });
+            match read {
+                Ok(bytes) => rest = bytes,
+                Err(fault) => records_fault = Some(fault),
+            }
+        }
+        printed?;
+        let is_readable = crc_fault.is_none() && records_fault.is_none();
+        let fault = crc_fault.or(records_fault).map(|fault| fault.shifted(self.position).to_string());
+        row.end(fault.as_deref(), text)?;
+        if let Some(fault) = fault {
+            self.faults.add(|| fault);
+        }
+        if options.verify && is_readable {
+            self.verify_offsets(batch, &offsets);
+            if rest > 0 {
+                self.batch_fault(&format!("{} after the last message", count(rest, "byte", "bytes")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Decodes and checks the content of a record if its format is known.
+    fn check_record<'a>(&mut self, batch: &RecordBatch<'_>, record: &Record<'a>) -> Option<Stored<'a>> {
+        if batch.is_control() {
+            if let (true, Err(error)) = (self.options.verify, record.control()) {
+                self.batch_fault(&format!("{} of the control record at offset {}", error.kind, record.offset));
+            }
+            return None;
+        }
+        let stored = Stored::new(self.options.topic?, record);
+        for fault in stored.faults() {
+            self.faults.add(|| format!("{fault} of the record at offset {}", record.offset));
+        }
+        Some(stored)
+    }
+
+    /// Checks that offsets are not negative, ascend, and lie within the range in the header.
+    fn verify_offsets(&mut self, batch: &RecordBatch<'_>, offsets: &Offsets) {
+        let (base, last) = (batch.base_offset(), batch.last_offset());
+        let first = if batch.magic() < 2 { offsets.first.unwrap_or(base) } else { base };
+        if self.next_offset.is_some_and(|next| first < next) {
+            self.batch_fault(&format!("offset {first} is not above the offsets of earlier batches"));
+        }
+        if first < 0 {
+            self.batch_fault(&format!("offset {first} is negative"));
+        }
+        let is_in_range = first <= last
+            && [offsets.first, offsets.last].iter().flatten().all(|offset| (first..=last).contains(offset));
+        // Some producers of magic 1 left all offsets, or the offset of the compressed message, at 0.
+        if offsets.descend || !(is_in_range || (batch.magic() < 2 && base == 0)) {
+            self.batch_fault(&format!("record offsets do not ascend from {first} to {last}"));
+        }
+        self.next_offset = Some(batch.next_offset());
+    }
+
+    /// Prints an entry in an unknown format.
+    fn unreadable(&mut self, error: DecodeError, size: usize, text: &mut Text<'_>) -> Result<(), Error> {
+        if self.options.json {
+            let error = Fault::from(error).shifted(self.position).to_string();
+            return print_json(text, &json!({ "batches": [{ "size": size, "error": error }], "trailing_bytes": 0 }));
+        }
+        writeln!(text.out, "{}", table::unreadable(self.position, size, &error.kind.to_string()))?;
+        Ok(())
+    }
+
+    /// Reports the `rest` bytes after the last whole batch, and prints the summary.
+    fn end(mut self, rest: usize, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+        if rest > 0 {
+            let what = format!("{} after the last batch, from byte {} on", count(rest, "byte", "bytes"), self.position);
+            if self.options.verify {
+                self.faults.add(|| what);
+            } else if self.faults.count() == 0 {
+                writeln!(notes, "kafka-view: note: {what}: an incomplete batch")?;
+            }
+        }
+        if self.options.json && (rest > 0 || self.batches == 0) {
+            print_json(text, &json!({ "batches": [], "trailing_bytes": rest }))?;
+        }
+        if self.position == 0 && rest == 0 && !self.options.json {
+            writeln!(notes, "kafka-view: note: the input is empty")?;
+        }
+        if self.options.verify && !self.options.json {
+            let bytes = usize::try_from(self.position).unwrap_or(usize::MAX);
+            let totals = [
+                count(self.batches, "batch", "batches"),
+                count(self.records, "record", "records"),
+                count(bytes, "byte", "bytes"),
+            ];
+            let result = match self.faults.count() {
+                0 => "no errors".to_owned(),
+                n => count(n, "error", "errors"),
+            };
+            text.note(&format!("{}: {result}", totals.join(", ")))?;
+        }
+        self.faults.into_result()
+    }
+}
+
+/// A batch that is being printed. Its line is written together with the first record, which may know more than the
+/// header.
+struct Row<'b> {
+    batch: &'b RecordBatch<'b>,
+    position: u64,
+    /// The correct checksum.
+    crc: u32,
+    options: Options,
+    is_begun: bool,
+}
+
+impl Row<'_> {
+    fn begin(&mut self, first: Option<&Record<'_>>, text: &mut Text<'_>) -> io::Result<()> {
+        self.is_begun = true;
+        if !self.options.json {
+            return writeln!(text.out, "{}", safe(&table::batch(self.batch, self.position, self.crc, first)));
+        }
+        // The JSON of the batch stays open for its records.
+        let json = Value::from(batch_json(self.batch, first.map(|record| record.offset), Shape::Log)).to_string();
+        let open = json.strip_suffix('}').unwrap_or(&json);
+        write!(text.out, "{{\"batches\":[{},\"records\":[", safe(open))
+    }
+
+    fn record(&mut self, record: &Record<'_>, stored: Option<Stored<'_>>, text: &mut Text<'_>) -> io::Result<()> {
+        let is_first = !self.is_begun;
+        if is_first {
+            self.begin(Some(record), text)?;
+        }
+        if self.options.json {
+            let mut json = record_json(record, self.batch.is_control(), Shape::Log);
+            if let (Some(stored), Value::Object(fields)) = (stored, &mut json) {
+                stored.replace(fields);
+            }
+            return write!(text.out, "{}{}", if is_first { "" } else { "," }, safe(&json.to_string()));
+        }
+        if self.options.records {
+            let is_verified = self.batch.crc() == self.crc;
+            writeln!(text.out, "{}", safe(&table::record(record, self.batch, is_verified, stored.as_ref())))?;
+        }
+        Ok(())
+    }
+
+    fn end(&mut self, fault: Option<&str>, text: &mut Text<'_>) -> io::Result<()> {
+        if !self.is_begun {
+            self.begin(None, text)?;
+        }
+        if self.options.json {
+            let error = fault.map_or_else(String::new, |fault| format!(",\"error\":{}", Value::from(fault)));
+            writeln!(text.out, "]{}}}],\"trailing_bytes\":0}}", safe(&error))?;
+        }
+        Ok(())
+    }
+}
+
+fn print_json(text: &mut Text<'_>, json: &Value) -> Result<(), Error> {
+    Ok(writeln!(text.out, "{}", safe(&json.to_string()))?)
+}
+
+/// The offsets of a batch's records.
+#[derive(Default)]
+struct Offsets {
+    first: Option<i64>,
+    last: Option<i64>,
+    /// Whether any offset is not above the previous one.
+    descend: bool,
+}
+
+impl Offsets {
+    fn add(&mut self, offset: i64) {
+        self.descend |= self.last.is_some_and(|last| last >= offset);
+        self.first.get_or_insert(offset);
+        self.last = Some(offset);
+    }
+}

@@ -1,0 +1,311 @@
+//! Decodes one message of a conversation and collects its facts, notes and errors.
+
+use super::entry::{Entry, What, Why};
+use super::topics::{Topic, Topics};
+use crate::error::Fault;
+use crate::inspect::budget::Budget;
+use crate::inspect::payload::{each_record, in_records};
+use crate::names::api_and_version;
+use crate::output::json::{Unknown, decode_with_path};
+use crate::value::{count, quoted};
+use kafka_view::messages::Message;
+use kafka_view::messages::header::RequestPreamble;
+use kafka_view::schema::{Entity, Event, FieldType, MessageKind, Value, Walk};
+use kafka_view::{ErrorCode, Records, Str, Uuid};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The decoded content of an entry.
+#[derive(Default)]
+pub(super) struct Contents<'a> {
+    /// The request itself, or the request that a response answers.
+    pub(super) preamble: Option<RequestPreamble>,
+    pub(super) header_version: Option<i16>,
+    pub(super) header: &'a [u8],
+    pub(super) header_unknown: Vec<Unknown>,
+    /// The message and its version, if they are known.
+    pub(super) body_of: Option<(Message, i16)>,
+    /// The body, possibly cut off by the end of the stream.
+    pub(super) body: &'a [u8],
+    pub(super) facts: Facts,
+    /// Findings that are unusual but valid.
+    pub(super) notes: Vec<String>,
+    pub(super) faults: Vec<Fault>,
+}
+
+/// Facts about a body that fit on one line.
+#[derive(Default)]
+pub(super) struct Facts {
+    /// Whether the body has any error code, including 0 for success.
+    pub(super) has_error_codes: bool,
+    /// The first error code other than 0, and its path.
+    pub(super) error: Option<(ErrorCode, String)>,
+    pub(super) errors: usize,
+    /// The first group, topic and transactional id, and the number of each.
+    pub(super) names: Vec<(&'static str, String, usize)>,
+    /// The topics that the body mentions by ID only, with their names.
+    pub(super) topic_ids: BTreeMap<Uuid, String>,
+    /// Whether the body mentions a topic that the caller looks for.
+    pub(super) has_wanted_topic: bool,
+    pub(super) batches: usize,
+    pub(super) records: usize,
+    pub(super) codecs: BTreeSet<String>,
+    /// Whether a response ends a records field inside a batch.
+    has_cut_batch: bool,
+}
+
+impl<'a> Contents<'a> {
+    /// Decodes an entry. Learns the names of topics, and uses them.
+    pub(super) fn new(entry: &Entry<'a>, budget: &Budget, topics: &mut Topics) -> Self {
+        let mut contents = Contents::default();
+        match entry.what {
+            What::Request { preamble, one_way, repeats, .. } => {
+                contents.add_message(entry, MessageKind::Request, preamble, preamble.api_version, budget, topics);
+                if one_way {
+                    contents.notes.push("no response expected (acks 0)".to_owned());
+                }
+                if repeats {
+                    contents.notes.push(format!("#{} is already in flight", preamble.correlation_id));
+                }
+            }
+            What::Response { request, version, overtakes, .. } => {
+                contents.add_message(entry, MessageKind::Response, request, version, budget, topics);
+                if version != request.api_version {
+                    let asked = request.api_version;
+                    contents.notes.push(format!("in version 0, as the broker does not support version {asked}"));
+                }
+                if let Some(older) = overtakes {
+                    let (api, id) = (api_and_version(older.api_key, older.api_version), older.correlation_id);
+                    contents.notes.push(format!("before the response to {api} #{id}"));
+                }
+            }
+            What::Token => {
+                let size = count(entry.content().len(), "byte", "bytes");
+                contents.notes.push(format!("{size} without a Kafka header"));
+            }
+            What::Unmatched { .. } => contents.notes.push("no request with this id".to_owned()),
+            What::Fragment => {}
+            What::Skipped { reason } => {
+                let what = match reason {
+                    Some(reason) => reason.to_string(),
+                    None if entry.missing > 0 => "bytes are missing in the capture".to_owned(),
+                    None if entry.span.start == 0 => "the stream begins inside a message".to_owned(),
+                    None => "no message begins here".to_owned(),
+                };
+                contents.faults.push(Fault::at(entry.span.start, what));
+            }
+        }
+        if entry.missing > 0 && !matches!(entry.what, What::Skipped { .. }) {
+            let why = match entry.why {
+                Why::End => "the stream ends inside the message",
+                Why::Lost => "the capture lacks a part of the message",
+                Why::Limit => "the message is too large to be read whole",
+            };
+            let cut = Fault::at(entry.span.end, why);
+            contents.faults.push(Fault { missing: Some(entry.missing as u64), ..cut });
+        }
+        contents
+    }
+
+    fn add_message(
+        &mut self,
+        entry: &Entry<'a>,
+        kind: MessageKind,
+        preamble: RequestPreamble,
+        version: i16,
+        budget: &Budget,
+        topics: &mut Topics,
+    ) {
+        let RequestPreamble { api_key: api, api_version, .. } = preamble;
+        let (header_name, header_version) = match kind {
+            MessageKind::Response => ("ResponseHeader", api.response_header_version(api_version)),
+            _ => ("RequestHeader", api.request_header_version(api_version)),
+        };
+        (self.preamble, self.header_version) = (Some(preamble), header_version);
+        let (Some(header), Some(header_version)) = (Message::from_name(header_name), header_version) else {
+            let unknown = if api.name().is_some() { "version" } else { "API" };
+            self.notes.push(format!("unknown {unknown}, not decoded"));
+            return;
+        };
+        let content = entry.content();
+        let at = entry.span.end.saturating_sub(content.len());
+        match decode_with_path(header, header_version, content) {
+            Ok(decoded) => {
+                let size = content.len().saturating_sub(decoded.rest);
+                (self.header, self.body) = content.split_at_checked(size).unwrap_or((content, &[]));
+                self.header_unknown = decoded.unknown;
+                if let Some(unknown) = self.header_unknown.first() {
+                    let more = and_more(self.header_unknown.len());
+                    self.notes.push(format!("unknown tag {} in the header{more}", unknown.tag));
+                }
+            }
+            Err(fault) => {
+                self.faults.extend(in_entry(entry, fault, at));
+                return;
+            }
+        }
+        let at = at.saturating_add(self.header.len());
+        let message = Message::of(api, kind).filter(|message| message.schema().has_version(version));
+        let Some(message) = message else {
+            self.notes.push(format!("unknown version {version}, not decoded"));
+            return;
+        };
+        self.body_of = Some((message, version));
+        self.read_body(entry, message, version, at, budget, topics);
+        if self.facts.has_cut_batch {
+            self.notes.push("the last batch is cut off, which is normal in a fetch".to_owned());
+        }
+    }
+
+    /// Walks the body, which begins at offset `at` of the stream, and collects its facts, notes and errors.
+    fn read_body(
+        &mut self,
+        entry: &Entry<'_>,
+        message: Message,
+        version: i16,
+        at: usize,
+        budget: &Budget,
+        topics: &mut Topics,
+    ) {
+        let (mut unknown_tags, mut first_unknown) = (0_usize, None);
+        let mut learning = topics.learn();
+        let mut walk = match Walk::new(message.schema(), self.body, version) {
+            Ok(walk) => walk,
+            Err(error) => return self.faults.extend(in_entry(entry, error, at)),
+        };
+        while let Some(step) = walk.next() {
+            let path = || walk.path().with(message.names()).to_string();
+            let step = match step {
+                Ok(step) => step,
+                Err(error) => {
+                    self.faults.extend(in_entry(entry, Fault::from(error).in_field(path()), at));
+                    return;
+                }
+            };
+            if let Some(topic) = learning.add(message, &step) {
+                self.facts.add_topic(topic);
+            }
+            self.facts.has_wanted_topic = learning.has_wanted;
+            let field_type = step.field.and_then(|field| message.schema().field(field)).map(|field| field.field_type());
+            match step.event {
+                Event::Value(Value::Int(code)) if field_type == Some(FieldType::ErrorCode) => {
+                    self.facts.add_error_code(ErrorCode(i16::try_from(code).unwrap_or_default()), &path);
+                }
+                Event::Value(Value::String(name)) => {
+                    let field = step.field.and_then(|field| message.schema().field(field));
+                    if let Some(entity) = field.and_then(|field| field.entity()) {
+                        self.facts.add_name(entity, name);
+                    }
+                }
+                Event::Value(Value::Records(records)) => {
+                    let end = at.saturating_add(step.end as usize);
+                    let may_be_cut = message.schema().kind == MessageKind::Response;
+                    self.add_records(records, end.saturating_sub(records.len()), may_be_cut, budget, &path);
+                }
+                Event::UnknownTag(field) => {
+                    unknown_tags = unknown_tags.saturating_add(1);
+                    first_unknown.get_or_insert_with(|| (field.tag, path()));
+                }
+                _ => {}
+            }
+        }
+        if let Some((tag, path)) = first_unknown {
+            let path = if path.is_empty() { "the body" } else { &path };
+            self.notes.push(format!("unknown tag {tag} in {path}{}", and_more(unknown_tags)));
+        }
+        if !walk.rest().is_empty() {
+            let rest = count(walk.rest().len(), "trailing byte", "trailing bytes");
+            self.notes.push(format!("{rest}, which Kafka ignores"));
+        }
+    }
+
+    /// Verifies the checksums and records of all batches in a records field, which begins at offset `at` of the stream.
+    /// `may_be_cut` means that the field may end inside its last batch.
+    fn add_records(
+        &mut self,
+        records: Records<'_>,
+        at: usize,
+        may_be_cut: bool,
+        budget: &Budget,
+        path: &dyn Fn() -> String,
+    ) {
+        for batch in records.batches() {
+            let batch = match batch {
+                Ok(batch) => batch,
+                Err(error) if error.is_incomplete() && may_be_cut => {
+                    self.facts.has_cut_batch = true;
+                    continue;
+                }
+                Err(error) => {
+                    self.faults.push(in_records(error).shifted(at as u64).in_field(path()));
+                    continue;
+                }
+            };
+            let codec = if batch.magic() < 2 { "old format".to_owned() } else { batch.codec().to_string() };
+            self.facts.codecs.insert(codec);
+            self.facts.batches = self.facts.batches.saturating_add(1);
+            let mut read = 0_usize;
+            let result = batch
+                .verify_crc()
+                .map_err(Fault::from)
+                .and_then(|()| each_record(&batch, budget, |_| read = read.saturating_add(1)));
+            // A batch header states the record count even if the records are damaged. Old messages have no count.
+            let in_header = batch.records_count().map(|count| usize::try_from(count).unwrap_or(0));
+            self.facts.records = self.facts.records.saturating_add(in_header.unwrap_or(read));
+            if let Err(fault) = result {
+                self.faults.push(fault.shifted(at as u64).in_field(path()));
+            }
+        }
+    }
+}
+
+impl Facts {
+    fn add_error_code(&mut self, code: ErrorCode, path: &dyn Fn() -> String) {
+        self.has_error_codes = true;
+        if code != ErrorCode::NONE {
+            self.errors = self.errors.saturating_add(1);
+            self.error.get_or_insert_with(|| (code, path()));
+        }
+    }
+
+    /// Counts a topic that is mentioned by its ID.
+    fn add_topic(&mut self, topic: Topic) {
+        match topic.name {
+            Some(name) => {
+                self.count_name("topic", || quoted(name.as_bytes()));
+                self.topic_ids.insert(topic.id, name);
+            }
+            None => self.count_name("topic", || topic.id.to_string()),
+        }
+    }
+
+    /// Counts a name if it belongs to a group, a topic or a transaction.
+    fn add_name(&mut self, entity: Entity, name: Str<'_>) {
+        let word = match entity {
+            Entity::GroupId => "group",
+            Entity::TopicName => "topic",
+            Entity::TransactionalId => "transaction",
+            _ => return,
+        };
+        self.count_name(word, || quoted(name.as_bytes()));
+    }
+
+    fn count_name(&mut self, word: &'static str, name: impl FnOnce() -> String) {
+        match self.names.iter_mut().find(|(known, ..)| *known == word) {
+            Some((_, _, count)) => *count = count.saturating_add(1),
+            None => self.names.push((word, name(), 1)),
+        }
+    }
+}
+
+/// Returns ` and 3 more` for 4 items, the first of which is named separately.
+pub(super) fn and_more(all: usize) -> String {
+    if all > 1 { format!(" and {} more", all.saturating_sub(1)) } else { String::new() }
+}
+
+/// Converts an error in a part that begins at offset `at` of the stream. Returns `None` if the stream merely ends here;
+/// that is reported separately.
+fn in_entry(entry: &Entry<'_>, fault: impl Into<Fault>, at: usize) -> Option<Fault> {
+    let fault = fault.into();
+    let is_cut = fault.missing.is_some() && entry.missing > 0;
+    (!is_cut).then(|| fault.shifted(at as u64).in_whole_frame())
+}

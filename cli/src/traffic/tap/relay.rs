@@ -1,0 +1,421 @@
+//! Relays a connection between a client and a broker, and replaces the addresses of brokers.
+//!
+//! Only responses with addresses, and those of ApiVersions, are changed. Everything else passes as it arrives, whether it
+//! is understood or not.
+
+use crate::names::api_and_version;
+use crate::traffic::{Connection, Dir, MAX_LENGTH};
+use kafka_view::frame::{self, FrameKind, PREFIX};
+use kafka_view::in_flight::{InFlight, Received, Response};
+use kafka_view::messages::Message;
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
+use kafka_view::schema::{Entity, MessageKind, Schema, Value};
+use kafka_view::{ApiKey, Encode, Window};
+use std::cell::RefCell;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpStream};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread;
+
+/// The memory for each direction. Longer messages pass in pieces.
+const WINDOW: usize = 1 << 18;
+
+/// The acks of a Produce request come after two strings of at most 32 KiB.
+const LONGEST_START: usize = 1 << 17;
+
+/// Maximum number of requests in flight. The next one waits for a response.
+const MAX_IN_FLIGHT: usize = 1024;
+
+/// A connection through the tap.
+pub struct Relay<'r> {
+    /// The socket of the client, and the one of the broker.
+    client: TcpStream,
+    broker: TcpStream,
+    /// `None` after the end of the connection, or after bytes that are not responses.
+    in_flight: Mutex<Option<Table>>,
+    /// Wakes the requests when there is room in `in_flight`.
+    answered: Condvar,
+    hooks: Hooks<'r>,
+}
+
+type Table = Box<InFlight<MAX_IN_FLIGHT>>;
+
+/// The callbacks of a relay.
+#[derive(Clone, Copy)]
+pub struct Hooks<'r> {
+    /// Receives all bytes before they are forwarded.
+    pub observe: &'r (dyn Fn(Dir, &[u8]) + Sync),
+    /// Receives the reason why the tap closes the connection.
+    pub refuse: &'r (dyn Fn(&str) + Sync),
+    /// Returns the port of the tap that forwards to a broker's host and port.
+    pub port: &'r (dyn Fn(&str, u16) -> io::Result<u16> + Sync),
+}
+
+/// Why a connection ends early.
+pub enum End {
+    /// One of the two has closed it.
+    Closed,
+    /// The tap closes it, for this reason.
+    Refused(String),
+}
+
+impl From<io::Error> for End {
+    fn from(_: io::Error) -> Self {
+        End::Closed
+    }
+}
+
+impl<'r> Relay<'r> {
+    /// Connects two sockets.
+    pub fn new(client: TcpStream, broker: TcpStream, hooks: Hooks<'r>) -> Self {
+        Relay { client, broker, in_flight: Mutex::new(Some(Box::default())), answered: Condvar::new(), hooks }
+    }
+
+    /// Forwards what both send, until either of them closes the connection, or the tap has to.
+    pub fn run(&self) {
+        thread::scope(|scope| {
+            scope.spawn(|| {
+                let result = self.requests();
+                // The broker still answers what it has received, and then closes the connection.
+                let how = if result.is_ok() { Shutdown::Write } else { Shutdown::Both };
+                self.report(result);
+                let _ = self.broker.shutdown(how);
+            });
+            self.report(self.responses());
+            let _ = self.client.shutdown(Shutdown::Both);
+            let _ = self.broker.shutdown(Shutdown::Both);
+            self.give_up();
+        });
+    }
+
+    /// Says why the tap closes the connection, before it does.
+    fn report(&self, result: Result<(), End>) {
+        if let Err(End::Refused(why)) = result {
+            (self.hooks.refuse)(&why);
+        }
+    }
+
+    /// Forwards requests, and remembers them for their responses.
+    fn requests(&self) -> Result<(), End> {
+        let stream = Stream { from: &self.client, to: &self.broker, dir: Dir::C2s, observe: self.hooks.observe };
+        let mut memory = vec![0; WINDOW];
+        let mut window = Window::new(&mut memory);
+        if stream.is_encrypted(&mut window)? {
+            return Err(End::Refused(
+                "the client uses TLS, which a tap cannot read: set security.protocol to PLAINTEXT or SASL_PLAINTEXT"
+                    .to_owned(),
+            ));
+        }
+        while stream.wait_for(PREFIX, &mut window)? {
+            let kind = self.table().as_ref().map(|in_flight| in_flight.request_kind());
+            let Some(kind) = kind else { break };
+            let Ok(length) = frame::length(window.unread(), kind, MAX_LENGTH) else { break };
+            let is_complete = stream.wait_for(PREFIX.saturating_add(kind.min_len()), &mut window)?;
+            let preamble = RequestHeaderView::preamble(window.unread().get(PREFIX..).unwrap_or_default());
+            let is_produce = preamble.is_ok_and(|preamble| preamble.api_key == ApiKey::PRODUCE);
+            let needed = if is_produce || kind == FrameKind::Raw { length.min(LONGEST_START) } else { 0 };
+            if !is_complete || !stream.wait_for(PREFIX.saturating_add(needed), &mut window)? {
+                break;
+            }
+            let mut left = PREFIX.saturating_add(length);
+            let hidden = hide_unknown_api_versions(window.unread());
+            let start = hidden.as_ref().map_or(window.unread(), |start| &start[..]);
+            self.remember(start.get(PREFIX..left.min(start.len())).unwrap_or_default());
+            if let Some(start) = hidden {
+                (&self.broker).write_all(&start)?;
+                window.consume(start.len());
+                left = left.saturating_sub(start.len());
+            }
+            if !stream.pass(left, &mut window)? {
+                return Ok(());
+            }
+        }
+        // The remaining bytes are not complete requests.
+        stream.pass(usize::MAX, &mut window)?;
+        Ok(())
+    }
+
+    /// Forwards responses with the addresses of the tap.
+    fn responses(&self) -> Result<(), End> {
+        let stream = Stream { from: &self.broker, to: &self.client, dir: Dir::S2c, observe: self.hooks.observe };
+        let mut memory = vec![0; WINDOW];
+        let mut window = Window::new(&mut memory);
+        let tap = self.client.local_addr()?.ip().to_canonical().to_string();
+        let (mut host, failure) = (String::new(), RefCell::new(None));
+        let rewriter = Rewriter::new(&[Entity::Host, Entity::Port], |field| match (field.entity(), field.value()) {
+            // Without a broker, the host is empty.
+            (Entity::Host, Value::String(name)) => {
+                host = name.to_string();
+                if !host.is_empty() {
+                    field.replace(tap.as_str());
+                }
+            }
+            (Entity::Port, Value::Int(port)) if !host.is_empty() => {
+                let port =
+                    u16::try_from(port).map_err(io::Error::other).and_then(|port| (self.hooks.port)(&host, port));
+                match port {
+                    Ok(port) => field.replace(i64::from(port)),
+                    Err(error) => *failure.borrow_mut() = Some(format!("no port for the broker {host}: {error}")),
+                }
+            }
+            _ => {}
+        });
+        let mut changes = Changes { stream, rewriter, out: vec![0; 4 * WINDOW], failure: &failure };
+        if stream.is_encrypted(&mut window)? {
+            return Err(End::Refused("the broker expects TLS, which a tap does not speak".to_owned()));
+        }
+        while stream.wait_for(PREFIX, &mut window)? {
+            let kind = self.table().as_ref().map(|in_flight| in_flight.response_kind());
+            let Some(kind) = kind else { break };
+            let Ok(length) = frame::length(window.unread(), kind, MAX_LENGTH) else { break };
+            // Up to the error code.
+            if !stream.wait_for(PREFIX.saturating_add(length.min(6)), &mut window)? {
+                break;
+            }
+            let size = PREFIX.saturating_add(length);
+            let start = window.unread();
+            let start = start.get(PREFIX..size.min(start.len())).unwrap_or_default();
+            let received = self.table().as_mut().and_then(|in_flight| in_flight.response(start).ok());
+            self.answered.notify_one();
+            let has_more = match received {
+                Some(Received::Response(response)) if response.request.api_key == ApiKey::API_VERSIONS => {
+                    pass_api_versions(&stream, response.version, size, &mut window)?
+                }
+                Some(Received::Response(response)) if has_address(response.request.api_key, response.version) => {
+                    changes.pass(&response, size, &mut window)?
+                }
+                _ => stream.pass(size, &mut window)?,
+            };
+            if !has_more {
+                return Ok(());
+            }
+        }
+        self.give_up();
+        stream.pass(usize::MAX, &mut window)?;
+        Ok(())
+    }
+
+    fn table(&self) -> MutexGuard<'_, Option<Table>> {
+        self.in_flight.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a request to those in flight, as soon as there is room.
+    fn remember(&self, content: &[u8]) {
+        let is_full = |table: &mut Option<Table>| table.as_ref().is_some_and(|table| table.len() == MAX_IN_FLIGHT);
+        let mut table = self.answered.wait_while(self.table(), is_full).unwrap_or_else(PoisonError::into_inner);
+        if let Some(table) = table.as_mut() {
+            // It has room, and the header is complete.
+            let _ = table.request(content);
+        }
+    }
+
+    /// Stops matching responses to requests.
+    fn give_up(&self) {
+        *self.table() = None;
+        self.answered.notify_one();
+    }
+}
+
+/// The number of bytes that tell whether a stream is encrypted. The first message is always longer.
+const MIN_START: usize = 5;
+
+/// One direction of a connection.
+#[derive(Clone, Copy)]
+struct Stream<'s> {
+    from: &'s TcpStream,
+    to: &'s TcpStream,
+    dir: Dir,
+    observe: &'s (dyn Fn(Dir, &[u8]) + Sync),
+}
+
+impl Stream<'_> {
+    /// Receives bytes. Returns `false` at the end of the stream.
+    fn receive(&self, window: &mut Window<'_>) -> io::Result<bool> {
+        let space = window.space();
+        let count = loop {
+            match { self.from }.read(space) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                result => break result?,
+            }
+        };
+        if count > 0 {
+            (self.observe)(self.dir, space.get(..count).unwrap_or_default());
+        }
+        window.filled(count);
+        Ok(count > 0)
+    }
+
+    /// Whether the first bytes are those of TLS. Only others are observed.
+    fn is_encrypted(&self, window: &mut Window<'_>) -> io::Result<bool> {
+        let unseen = Stream { observe: &|_, _| {}, ..*self };
+        let is_encrypted = unseen.wait_for(MIN_START, window)? && Connection::is_encrypted(window.unread());
+        if !is_encrypted {
+            (self.observe)(self.dir, window.unread());
+        }
+        Ok(is_encrypted)
+    }
+
+    /// Receives until the window has this many bytes. Returns `false` if the stream ends before.
+    fn wait_for(&self, count: usize, window: &mut Window<'_>) -> io::Result<bool> {
+        while window.unread().len() < count {
+            if !self.receive(window)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Forwards this many bytes as they arrive. Returns `false` if the stream ends before.
+    fn pass(&self, mut count: usize, window: &mut Window<'_>) -> io::Result<bool> {
+        while count > 0 {
+            if window.unread().is_empty() && !self.receive(window)? {
+                return Ok(false);
+            }
+            let unread = window.unread();
+            let bytes = unread.get(..count).unwrap_or(unread);
+            { self.to }.write_all(bytes)?;
+            let passed = bytes.len();
+            window.consume(passed);
+            count = count.saturating_sub(passed);
+        }
+        Ok(true)
+    }
+}
+
+/// Forwards responses with other addresses.
+struct Changes<'c, F> {
+    stream: Stream<'c>,
+    rewriter: Rewriter<F>,
+    /// Memory for a changed piece.
+    out: Vec<u8>,
+    /// Why there is no other address for a broker.
+    failure: &'c RefCell<Option<String>>,
+}
+
+impl<F: FnMut(&mut Field<'_, '_>)> Changes<'_, F> {
+    /// Forwards a response of this size. Returns `false` if the stream ends before.
+    fn pass(&mut self, response: &Response, size: usize, window: &mut Window<'_>) -> Result<bool, End> {
+        let (api_key, version) = (response.request.api_key, response.version);
+        let refused = |why: &dyn std::fmt::Display| {
+            let name = api_and_version(api_key, version);
+            End::Refused(format!("the addresses in a response cannot be replaced: {name}: {why}"))
+        };
+        let is_known = Message::of(api_key, MessageKind::Response).is_some_and(|of| of.schema().has_version(version));
+        if !is_known {
+            return Err(refused(&"unknown version"));
+        }
+        let mut frame = loop {
+            match ChunkedRewrite::response(api_key, version, window.unread(), MAX_LENGTH) {
+                Ok(frame) => break frame,
+                Err(error) if error.is_incomplete() => {
+                    if !self.stream.receive(window)? {
+                        return Ok(false);
+                    }
+                }
+                Err(error) => return Err(refused(&error)),
+            }
+        };
+        loop {
+            let can_start_again = frame.left() == size && window.capacity() < size;
+            let piece = frame.next(&mut self.rewriter, window, &mut self.out);
+            if let Some(why) = self.failure.borrow_mut().take() {
+                return Err(refused(&why));
+            }
+            match piece {
+                Ok(Piece::Send(bytes)) => { self.stream.to }.write_all(bytes)?,
+                Ok(Piece::End) => return Ok(true),
+                Ok(Piece::More) => {
+                    if !self.stream.receive(window)? {
+                        return Ok(false);
+                    }
+                }
+                Err(RewriteError::WindowTooSmall { .. }) if can_start_again => {
+                    return self.pass_whole(response, size, window);
+                }
+                Err(error) => return Err(refused(&error)),
+            }
+        }
+    }
+
+    /// Forwards a response that has to be in memory as a whole. None of it has left yet.
+    fn pass_whole(&mut self, response: &Response, size: usize, window: &mut Window<'_>) -> Result<bool, End> {
+        // The memory ends with the frame, so it receives nothing of the next one.
+        let mut memory = vec![0; size];
+        let mut whole = Window::new(&mut memory);
+        let received = window.unread().len();
+        if let Some(space) = whole.space().get_mut(..received) {
+            space.copy_from_slice(window.unread());
+        }
+        whole.filled(received);
+        window.consume(received);
+        self.out.resize(size.saturating_mul(4), 0);
+        let result = self.pass(response, size, &mut whole);
+        self.out.truncate(4 * WINDOW);
+        self.out.shrink_to_fit();
+        result
+    }
+}
+
+/// Whether a response contains the addresses of brokers. Unknown versions are like the newest known one.
+fn has_address(api_key: ApiKey, version: i16) -> bool {
+    fn has(schema: &'static Schema, struct_id: u8, version: i16) -> bool {
+        schema.fields(struct_id).iter().filter(|field| field.is_in(version)).any(|field| {
+            field.entity() == Some(Entity::Host) || field.struct_id().is_some_and(|inner| has(schema, inner, version))
+        })
+    }
+    let schema = Message::of(api_key, MessageKind::Response).map(Message::schema);
+    schema.is_some_and(|schema| has(schema, 0, version.min(*schema.versions().end())))
+}
+
+/// Makes an unknown version of an ApiVersions request one that the broker does not know either. It then answers in version
+/// 0, and the client asks again. Otherwise the answer could not be read. Returns the changed start of the frame.
+fn hide_unknown_api_versions(frame: &[u8]) -> Option<[u8; PREFIX + 8]> {
+    let mut start = *frame.first_chunk::<{ PREFIX + 8 }>()?;
+    let preamble = RequestHeaderView::preamble(frame.get(PREFIX..)?).ok()?;
+    let is_known = ApiVersionsRequest::SCHEMA.has_version(preamble.api_version);
+    if preamble.api_key != ApiKey::API_VERSIONS || is_known {
+        return None;
+    }
+    start.get_mut(PREFIX.saturating_add(2)..)?.get_mut(..2)?.copy_from_slice(&i16::MAX.to_be_bytes());
+    Some(start)
+}
+
+/// Forwards an ApiVersions response. Returns `false` if the stream ends before.
+fn pass_api_versions(stream: &Stream<'_>, version: i16, size: usize, window: &mut Window<'_>) -> io::Result<bool> {
+    if size > window.capacity() || !stream.wait_for(size, window)? {
+        return stream.pass(size, window);
+    }
+    match window.unread().get(PREFIX..size).and_then(|content| narrowed(content, version)) {
+        Some(changed) => {
+            { stream.to }.write_all(&changed)?;
+            window.consume(size);
+            Ok(true)
+        }
+        None => stream.pass(size, window),
+    }
+}
+
+/// An ApiVersions response without the versions whose addresses cannot be replaced. `None` if there are none.
+fn narrowed(content: &[u8], version: i16) -> Option<Vec<u8>> {
+    let (correlation_id, response) = frame::decode_response::<ApiVersionsRequest>(content, version).ok()?;
+    let mut is_changed = false;
+    let mut api_keys = Vec::new();
+    for api in response.api_keys {
+        let newest = Message::of(api.api_key, MessageKind::Response).map(|of| *of.schema().versions().end());
+        match newest.filter(|&newest| newest < api.max_version && has_address(api.api_key, newest)) {
+            Some(newest) => {
+                is_changed = true;
+                if newest >= api.min_version {
+                    api_keys.push(ApiVersion { max_version: newest, ..api.into() });
+                }
+            }
+            None => api_keys.push(api.into()),
+        }
+    }
+    let response = ApiVersionsResponse { api_keys: (&api_keys).into(), ..response.into() };
+    let mut out = Vec::new();
+    frame::append_response(&response, version, correlation_id, &mut out).ok()?;
+    is_changed.then_some(out)
+}
