@@ -1,0 +1,39 @@
+//! Async clients, and the networks that they run on.
+//!
+//! | network | feature | clients |
+//! |---|---|---|
+//! | `EmbeddedNetwork` | `embedded` | these |
+//! | `TokioNetwork` | `tokio` | these |
+//! | `StdNetwork` | `std` | [`blocking`](crate::blocking) |
+//! | your own [`Network`] | | either |
+//!
+//! # Cancellation safety
+//!
+//! All protocol state is in the clients, and none in their futures. You can drop any future, for example in a `select!`,
+//! and keep using the client. Each method says what then becomes of its arguments.
+
+mod cluster;
+mod connection;
+mod driver;
+#[cfg(feature = "embedded")]
+mod embedded;
+#[cfg(feature = "std")]
+mod host;
+mod network;
+mod producer;
+#[cfg(feature = "std")]
+mod std_network;
+#[cfg(feature = "tokio")]
+mod tokio_network;
+
+pub use cluster::Cluster;
+pub use connection::Connection;
+pub use driver::{block_on, drive};
+#[cfg(feature = "embedded")]
+pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
+pub use network::Network;
+pub use producer::Producer;
+#[cfg(feature = "std")]
+pub use std_network::{StdNetwork, StdStream};
+#[cfg(feature = "tokio")]
+pub use tokio_network::TokioNetwork;

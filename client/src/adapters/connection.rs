@@ -1,0 +1,97 @@
+//! Requests to one broker.
+
+use super::driver::drive;
+use super::network::Network;
+use crate::config::Config;
+use crate::connection;
+use crate::error::Error;
+use crate::time::NEVER;
+use kafka_view::Request;
+
+/// An async connection to the first address of [`Config::bootstrap`], on socket 0.
+#[derive(Debug)]
+pub struct Connection<'m, N> {
+    network: N,
+    machine: connection::Connection<'m>,
+    /// The previous request, whose response was lent out or never awaited.
+    previous: Option<i32>,
+}
+
+impl<'m, N: Network> Connection<'m, N> {
+    /// Creates a connection that opens on first use. `memory` needs [`Config::request_buffer_len`] bytes, and room for
+    /// the largest response.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    pub fn new(mut network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
+        Ok(Connection {
+            machine: connection::Connection::new(config, memory, network.entropy())?,
+            network,
+            previous: None,
+        })
+    }
+
+    /// Combines [`new`](Self::new) and [`ready`](Self::ready).
+    ///
+    /// # Errors
+    ///
+    /// Those of both.
+    pub async fn connect(network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
+        let mut connection = Self::new(network, config, memory)?;
+        connection.ready().await?;
+        Ok(connection)
+    }
+
+    /// Waits until the connection is logged in and has nothing in flight. A closed one gets one attempt to reconnect.
+    ///
+    /// # Errors
+    ///
+    /// The broker cannot be reached, or the login fails.
+    pub async fn ready(&mut self) -> Result<(), Error> {
+        if let Some(id) = self.previous.take() {
+            self.machine.finish(id);
+        }
+        let mut may_reopen = self.machine.phase != connection::Phase::Connecting;
+        let check = |machine: &mut connection::Connection<'m>| {
+            if machine.is_closed() {
+                match machine.error() {
+                    Some(error) if !may_reopen => return Some(Err(error)),
+                    _ => machine.open(),
+                }
+                may_reopen = false;
+            }
+            (machine.is_ready() && machine.is_idle()).then_some(Ok(()))
+        };
+        drive(&mut self.network, &mut self.machine, NEVER, check).await.unwrap_or(Err(Error::TimedOut))
+    }
+
+    /// Sends a request once, in the highest version that suits it, and returns the response. Check its error codes.
+    ///
+    /// If the call is canceled, the broker may still execute the request. Its response is skipped.
+    ///
+    /// # Errors
+    ///
+    /// The connection fails, no version suits the request, or a message does not fit into the memory.
+    pub async fn call<R: Request>(&mut self, request: &R) -> Result<R::Response<'_>, Error> {
+        self.ready().await?;
+        let id = *self.previous.insert(self.machine.start_call(request)?);
+        drive(&mut self.network, &mut self.machine, NEVER, |machine| machine.has_result(id).then_some(())).await;
+        self.machine.end_call::<R>(id)
+    }
+
+    /// The sans-IO connection, which has the broker's versions and the details of a failed login.
+    pub fn machine(&self) -> &connection::Connection<'m> {
+        &self.machine
+    }
+
+    /// The network.
+    pub fn network(&self) -> &N {
+        &self.network
+    }
+
+    /// Returns the network. After [`ready`](Self::ready), its socket 0 is logged in and can be taken over.
+    pub fn into_network(self) -> N {
+        self.network
+    }
+}

@@ -1,0 +1,199 @@
+//! Streams of `embedded-io-async`, such as those of embassy-net.
+
+use super::network::Network;
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+use core::future::{pending, ready};
+use core::net::SocketAddr;
+use embassy_futures::select::{Either, select, select_array};
+use embedded_io_async::{ErrorKind, Read, Write};
+use embedded_nal_async::{AddrType, Dns, TcpConnect};
+
+/// A device's clocks and timer.
+#[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
+pub trait Clock {
+    /// Reads the clocks.
+    fn now(&mut self) -> Time;
+
+    /// Waits until [`Time::uptime_ms`] reaches `deadline`.
+    async fn sleep_until(&mut self, deadline: u64);
+}
+
+/// Opens streams. Implement it for TLS, or for a stack without `embedded-nal-async`.
+#[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
+pub trait Connector {
+    /// A connection, which closes when it is dropped. Its `read` must be cancel-safe; `write` and `flush` need not be.
+    type Stream: Read + Write;
+
+    /// Connects. The previous stream of this socket has been dropped, so its buffers are free.
+    ///
+    /// # Errors
+    ///
+    /// The broker cannot be reached.
+    async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError>;
+}
+
+/// Plain TCP connections of an `embedded-nal-async` stack.
+#[derive(Debug)]
+pub struct NalConnector<'a, T, D> {
+    tcp: &'a T,
+    dns: D,
+}
+
+impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
+    /// A connector that asks `dns` for every host that is not an IP address.
+    pub const fn new(tcp: &'a T, dns: D) -> Self {
+        NalConnector { tcp, dns }
+    }
+}
+
+impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
+    type Stream = T::Connection<'a>;
+
+    async fn connect(&mut self, _socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
+        let ip = match address.host.parse() {
+            Ok(ip) => ip,
+            Err(_) => {
+                self.dns.get_host_by_name(address.host, AddrType::Either).await.map_err(|_| NetworkError::Resolve)?
+            }
+        };
+        T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify)
+    }
+}
+
+/// The longest single sleep. It keeps distant deadlines within the range of timers that count ticks.
+const MAX_SLEEP_MS: u64 = 3_600_000;
+
+/// The network of the async clients on a device.
+///
+/// It reads from all sockets at once, but connects and writes to one at a time. Dropping a client's future during a
+/// write closes that connection, and the client recovers as from any other broken one.
+pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
+    links: [Option<Link<C::Stream>>; SOCKETS],
+    connector: C,
+    clock: K,
+    entropy: [u8; 32],
+}
+
+struct Link<S> {
+    stream: S,
+    /// `embedded-io-async` cannot wait without reading, so `wait` reads one byte ahead.
+    ahead: Option<Result<u8, NetworkError>>,
+    /// Whether a write has started and not succeeded.
+    is_torn: bool,
+}
+
+impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS> {
+    /// Creates a network. Take `entropy` from a hardware generator: it must differ between devices and between boots.
+    pub const fn new(connector: C, clock: K, entropy: [u8; 32]) -> Self {
+        EmbeddedNetwork { links: [const { None }; SOCKETS], connector, clock, entropy }
+    }
+
+    /// Takes over a connected socket, unless it is in the middle of a read or write.
+    pub fn take_stream(&mut self, socket: usize) -> Option<C::Stream> {
+        self.links.get_mut(socket)?.take_if(|link| link.ahead.is_none() && !link.is_torn).map(|link| link.stream)
+    }
+}
+
+impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C, K, SOCKETS> {
+    const SOCKETS: usize = SOCKETS;
+
+    fn now(&mut self) -> Time {
+        self.clock.now()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        // Clients that use the network one after another must not repeat nonces and member IDs.
+        let mut words: [u64; 4] = zerocopy::transmute!(self.entropy);
+        words.iter_mut().for_each(|word| *word = word.wrapping_add(1));
+        core::mem::replace(&mut self.entropy, zerocopy::transmute!(words))
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
+        let link = self.links.get_mut(socket).ok_or(NetworkError::Other)?;
+        *link = None;
+        let stream = in_time(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline)).await)?;
+        *link = Some(Link { stream, ahead: None, is_torn: false });
+        Ok(())
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError> {
+        let link = usable(&mut self.links, socket)?;
+        in_time(select(link.write(pieces), self.clock.sleep_until(deadline)).await)
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        let link = usable(&mut self.links, socket)?;
+        let Some(first) = buffer.first_mut() else { return Ok(0) };
+        if let Some(byte) = link.ahead.take() {
+            *first = byte?;
+            return Ok(1);
+        }
+        match select(link.stream.read(buffer), ready(())).await {
+            Either::First(result) => moved(result),
+            Either::Second(()) => Ok(0),
+        }
+    }
+
+    fn close(&mut self, socket: usize) {
+        if let Some(link) = self.links.get_mut(socket) {
+            *link = None;
+        }
+    }
+
+    async fn wait(&mut self, deadline: u64) {
+        let deadline = deadline.min(self.clock.now().uptime_ms.saturating_add(MAX_SLEEP_MS));
+        select(select_array(self.links.each_mut().map(read_ahead)), self.clock.sleep_until(deadline)).await;
+    }
+}
+
+impl<S: Write> Link<S> {
+    async fn write(&mut self, pieces: &[&[u8]]) -> Result<usize, NetworkError> {
+        self.is_torn = true;
+        let mut total = 0;
+        for piece in pieces {
+            let len = moved(self.stream.write(piece).await)?;
+            total += len;
+            if len < piece.len() {
+                break;
+            }
+        }
+        self.stream.flush().await.map_err(classify)?;
+        self.is_torn = false;
+        Ok(total)
+    }
+}
+
+async fn read_ahead<S: Read>(link: &mut Option<Link<S>>) {
+    let Some(link @ Link { ahead: None, .. }) = link else { return pending().await };
+    let mut byte = 0;
+    link.ahead = Some(moved(link.stream.read(core::slice::from_mut(&mut byte)).await).map(|_| byte));
+}
+
+fn usable<S>(links: &mut [Option<Link<S>>], socket: usize) -> Result<&mut Link<S>, NetworkError> {
+    links.get_mut(socket).and_then(Option::as_mut).filter(|link| !link.is_torn).ok_or(NetworkError::Other)
+}
+
+fn in_time<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
+    match raced {
+        Either::First(result) => result,
+        Either::Second(()) => Err(NetworkError::TimedOut),
+    }
+}
+
+fn moved(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
+    match result.map_err(classify)? {
+        0 => Err(NetworkError::Closed),
+        len => Ok(len),
+    }
+}
+
+fn classify(error: impl embedded_io_async::Error) -> NetworkError {
+    match error.kind() {
+        ErrorKind::ConnectionRefused => NetworkError::Refused,
+        ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted | ErrorKind::BrokenPipe => NetworkError::Closed,
+        ErrorKind::TimedOut => NetworkError::TimedOut,
+        _ => NetworkError::Other,
+    }
+}

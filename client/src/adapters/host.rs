@@ -1,0 +1,101 @@
+//! What the networks of hosts share: clocks, entropy and errors.
+
+use super::driver::MAX_PIECES;
+use crate::error::NetworkError;
+use crate::time::Time;
+use std::io::{self, ErrorKind, IoSlice};
+use std::time::{Duration, Instant, SystemTime};
+use std::vec::Vec;
+
+/// The longest single wait. It keeps distant deadlines within the range of timers.
+const MAX_WAIT_MS: u64 = 3_600_000;
+
+pub(super) struct Host {
+    start: Instant,
+    latest: Time,
+    /// The millisecond of the wall clock in which `latest` was read.
+    valid: core::ops::Range<SystemTime>,
+    entropy: [u8; 32],
+    pub last_error: Option<io::Error>,
+}
+
+impl Host {
+    pub fn new() -> io::Result<Self> {
+        let mut entropy = [0; 32];
+        getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
+        let valid = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
+        Ok(Host { start: Instant::now(), latest: Time::new(0, None), valid, entropy, last_error: None })
+    }
+
+    /// Reads the wall clock, and the monotonic one only once per millisecond.
+    #[inline]
+    pub fn now(&mut self) -> Time {
+        let wall = SystemTime::now();
+        if !self.valid.contains(&wall) {
+            self.read_clocks(wall);
+        }
+        self.latest
+    }
+
+    fn read_clocks(&mut self, wall: SystemTime) {
+        let unix = wall.duration_since(SystemTime::UNIX_EPOCH).ok();
+        let rest = 1_000_000 - unix.map_or(0, |unix| unix.subsec_nanos() % 1_000_000);
+        self.valid = wall..wall.checked_add(Duration::from_nanos(rest.into())).unwrap_or(wall);
+        let uptime_ms = self.start.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
+        self.latest = Time::new(uptime_ms, unix.and_then(|unix| unix.as_millis().try_into().ok()));
+    }
+
+    /// How long to wait for a deadline.
+    pub fn time_until(&mut self, deadline: u64) -> Duration {
+        self.read_clocks(SystemTime::now());
+        self.valid.end = self.valid.start; // the wait has to show, even if the wall clock is stopped
+        Duration::from_millis(deadline.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
+    }
+
+    pub fn entropy(&mut self) -> [u8; 32] {
+        let entropy = self.entropy;
+        // The source worked in `new`. Should it fail later, the next client still gets other secret bytes.
+        if getrandom::getrandom(&mut self.entropy).is_err() {
+            self.entropy = entropy.map(|byte| byte.wrapping_add(1));
+        }
+        entropy
+    }
+
+    /// Classifies an error, and keeps it with the peer's address.
+    pub fn failure(&mut self, peer: &str, error: &io::Error) -> NetworkError {
+        self.last_error = Some(io::Error::new(error.kind(), std::format!("{peer}: {error}")));
+        match error.kind() {
+            ErrorKind::NotFound => NetworkError::Resolve,
+            ErrorKind::ConnectionRefused => NetworkError::Refused,
+            ErrorKind::UnexpectedEof
+            | ErrorKind::ConnectionReset
+            | ErrorKind::ConnectionAborted
+            | ErrorKind::BrokenPipe => NetworkError::Closed,
+            ErrorKind::TimedOut => NetworkError::TimedOut,
+            ErrorKind::InvalidData => NetworkError::Tls,
+            _ => NetworkError::Other,
+        }
+    }
+}
+
+/// Marks an error of the resolver, which has no kind of its own.
+pub(super) fn unresolved(error: io::Error) -> io::Error {
+    io::Error::new(ErrorKind::NotFound, error)
+}
+
+/// Turns a read or write of 0 bytes into an error.
+pub(super) fn nonzero(len: usize) -> io::Result<usize> {
+    if len == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(len) }
+}
+
+pub(super) fn io_slices<'a>(pieces: &[&'a [u8]]) -> heapless::Vec<IoSlice<'a>, MAX_PIECES> {
+    pieces.iter().take(MAX_PIECES).map(|piece| IoSlice::new(piece)).collect()
+}
+
+/// Stores a socket's state in a table that grows on demand.
+pub(super) fn put<T>(sockets: &mut Vec<Option<T>>, socket: usize, state: T) {
+    sockets.resize_with(sockets.len().max(socket + 1), || None);
+    if let Some(place) = sockets.get_mut(socket) {
+        *place = Some(state);
+    }
+}

@@ -1,0 +1,82 @@
+//! What a client needs from its platform.
+
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+
+/// Numbered sockets, clocks and entropy. Deadlines are values of [`Time::uptime_ms`].
+///
+/// Each future may be dropped. If that leaves a stream in an unknown state, its next read or write must fail.
+/// A network for the [`blocking`](crate::blocking) clients simply blocks in these methods.
+#[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete network can be")]
+pub trait Network {
+    /// The number of sockets.
+    const SOCKETS: usize = usize::MAX;
+
+    /// Reads the clocks.
+    fn now(&mut self) -> Time;
+
+    /// Unpredictable bytes, for SCRAM nonces, member IDs and jitter. A client asks once.
+    fn entropy(&mut self) -> [u8; 32];
+
+    /// Connects a socket. It may return as soon as the attempt has started, and report a failure in a read or write.
+    ///
+    /// # Errors
+    ///
+    /// The attempt failed, or the deadline passed.
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError>;
+
+    /// Writes a prefix of the pieces, and returns its length, which is 0 if the socket is not ready.
+    /// The network has to flush what it accepts, at the latest in [`wait`](Self::wait).
+    ///
+    /// # Errors
+    ///
+    /// The connection failed, or the deadline passed.
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError>;
+
+    /// Reads what has arrived, without waiting. Returns 0 if there is nothing.
+    ///
+    /// # Errors
+    ///
+    /// The connection failed. The end of the stream is [`NetworkError::Closed`].
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError>;
+
+    /// Drops a socket's connection or attempt, if it has one.
+    fn close(&mut self, socket: usize);
+
+    /// Waits until the deadline, or until a read or write that returned 0 can continue. It may return early.
+    async fn wait(&mut self, deadline: u64);
+}
+
+/// Lends a network to a client, so that it outlives a failed `connect`. The sockets stay open when the client is dropped.
+impl<N: Network> Network for &mut N {
+    const SOCKETS: usize = N::SOCKETS;
+
+    fn now(&mut self) -> Time {
+        N::now(self)
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        N::entropy(self)
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
+        N::connect(self, socket, address, deadline).await
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError> {
+        N::write(self, socket, pieces, deadline).await
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        N::read(self, socket, buffer).await
+    }
+
+    fn close(&mut self, socket: usize) {
+        N::close(self, socket);
+    }
+
+    async fn wait(&mut self, deadline: u64) {
+        N::wait(self, deadline).await;
+    }
+}

@@ -1,0 +1,252 @@
+//! The async producer.
+
+use super::driver::drive;
+use super::network::Network;
+use crate::error::{Error, Resource};
+use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
+use crate::time::{NEVER, Time};
+use core::fmt;
+use kafka_view::records::RecordBatch;
+
+/// An async producer.
+///
+/// It works only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping, and
+/// [`flush`](Self::flush) before you drop it: queued records are dropped with it.
+///
+/// Records that are not stored make a later call fail with [`ProduceError::Undelivered`]. To see each outcome, add a
+/// handler `H` with [`on_delivery`](Self::on_delivery).
+pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)> {
+    machine: producer::Producer<'m>,
+    network: N,
+    outcomes: Outcomes<H>,
+}
+
+struct Outcomes<H> {
+    handler: Option<H>,
+    /// The failures that no call has returned yet.
+    undelivered: Option<ProduceError>,
+}
+
+/// What a call waits for.
+#[derive(Clone, Copy)]
+enum Goal {
+    Metadata,
+    /// A change that may make room for a record.
+    Room,
+    Empty,
+    Deadline,
+}
+
+impl<'m, N: Network> Producer<'m, N> {
+    /// Creates a producer that accepts records at once, and connects when it has some.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, the memory is too small, or the network has too few sockets.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+        mut network: N,
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+    ) -> Result<Self, Error> {
+        Resource::Sockets.check(N::SOCKETS, S)?;
+        let machine = producer::Producer::new(config, memory, network.entropy())?;
+        Ok(Producer { machine, network, outcomes: Outcomes { handler: None, undelivered: None } })
+    }
+
+    /// Creates a producer, and waits until a broker has answered it.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`new`](Self::new), a failed login, or no answer within
+    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn connect<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+        network: N,
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+    ) -> Result<Self, Error> {
+        let mut producer = Self::new(network, config, memory)?;
+        producer.machine.cluster.refresh();
+        let deadline = producer.network.now().uptime() + u64::from(config.client.request_timeout_ms);
+        match producer.run(Goal::Metadata, deadline).await {
+            Err(ProduceError::Client(error)) => Err(error),
+            _ if producer.machine.cluster.is_refreshing() => Err(producer.machine.cluster.cause()),
+            _ => Ok(producer),
+        }
+    }
+
+    /// Passes every outcome to `handler`. After that, only [`flush`](Self::flush) reports undelivered records.
+    pub fn on_delivery<H: FnMut(&mut Delivery<'_, '_>)>(self, handler: H) -> Producer<'m, N, H> {
+        let outcomes = Outcomes { handler: Some(handler), undelivered: self.outcomes.undelivered };
+        Producer { machine: self.machine, network: self.network, outcomes }
+    }
+}
+
+impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
+    /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
+    ///
+    /// # Errors
+    ///
+    /// Those of `send_record`.
+    #[inline]
+    pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
+        let mut record = Record::new(topic, value);
+        record.key = key;
+        self.accept(|machine, now| machine.send(&record, now)).await
+    }
+
+    /// Queues a record, and waits only while the memory is full. A later call sends it.
+    ///
+    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
+    /// retrying is unlikely to fix. The producer stays usable.
+    #[inline]
+    pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
+        self.accept(|machine, now| machine.send(record, now)).await
+    }
+
+    /// Queues records that are at hand, and reads the clock once per batch instead of once per record.
+    ///
+    /// After an error or a cancellation, all records taken from the iterator are accepted, except the last.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`send_record`](Self::send_record).
+    pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
+        let mut now = self.network.now();
+        for record in records {
+            if self.is_due(now) || self.machine.send(&record, now).is_err() {
+                self.send_record(&record).await?;
+                now = self.network.now();
+            }
+        }
+        Ok(())
+    }
+
+    /// Queues a [finished batch](producer::Producer::send_batch), as [`send_record`](Self::send_record) does a record.
+    ///
+    /// # Errors
+    ///
+    /// Those of `send_record`.
+    pub async fn send_batch(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        batch: RecordBatch<'_>,
+        id: u32,
+    ) -> Result<(), ProduceError> {
+        self.accept(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
+    }
+
+    /// Waits until every accepted record has its outcome. Canceling it loses neither records nor outcomes.
+    ///
+    /// # Errors
+    ///
+    /// Records were not delivered, or the client has an error that retrying is unlikely to fix.
+    pub async fn flush(&mut self) -> Result<(), ProduceError> {
+        self.machine.flush();
+        self.run(Goal::Empty, NEVER).await
+    }
+
+    /// Sends and receives for a time. Canceling it loses nothing, so `run_for(u64::MAX)` can wait in a `select!`.
+    ///
+    /// # Errors
+    ///
+    /// It ends early with the errors of [`flush`](Self::flush).
+    pub async fn run_for(&mut self, duration_ms: u64) -> Result<(), ProduceError> {
+        let deadline = self.network.now().uptime_ms.saturating_add(duration_ms);
+        self.run(Goal::Deadline, deadline).await
+    }
+
+    /// Queues a record without any I/O, for a program that must not wait for memory.
+    ///
+    /// # Errors
+    ///
+    /// The memory is full ([`Error::Full`]), or the record is invalid or can never fit.
+    pub fn try_send(&mut self, record: &Record<'_>) -> Result<(), Error> {
+        self.machine.send(record, self.network.now())
+    }
+
+    /// The sans-IO producer, which has the latest error of a connection.
+    pub fn machine(&self) -> &producer::Producer<'m> {
+        &self.machine
+    }
+
+    /// The network.
+    pub fn network(&self) -> &N {
+        &self.network
+    }
+
+    /// Whether to do I/O before the next record: after each new batch, and once per millisecond.
+    #[inline]
+    fn is_due(&self, now: Time) -> bool {
+        now.uptime() >= self.machine.due_at || now.uptime() != self.machine.cluster.now()
+    }
+
+    /// All waiting comes before the record is accepted. That makes cancellation unambiguous.
+    #[inline]
+    async fn accept(
+        &mut self,
+        mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
+    ) -> Result<(), ProduceError> {
+        let mut now = self.network.now();
+        let mut wait = self.is_due(now).then_some((Goal::Deadline, 0));
+        loop {
+            if let Some((goal, deadline)) = wait {
+                self.run(goal, deadline).await?;
+                now = self.network.now();
+            }
+            match send(&mut self.machine, now) {
+                Err(Error::Full) => wait = Some((Goal::Room, NEVER)),
+                result => return Ok(result?),
+            }
+        }
+    }
+
+    async fn run(&mut self, goal: Goal, deadline: u64) -> Result<(), ProduceError> {
+        let Producer { machine, network, outcomes } = self;
+        let dequeued = machine.dequeued();
+        let check = move |machine: &mut producer::Producer<'m>| {
+            outcomes.collect(machine);
+            let (is_reached, reports) = match goal {
+                Goal::Metadata => (!machine.cluster.is_refreshing(), false),
+                Goal::Room => (machine.dequeued() != dequeued, outcomes.handler.is_none()),
+                Goal::Empty => (machine.is_empty(), machine.is_empty()),
+                Goal::Deadline => (false, outcomes.handler.is_none()),
+            };
+            let error =
+                outcomes.undelivered.take_if(|_| reports).or_else(|| machine.take_error().map(ProduceError::Client));
+            error.map(Err).or(is_reached.then_some(Ok(())))
+        };
+        drive(network, machine, deadline, check).await.unwrap_or(Ok(()))
+    }
+}
+
+impl<H: FnMut(&mut Delivery<'_, '_>)> Outcomes<H> {
+    fn collect(&mut self, machine: &mut producer::Producer<'_>) {
+        while let Some(mut delivery) = machine.delivery() {
+            if let Some(handler) = &mut self.handler {
+                handler(&mut delivery);
+            }
+            let (outcome @ (Outcome::Refused(cause) | Outcome::Unknown(cause)), false) =
+                (delivery.outcome(), delivery.is_sent_again)
+            else {
+                continue;
+            };
+            let none = ProduceError::Undelivered { refused: 0, unknown: 0, cause };
+            if let ProduceError::Undelivered { refused, unknown, .. } = self.undelivered.get_or_insert(none) {
+                let count = if matches!(outcome, Outcome::Refused(_)) { refused } else { unknown };
+                *count = count.saturating_add(delivery.count());
+            }
+        }
+    }
+}
+
+impl<N, H> fmt::Debug for Producer<'_, N, H> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.machine.fmt(f)
+    }
+}

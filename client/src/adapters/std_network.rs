@@ -1,0 +1,251 @@
+//! Non-blocking `std` sockets, served by the calling thread.
+
+use super::host::{Host, io_slices, nonzero, put, unresolved};
+use super::network::Network;
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+use core::fmt;
+use mio::net::TcpStream;
+use mio::{Events, Interest, Poll, Token};
+use std::boxed::Box;
+use std::io::{self, ErrorKind, IoSlice, Read, Write};
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::string::{String, ToString};
+use std::vec::{IntoIter, Vec};
+
+type Wrap<S> = Box<dyn FnMut(&str, StdStream) -> io::Result<S> + Send>;
+
+/// The network of the [`blocking`](crate::blocking) clients on a host. It starts no threads.
+///
+/// A slow broker does not delay the others. A slow DNS lookup does, because `std` has only a blocking resolver.
+pub struct StdNetwork<S = StdStream> {
+    host: Host,
+    poll: Poll,
+    events: Events,
+    wrap: Wrap<S>,
+    links: Vec<Option<Link<S>>>,
+}
+
+struct Link<S> {
+    name: String,
+    peer: String,
+    /// The socket, until it is connected and becomes the stream.
+    attempt: Option<TcpStream>,
+    stream: Option<S>,
+    other_addresses: IntoIter<SocketAddr>,
+    /// When to try the next address.
+    next_address_at: u64,
+    ms_per_address: u64,
+    needs_flush: bool,
+}
+
+impl StdNetwork {
+    /// A network of plain TCP connections.
+    ///
+    /// # Errors
+    ///
+    /// The system has no entropy or file descriptors.
+    pub fn new() -> io::Result<Self> {
+        Self::with_streams(|_, tcp| Ok(tcp))
+    }
+}
+
+impl<S: Read + Write> StdNetwork<S> {
+    /// A network that passes each host name and connected socket to `wrap`, for TLS.
+    ///
+    /// The socket is non-blocking, and the stream has to pass on `WouldBlock`, as `rustls::StreamOwned` does.
+    ///
+    /// # Errors
+    ///
+    /// The system has no entropy or file descriptors.
+    pub fn with_streams(wrap: impl FnMut(&str, StdStream) -> io::Result<S> + Send + 'static) -> io::Result<Self> {
+        Ok(StdNetwork {
+            host: Host::new()?,
+            poll: Poll::new()?,
+            events: Events::with_capacity(64),
+            wrap: Box::new(wrap),
+            links: Vec::new(),
+        })
+    }
+
+    /// The details of the latest [`NetworkError`], with the broker's address.
+    #[must_use]
+    pub fn last_error(&self) -> Option<&io::Error> {
+        self.host.last_error.as_ref()
+    }
+
+    /// Takes over a connected socket, which is non-blocking.
+    pub fn take_stream(&mut self, socket: usize) -> Option<S> {
+        self.links.get_mut(socket)?.take()?.stream
+    }
+
+    fn start(&mut self, address: Address<'_>, deadline: u64) -> io::Result<Link<S>> {
+        let mut addresses = (address.host, address.port).to_socket_addrs().map_err(unresolved)?;
+        let now = self.host.now().uptime_ms;
+        let ms_per_address = deadline.saturating_sub(now) / addresses.len().max(1) as u64;
+        Ok(Link {
+            name: address.host.into(),
+            peer: address.to_string(),
+            attempt: Some(connect_next(&self.poll, &mut addresses, ErrorKind::NotFound.into())?),
+            stream: None,
+            other_addresses: addresses,
+            next_address_at: now + ms_per_address,
+            ms_per_address,
+            needs_flush: false,
+        })
+    }
+
+    /// Reads or writes, if the socket is connected and ready.
+    fn transfer(
+        &mut self,
+        socket: usize,
+        mut transfer: impl FnMut(&mut S, &mut bool) -> io::Result<usize>,
+    ) -> Result<usize, NetworkError> {
+        let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
+        loop {
+            let result = match &mut link.stream {
+                Some(stream) => transfer(stream, &mut link.needs_flush).map(Some),
+                None => link.establish(&self.poll, &mut self.wrap, self.host.now().uptime_ms).map(|()| None),
+            };
+            match result {
+                Ok(Some(len)) => return Ok(len),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(0),
+                Err(error) if error.kind() != ErrorKind::Interrupted => {
+                    return Err(self.host.failure(&link.peer, &error));
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+impl<S> Link<S> {
+    /// Creates the stream, moves on to the next address, or fails with `WouldBlock`.
+    fn establish(&mut self, poll: &Poll, wrap: &mut Wrap<S>, now: u64) -> io::Result<()> {
+        let tcp = self.attempt.take().ok_or(ErrorKind::NotConnected)?;
+        let error = match tcp.take_error()? {
+            Some(error) => error,
+            None if tcp.peer_addr().is_ok() => {
+                tcp.set_nodelay(true)?;
+                self.stream = Some(wrap(&self.name, StdStream(tcp))?);
+                return Ok(());
+            }
+            None if self.deadline().is_some_and(|deadline| now >= deadline) => ErrorKind::TimedOut.into(),
+            None => {
+                self.attempt = Some(tcp);
+                return Err(ErrorKind::WouldBlock.into());
+            }
+        };
+        self.attempt = Some(connect_next(poll, &mut self.other_addresses, error)?);
+        self.next_address_at = now.saturating_add(self.ms_per_address);
+        Ok(())
+    }
+
+    fn deadline(&self) -> Option<u64> {
+        (self.stream.is_none() && self.other_addresses.len() > 0).then_some(self.next_address_at)
+    }
+}
+
+impl<S: Read + Write> Network for StdNetwork<S> {
+    #[inline]
+    fn now(&mut self) -> Time {
+        self.host.now()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        self.host.entropy()
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
+        let link = self.start(address, deadline).map_err(|error| self.host.failure(&address.to_string(), &error))?;
+        put(&mut self.links, socket, link);
+        Ok(())
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline: u64) -> Result<usize, NetworkError> {
+        self.transfer(socket, |stream, needs_flush| {
+            flush(stream, needs_flush)?;
+            let len = nonzero(stream.write_vectored(&io_slices(pieces))?)?;
+            *needs_flush = stream.flush().is_err(); // the next call repeats it, and reports the error
+            Ok(len)
+        })
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        self.transfer(socket, |stream, needs_flush| match flush(stream, needs_flush) {
+            Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
+            _ => nonzero(stream.read(buffer)?),
+        })
+    }
+
+    fn close(&mut self, socket: usize) {
+        self.take_stream(socket);
+    }
+
+    async fn wait(&mut self, deadline: u64) {
+        let deadline = self.links.iter().flatten().filter_map(Link::deadline).fold(deadline, u64::min);
+        // The next round tries every socket, so neither the events nor an interruption matter.
+        let _ = self.poll.poll(&mut self.events, Some(self.host.time_until(deadline)));
+    }
+}
+
+impl<S> fmt::Debug for StdNetwork<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StdNetwork").field("last_error", &self.host.last_error).finish_non_exhaustive()
+    }
+}
+
+/// A non-blocking TCP connection of a [`StdNetwork`].
+#[derive(Debug)]
+pub struct StdStream(TcpStream);
+
+impl Read for StdStream {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer)
+    }
+}
+
+impl Write for StdStream {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.write(bytes)
+    }
+
+    fn write_vectored(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        self.0.write_vectored(pieces)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl From<StdStream> for std::net::TcpStream {
+    fn from(stream: StdStream) -> Self {
+        stream.0.into()
+    }
+}
+
+/// Starts to connect to the next address. Returns the latest error if none is left.
+fn connect_next(poll: &Poll, addresses: &mut IntoIter<SocketAddr>, mut error: io::Error) -> io::Result<TcpStream> {
+    for address in addresses {
+        match TcpStream::connect(address) {
+            Ok(mut tcp) => {
+                return poll
+                    .registry()
+                    .register(&mut tcp, Token(0), Interest::READABLE | Interest::WRITABLE)
+                    .map(|()| tcp);
+            }
+            Err(next) => error = next,
+        }
+    }
+    Err(error)
+}
+
+fn flush(stream: &mut impl Write, needs_flush: &mut bool) -> io::Result<()> {
+    if *needs_flush {
+        stream.flush()?;
+        *needs_flush = false;
+    }
+    Ok(())
+}

@@ -1,0 +1,183 @@
+//! Tokio streams, served by the calling task.
+
+use super::host::{Host, io_slices, nonzero, put, unresolved};
+use super::network::Network;
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+use core::fmt;
+use core::future::poll_fn;
+use core::pin::{Pin, pin};
+use core::task::{Context, Poll, ready};
+use core::time::Duration;
+use std::boxed::Box;
+use std::io::{self, ErrorKind};
+use std::string::{String, ToString};
+use std::vec::Vec;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::{sleep, timeout};
+
+type Attempt<S> = Pin<Box<dyn Future<Output = io::Result<S>> + Send>>;
+type Connect<S> = Box<dyn FnMut(Address<'_>, Duration) -> Attempt<S> + Send>;
+
+/// The network of the async clients on tokio. It spawns no tasks, and a slow broker does not delay the others.
+pub struct TokioNetwork<S = TcpStream> {
+    host: Host,
+    connect: Connect<S>,
+    links: Vec<Option<Link<S>>>,
+}
+
+struct Link<S> {
+    peer: String,
+    state: State<S>,
+}
+
+enum State<S> {
+    Connecting(Attempt<S>),
+    Connected(S),
+}
+
+impl TokioNetwork {
+    /// A network of plain TCP connections.
+    ///
+    /// # Errors
+    ///
+    /// The system has no entropy.
+    pub fn new() -> io::Result<Self> {
+        Self::with_boxed(Box::new(|address, limit| Box::pin(connect_tcp(address.host.into(), address.port, limit))))
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
+    /// A network that calls `connect` with a host and a port for each stream, for TLS or a tunnel. Set `TCP_NODELAY`.
+    ///
+    /// # Errors
+    ///
+    /// The system has no entropy.
+    pub fn with_connector<F>(mut connect: impl FnMut(String, u16) -> F + Send + 'static) -> io::Result<Self>
+    where
+        F: Future<Output = io::Result<S>> + Send + 'static,
+    {
+        Self::with_boxed(Box::new(move |address, _| Box::pin(connect(address.host.into(), address.port))))
+    }
+
+    /// A network whose first connection is `stream`, and which can open no other.
+    ///
+    /// # Errors
+    ///
+    /// The system has no entropy.
+    pub fn with_stream(stream: S) -> io::Result<Self>
+    where
+        S: Send + 'static,
+    {
+        let mut stream = Some(stream);
+        Self::with_connector(move |_, _| core::future::ready(stream.take().ok_or(ErrorKind::NotConnected.into())))
+    }
+
+    fn with_boxed(connect: Connect<S>) -> io::Result<Self> {
+        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new() })
+    }
+
+    /// The details of the latest [`NetworkError`], with the broker's address.
+    #[must_use]
+    pub fn last_error(&self) -> Option<&io::Error> {
+        self.host.last_error.as_ref()
+    }
+
+    /// Takes over a connected socket.
+    pub fn take_stream(&mut self, socket: usize) -> Option<S> {
+        match self.links.get_mut(socket)?.take()?.state {
+            State::Connected(stream) => Some(stream),
+            State::Connecting(_) => None,
+        }
+    }
+
+    /// Polls a read or write once. If it is pending, the stream wakes the task, which ends `wait`.
+    async fn transfer(
+        &mut self,
+        socket: usize,
+        mut transfer: impl FnMut(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<usize>>,
+    ) -> Result<usize, NetworkError> {
+        let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
+        let mut poll = |context: &mut Context<'_>| loop {
+            match &mut link.state {
+                State::Connecting(attempt) => link.state = State::Connected(ready!(attempt.as_mut().poll(context))?),
+                State::Connected(stream) => return transfer(Pin::new(stream), context),
+            }
+        };
+        let Poll::Ready(result) = poll_fn(|context| Poll::Ready(poll(context))).await else { return Ok(0) };
+        let result = result.and_then(nonzero).map_err(|error| self.host.failure(&link.peer, &error));
+        result.inspect_err(|_| self.close(socket))
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
+    #[inline]
+    fn now(&mut self) -> Time {
+        self.host.now()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        self.host.entropy()
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
+        let attempt = (self.connect)(address, self.host.time_until(deadline));
+        put(&mut self.links, socket, Link { peer: address.to_string(), state: State::Connecting(attempt) });
+        Ok(())
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline: u64) -> Result<usize, NetworkError> {
+        self.transfer(socket, |mut stream, context| {
+            let len = ready!(stream.as_mut().poll_write_vectored(context, &io_slices(pieces)))?;
+            let _ = stream.poll_flush(context)?; // if it is pending, `read` continues it
+            Poll::Ready(Ok(len))
+        })
+        .await
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        self.transfer(socket, |mut stream, context| {
+            let _ = stream.as_mut().poll_flush(context)?;
+            let mut buffer = ReadBuf::new(buffer);
+            stream.poll_read(context, &mut buffer).map_ok(|()| buffer.filled().len())
+        })
+        .await
+    }
+
+    fn close(&mut self, socket: usize) {
+        self.take_stream(socket);
+    }
+
+    async fn wait(&mut self, deadline: u64) {
+        let mut timer = pin!(sleep(self.host.time_until(deadline)));
+        let mut was_woken = false;
+        poll_fn(
+            |context| {
+                if core::mem::replace(&mut was_woken, true) { Poll::Ready(()) } else { timer.as_mut().poll(context) }
+            },
+        )
+        .await;
+    }
+}
+
+impl<S> fmt::Debug for TokioNetwork<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TokioNetwork").field("last_error", &self.host.last_error).finish_non_exhaustive()
+    }
+}
+
+/// Tries each address of a host for an equal share of `limit`.
+async fn connect_tcp(host: String, port: u16, limit: Duration) -> io::Result<TcpStream> {
+    let addresses: Vec<_> = lookup_host((host, port)).await.map_err(unresolved)?.collect();
+    let share = limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
+    let mut error = ErrorKind::NotFound.into();
+    for address in addresses {
+        match timeout(share, TcpStream::connect(address)).await.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+            Ok(tcp) => return tcp.set_nodelay(true).map(|()| tcp),
+            Err(next) => error = next,
+        }
+    }
+    Err(error)
+}

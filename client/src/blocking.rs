@@ -1,0 +1,13 @@
+//! Blocking clients, for `StdNetwork` or any other [`Network`](crate::adapters::Network) that blocks.
+//!
+//! Each wraps its namesake in [`adapters`](crate::adapters), which documents the methods and their errors.
+
+#![allow(clippy::missing_errors_doc, reason = "each method links to its async form")]
+
+mod cluster;
+mod connection;
+mod producer;
+
+pub use cluster::Cluster;
+pub use connection::Connection;
+pub use producer::Producer;

@@ -1,0 +1,37 @@
+//! Requests to leaders, coordinators and other brokers.
+
+use crate::adapters::{self, Network, block_on};
+use crate::cluster::{Memory, Target};
+use crate::config::Config;
+use crate::error::Error;
+use kafka_view::Request;
+
+/// A blocking client that sends any request to the broker that it is for.
+#[derive(Debug)]
+pub struct Cluster<'m, N>(adapters::Cluster<'m, N>);
+
+impl<'m, N: Network> Cluster<'m, N> {
+    /// Creates a client that connects on demand. See [`adapters::Cluster::new`].
+    pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
+        network: N,
+        config: &'m Config<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
+    ) -> Result<Self, Error> {
+        adapters::Cluster::new(network, config, memory).map(Self)
+    }
+
+    /// Sends a request, and returns the response. See [`adapters::Cluster::call`].
+    pub fn call<R: Request>(&mut self, target: Target<'_>, request: &R) -> Result<R::Response<'_>, Error> {
+        block_on(self.0.call(target, request))
+    }
+
+    /// Makes the next call look up its leader again, for example after `NOT_LEADER_OR_FOLLOWER`.
+    pub fn refresh(&mut self) {
+        self.0.refresh();
+    }
+
+    /// The network.
+    pub fn network(&self) -> &N {
+        self.0.network()
+    }
+}

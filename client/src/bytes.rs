@@ -1,0 +1,85 @@
+//! Handling bytes without a path to a panic.
+
+/// Copies as much of `from` as fits to the start of `to`.
+#[inline]
+pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
+    let len = to.len().min(from.len());
+    if let (Some(to), Some(from)) = (to.get_mut(..len), from.get(..len)) {
+        to.copy_from_slice(from);
+    }
+}
+
+/// Cuts up to `len` bytes from the front of `bytes`.
+#[inline]
+pub(crate) fn take<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
+    let len = len.min(bytes.len());
+    let (front, rest) = core::mem::take(bytes).split_at_mut_checked(len).unwrap_or_default();
+    *bytes = rest;
+    front
+}
+
+/// Parses decimal digits. No digits are 0.
+pub(crate) fn decimal(digits: &[u8]) -> Option<u32> {
+    digits.iter().try_fold(0u32, |sum, digit| sum.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?))
+}
+
+/// Appends to a buffer, and keeps counting when it is full.
+pub(crate) struct Writer<'b> {
+    buffer: &'b mut [u8],
+    len: usize,
+}
+
+impl<'b> Writer<'b> {
+    #[inline]
+    pub fn new(buffer: &'b mut [u8]) -> Self {
+        Writer { buffer, len: 0 }
+    }
+
+    /// The number of bytes appended, including those that did not fit.
+    #[inline]
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    #[inline]
+    pub fn byte(&mut self, byte: u8) {
+        if let Some(place) = self.buffer.get_mut(self.len) {
+            *place = byte;
+        }
+        self.len = self.len.saturating_add(1);
+    }
+
+    #[inline]
+    pub fn bytes(&mut self, bytes: &[u8]) {
+        copy(self.buffer.get_mut(self.len..).unwrap_or_default(), bytes);
+        self.len = self.len.saturating_add(bytes.len());
+    }
+}
+
+/// The name of a host or topic, of up to `N` bytes.
+pub(crate) struct Name<const N: usize> {
+    len: u8,
+    bytes: [u8; N],
+}
+
+impl<const N: usize> Name<N> {
+    pub const EMPTY: Self = Name { len: 0, bytes: [0; N] };
+
+    /// Replaces the name. Returns `false` if the new one does not fit.
+    pub fn set(&mut self, name: &[u8]) -> bool {
+        let Some(len) = u8::try_from(name.len()).ok().filter(|_| name.len() <= N) else { return false };
+        copy(&mut self.bytes, name);
+        self.len = len;
+        true
+    }
+
+    #[inline]
+    pub fn as_bytes(&self) -> &[u8] {
+        self.bytes.get(..usize::from(self.len)).unwrap_or_default()
+    }
+
+    /// The name, or an empty text if it is not UTF-8.
+    pub fn as_str(&self) -> &str {
+        core::str::from_utf8(self.as_bytes()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,83 @@
+//! Finds the coordinator of a group. It is not part of `Cluster`, so that a producer does not link it.
+
+use super::backoff::Backoff;
+use super::metadata::FoundNode;
+use super::state::{Cluster, Ticket};
+use crate::connection::Status;
+use crate::error::Error;
+use kafka_view::ApiKey;
+use kafka_view::messages::find_coordinator::FindCoordinatorRequest;
+
+const API: ApiKey = ApiKey::FIND_COORDINATOR;
+
+#[derive(Debug)]
+pub(crate) struct Coordinator {
+    node: Option<i32>,
+    pub(super) request: Option<Ticket>,
+    backoff: Backoff,
+    /// The end of the coordinator's connection backoff when it was found. A later one means that it has failed since.
+    node_backoff_until: u64,
+}
+
+impl Coordinator {
+    pub const fn new() -> Self {
+        Coordinator { node: None, request: None, backoff: Backoff::NONE, node_backoff_until: 0 }
+    }
+
+    /// The coordinator's node ID. Call it in every round until it is known.
+    pub fn node(&mut self, cluster: &mut Cluster<'_>, group: &str) -> Option<i32> {
+        if let Some(ticket) = self.request {
+            if cluster.status(ticket) != Status::Lost {
+                self.read(cluster, ticket)?;
+            }
+            self.request = None;
+            if cluster.now > self.backoff.until + u64::from(cluster.config.request_timeout_ms) {
+                self.backoff = Backoff::NONE;
+            }
+            cluster.backoff(&mut self.backoff);
+        }
+        self.node =
+            self.node.filter(|id| backoff_until(cluster, *id).is_some_and(|until| until <= self.node_backoff_until));
+        if self.node.is_none() && cluster.is_due(self.backoff.until) {
+            let socket = cluster.any_socket()?;
+            let version = cluster.version(socket, API, 0..=3)?;
+            self.request =
+                cluster.send(socket, &FindCoordinatorRequest { key: group.into(), ..Default::default() }, version, 0);
+        }
+        self.node
+    }
+
+    /// Looks for the coordinator again, for example after `NOT_COORDINATOR`.
+    pub fn forget(&mut self, cluster: &mut Cluster<'_>) {
+        if self.node.take().is_some() {
+            cluster.wake_at(self.backoff.until);
+        }
+    }
+
+    /// Returns `None` while the response is incomplete.
+    fn read(&mut self, cluster: &mut Cluster<'_>, ticket: Ticket) -> Option<()> {
+        let connection = &cluster.slots.get(ticket.socket)?.connection;
+        match connection.response::<FindCoordinatorRequest<'_>>(ticket.id).transpose()? {
+            Ok(response) => {
+                let (id, code, throttle_time_ms) = (response.node_id, response.error_code, response.throttle_time_ms);
+                if code.is_ok() {
+                    let found = FoundNode { id, host: response.host, port: response.port };
+                    let stored = found.store(&mut cluster.nodes, &cluster.topics, id);
+                    cluster.node_stored(id, stored);
+                    cluster.kept_node = id;
+                    (self.node, self.node_backoff_until) = (Some(id), backoff_until(cluster, id).unwrap_or(0));
+                } else {
+                    cluster.report(Error::Broker(API, code));
+                }
+                cluster.throttle(ticket.socket, throttle_time_ms);
+                cluster.abandon(ticket);
+            }
+            Err(error) => cluster.fail(ticket.socket, error),
+        }
+        Some(())
+    }
+}
+
+fn backoff_until(cluster: &Cluster<'_>, id: i32) -> Option<u64> {
+    cluster.nodes.iter().find(|node| node.id == id).map(|node| node.candidate.backoff.until)
+}

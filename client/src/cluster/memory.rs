@@ -1,0 +1,122 @@
+//! The memory of a cluster. Only these types are generic over sizes.
+
+use super::backoff::{Backoff, Random};
+use super::nodes::{Candidate, Node};
+use super::state::{Cluster, Peer, Refresh, Slot, Usage};
+use super::table::Table;
+use super::topics::{Partition, Topic, Topics};
+use crate::bytes::take;
+use crate::config::Config;
+use crate::connection::Connection;
+use crate::error::Error;
+use core::array::from_fn;
+
+/// The memory of one [`Cluster`]: bytes for its sockets, and its tables.
+///
+/// The sockets share the bytes evenly. Each takes [`Config::request_buffer_len`], and receives in the rest of its share.
+/// The tables count only what is used as a [`Target`](super::Target), whatever the size of the cluster.
+pub struct Memory<
+    'm,
+    B,
+    const SOCKETS: usize = 1,
+    const PARTITIONS: usize = 4,
+    const TOPICS: usize = 1,
+    const BROKERS: usize = 4,
+> {
+    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    bytes: B,
+}
+
+impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
+    /// Memory with the bytes of an array, a slice or a `Vec`.
+    pub fn new(bytes: B) -> Self {
+        Memory { tables: Tables::new(), bytes }
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
+    /// Memory with tables for a host, and `len` bytes on the heap.
+    #[must_use]
+    pub fn on_heap(len: usize) -> Self {
+        Self::new(alloc::vec![0; len])
+    }
+}
+
+pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
+    slots: [Slot<'m>; SOCKETS],
+    partitions: [Partition; PARTITIONS],
+    topics: [Topic; TOPICS],
+    nodes: [Node; BROKERS],
+}
+
+impl<const S: usize, const P: usize, const T: usize, const N: usize> Tables<'_, S, P, T, N> {
+    #[inline]
+    pub fn new() -> Self {
+        const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
+        Tables {
+            slots: from_fn(|_| Slot { usage: Usage::new(Peer::Bootstrap(0), false), connection: Connection::unused() }),
+            partitions: [Partition::UNUSED; P],
+            topics: [Topic::UNUSED; T],
+            nodes: [Node::UNUSED; N],
+        }
+    }
+}
+
+impl<'m> Cluster<'m> {
+    /// Creates a client that connects on demand. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m Config<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        Self::with_tables(config, &mut memory.tables, memory.bytes.as_mut(), entropy)
+    }
+
+    #[inline]
+    pub(crate) fn with_tables<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m Config<'m>,
+        tables: &'m mut Tables<'m, S, P, T, N>,
+        mut bytes: &'m mut [u8],
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        let bootstrap_len = config.check(S, bytes.len())?;
+        // Member IDs reveal the generator's seed. It depends on all of the entropy, and says nothing about the secret half.
+        let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
+        let mut random = Random::new(secret.wrapping_add(mask).to_ne_bytes());
+        let share = bytes.len() / S;
+        for (index, slot) in tables.slots.iter_mut().enumerate() {
+            slot.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
+        }
+        Ok(Cluster {
+            now: 0,
+            wake_at: 0,
+            config,
+            slots: &mut tables.slots,
+            nodes: Table::new(&mut tables.nodes),
+            topics: Topics::new(&mut tables.topics, &mut tables.partitions),
+            probe: Candidate::NEW,
+            probes: random.next() as usize,
+            is_rebootstrapping: false,
+            bootstrap_len,
+            turns: 0,
+            kept_node: -1,
+            last_error: None,
+            unreported_error: None,
+            random,
+            refresh: Refresh {
+                is_wanted: false,
+                next_topic: 0,
+                request: None,
+                topic: None,
+                backoff: Backoff::NONE,
+                expires_at: 0,
+                events: None,
+            },
+        })
+    }
+}

@@ -1,0 +1,44 @@
+//! The brokers that a client knows.
+
+use super::backoff::Backoff;
+use crate::address::Address;
+use crate::bytes::Name;
+use crate::config::IS_HOST;
+
+pub(super) const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
+
+/// A broker answers a connection's requests in order, so those that must not wait for a long poll need another one.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Lane {
+    Data,
+    Control,
+}
+
+/// The place of a broker, or of the bootstrap list, in the queue for sockets.
+#[derive(Clone, Copy)]
+pub(super) struct Candidate {
+    pub backoff: Backoff,
+    /// The number of its latest connection attempt. The lowest goes next.
+    pub turn: u32,
+    /// The connection that it lacks in this round.
+    pub wants: Option<Lane>,
+}
+
+impl Candidate {
+    pub const NEW: Self = Candidate { backoff: Backoff::NONE, turn: 0, wants: None };
+}
+
+pub(super) struct Node {
+    pub candidate: Candidate,
+    pub id: i32,
+    pub port: u16,
+    pub host: Name<MAX_HOST_LEN>,
+}
+
+impl Node {
+    pub const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, host: Name::EMPTY };
+
+    pub fn address(&self) -> Address<'_> {
+        Address { host: self.host.as_str(), port: self.port }
+    }
+}

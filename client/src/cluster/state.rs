@@ -1,0 +1,179 @@
+//! What a client knows about its cluster, with its clock and its errors.
+
+use super::backoff::{Backoff, Random};
+use super::nodes::{Candidate, Lane, Node};
+use super::table::Table;
+use super::topics::Topics;
+use crate::config::Config;
+use crate::connection::Connection;
+use crate::error::Error;
+use core::fmt;
+use kafka_view::ChunkedEvents;
+use kafka_view::messages::metadata::MetadataResponseView;
+
+/// Sans-IO connections to the brokers of a cluster. Drive it as a [`Machine`](crate::Machine), and get a connection
+/// with a [`Route`](super::Route).
+//
+// A client works in rounds: `begin`, its own responses and requests, `end`. It asks in every round for the sockets and
+// wake-ups that it needs, so there is nothing to cancel.
+#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
+pub struct Cluster<'m> {
+    pub(super) now: u64,
+    pub(super) wake_at: u64,
+    pub(crate) config: &'m Config<'m>,
+    pub(super) slots: &'m mut [Slot<'m>],
+    pub(super) nodes: Table<'m, Node>,
+    pub(crate) topics: Topics<'m>,
+    /// A probe is a connection to any broker that answers.
+    pub(super) probe: Candidate,
+    /// Counts probes from a random start, to rotate through the addresses.
+    pub(super) probes: usize,
+    /// Whether only a new probe may answer for any broker, because the connected ones seem out of date.
+    pub(super) is_rebootstrapping: bool,
+    pub(super) bootstrap_len: usize,
+    /// The number of connection attempts.
+    pub(super) turns: u32,
+    /// The latest coordinator or explicit target. Like a leader, it keeps its entry in `nodes`.
+    pub(super) kept_node: i32,
+    pub(super) last_error: Option<Error>,
+    pub(super) unreported_error: Option<Error>,
+    pub(super) random: Random,
+    pub(super) refresh: Refresh,
+}
+
+/// A socket.
+#[repr(C)]
+pub(super) struct Slot<'m> {
+    pub usage: Usage,
+    pub connection: Connection<'m>,
+}
+
+/// What a socket is used for, since it was last opened.
+#[derive(Clone, Copy)]
+pub(super) struct Usage {
+    pub peer: Peer,
+    pub is_probe: bool,
+    /// Whether it was asked for in this round.
+    pub is_wanted: bool,
+    pub is_pinned: bool,
+    /// Whether it takes no more requests, because another broker is waiting for it.
+    pub is_draining: bool,
+    /// When another broker may have it. It is 0 until the login is complete.
+    pub turn_ends_at: u64,
+}
+
+impl Usage {
+    pub const fn new(peer: Peer, is_probe: bool) -> Self {
+        Usage { peer, is_probe, is_wanted: false, is_pinned: false, is_draining: false, turn_ends_at: 0 }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Peer {
+    /// An entry of the bootstrap list.
+    Bootstrap(usize),
+    Node(i32, Lane),
+}
+
+/// A request in flight.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Ticket {
+    pub socket: usize,
+    pub id: i32,
+}
+
+impl Ticket {
+    pub fn socket(self) -> usize {
+        self.socket
+    }
+}
+
+/// The progress of a metadata refresh, which takes several requests if there are many topics.
+#[repr(C)]
+pub(super) struct Refresh {
+    /// Whether a request is due even without topics.
+    pub is_wanted: bool,
+    /// The topics before this slot are up to date.
+    pub next_topic: usize,
+    /// The request in flight, and the slot after its last topic.
+    pub request: Option<(Ticket, usize)>,
+    /// The topic whose partitions are arriving.
+    pub topic: Option<usize>,
+    pub backoff: Backoff,
+    pub expires_at: u64,
+    pub events: Option<ChunkedEvents<MetadataResponseView<'static>>>,
+}
+
+impl Cluster<'_> {
+    /// Takes an error that retrying is unlikely to fix, such as a wrong password. The client retries all the same.
+    pub fn take_error(&mut self) -> Option<Error> {
+        self.unreported_error.take()
+    }
+
+    /// The latest error of any kind, which may have passed.
+    #[must_use]
+    pub fn last_error(&self) -> Option<Error> {
+        self.last_error
+    }
+
+    /// The best explanation for a lost request or a missed deadline.
+    pub(crate) fn cause(&self) -> Error {
+        self.last_error.unwrap_or(Error::TimedOut)
+    }
+
+    #[inline(never)]
+    pub(crate) fn report(&mut self, error: Error) {
+        self.last_error = Some(error);
+        if !error.is_retriable() {
+            self.unreported_error = Some(error);
+        }
+    }
+
+    /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off.
+    #[inline(never)]
+    pub fn refresh(&mut self) {
+        if !self.is_refreshing() {
+            (self.refresh.is_wanted, self.refresh.next_topic) = (true, 0);
+            self.wake_at = self.now;
+        }
+    }
+
+    pub(crate) fn is_refreshing(&self) -> bool {
+        self.refresh.is_wanted || self.refresh.next_topic < self.topics.len()
+    }
+
+    pub(crate) fn now(&self) -> u64 {
+        self.now
+    }
+
+    #[inline(never)]
+    pub(crate) fn wake_at(&mut self, time: u64) {
+        self.wake_at = self.wake_at.min(time);
+    }
+
+    /// Whether `time` has come. If not, the client wakes then.
+    #[inline(never)]
+    pub(crate) fn is_due(&mut self, time: u64) -> bool {
+        if time > self.now {
+            self.wake_at(time);
+        }
+        time <= self.now
+    }
+
+    /// Counts a failure, and wakes the client after the pause.
+    #[inline(never)]
+    pub(crate) fn backoff(&mut self, backoff: &mut Backoff) {
+        backoff.extend(self.now, self.config, &mut self.random);
+        self.wake_at(backoff.until);
+    }
+
+    pub(crate) fn random(&mut self) -> u32 {
+        self.random.next()
+    }
+}
+
+impl fmt::Debug for Cluster<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Cluster({} brokers, {} topics)", self.nodes.len(), self.topics.len())
+    }
+}

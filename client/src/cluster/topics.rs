@@ -1,0 +1,143 @@
+//! The topics and partitions that a client uses. Their positions in these tables are called slots.
+
+use super::table::Table;
+use crate::bytes::Name;
+use crate::error::{Error, Invalid, Resource};
+use kafka_view::Uuid;
+
+const MAX_NAME_LEN: usize = 249;
+
+pub(crate) struct Topic {
+    /// Zero while unknown, and on services without topic IDs.
+    pub id: Uuid,
+    /// Zero while unknown.
+    pub partition_count: usize,
+    /// What the latest metadata said against the topic.
+    pub error: Option<Error>,
+    /// Whether each of its partitions gets a slot.
+    has_all_partitions: bool,
+    /// The slot of partition 0. The others usually follow it.
+    first_slot: usize,
+    name: Name<MAX_NAME_LEN>,
+}
+
+impl Topic {
+    pub(super) const UNUSED: Self = Topic {
+        id: Uuid::ZERO,
+        partition_count: 0,
+        error: None,
+        has_all_partitions: false,
+        first_slot: 0,
+        name: Name::EMPTY,
+    };
+
+    pub fn name(&self) -> &str {
+        self.name.as_str()
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Partition {
+    pub topic: usize,
+    pub index: i32,
+    /// -1 while unknown, like the epoch.
+    pub leader: i32,
+    pub leader_epoch: i32,
+}
+
+impl Partition {
+    pub(super) const UNUSED: Self = Partition { topic: 0, index: 0, leader: 0, leader_epoch: 0 };
+}
+
+pub(crate) struct Topics<'m> {
+    topics: Table<'m, Topic>,
+    partitions: Table<'m, Partition>,
+}
+
+impl<'m> Topics<'m> {
+    pub(super) fn new(topics: &'m mut [Topic], partitions: &'m mut [Partition]) -> Self {
+        Topics { topics: Table::new(topics), partitions: Table::new(partitions) }
+    }
+
+    pub fn len(&self) -> usize {
+        self.topics.len()
+    }
+
+    pub fn get(&self, slot: usize) -> Option<&Topic> {
+        self.topics.get(slot)
+    }
+
+    pub fn get_mut(&mut self, slot: usize) -> Option<&mut Topic> {
+        self.topics.get_mut(slot)
+    }
+
+    pub fn find(&self, name: &[u8]) -> Option<usize> {
+        self.topics.iter().position(|topic| topic.name.as_bytes() == name)
+    }
+
+    pub fn find_id(&self, id: Uuid) -> Option<usize> {
+        self.topics.iter().position(|topic| topic.id == id && id != Uuid::ZERO)
+    }
+
+    /// Finds or adds a topic. The cluster asks for the metadata of a new one.
+    pub fn add(&mut self, name: &str, all_partitions: bool) -> Result<usize, Error> {
+        if let Some(slot) = self.find(name.as_bytes()) {
+            return Ok(slot);
+        }
+        let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
+        if !(1..=MAX_NAME_LEN).contains(&name.len()) || !name.bytes().all(is_legal) {
+            return Err(Invalid::TopicName.into());
+        }
+        let slot = self.topics.len();
+        let topic = self.topics.grow(Resource::Topics)?;
+        topic.name.set(name.as_bytes());
+        topic.has_all_partitions = all_partitions;
+        Ok(slot)
+    }
+
+    pub fn partitions(&self) -> &[Partition] {
+        &self.partitions
+    }
+
+    pub fn partition_mut(&mut self, slot: usize) -> Option<&mut Partition> {
+        self.partitions.get_mut(slot)
+    }
+
+    pub fn find_partition(&self, topic: usize, index: i32) -> Option<usize> {
+        let matches = |partition: &Partition| partition.topic == topic && partition.index == index;
+        let guess = self.get(topic)?.first_slot.wrapping_add(index as usize);
+        if self.partitions.get(guess).is_some_and(matches) {
+            Some(guess)
+        } else {
+            self.partitions.iter().position(matches)
+        }
+    }
+
+    /// Finds or adds a partition.
+    pub fn add_partition(&mut self, topic: usize, index: i32) -> Result<usize, Error> {
+        if index < 0 {
+            return Err(Invalid::Partition.into());
+        }
+        if let Some(slot) = self.find_partition(topic, index) {
+            return Ok(slot);
+        }
+        let slot = self.partitions.len();
+        *self.partitions.grow(Resource::Partitions)? = Partition { topic, index, leader: -1, leader_epoch: -1 };
+        if let (0, Some(topic)) = (index, self.get_mut(topic)) {
+            topic.first_slot = slot;
+        }
+        Ok(slot)
+    }
+
+    /// Gives slots to all `count` partitions of a topic that wants them, or to no further one.
+    pub(super) fn reserve(&mut self, topic: usize, count: usize) -> Result<(), Error> {
+        if self.get(topic).is_some_and(|topic| topic.has_all_partitions) {
+            let others = self.partitions.iter().filter(|partition| partition.topic != topic).count();
+            Resource::Partitions.check(self.partitions.capacity(), others.saturating_add(count))?;
+            for index in 0..i32::try_from(count).unwrap_or(0) {
+                self.add_partition(topic, index)?;
+            }
+        }
+        Ok(())
+    }
+}

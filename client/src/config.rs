@@ -1,0 +1,78 @@
+//! The settings that all clients share.
+
+use crate::address::Address;
+use crate::error::{Error, Invalid, Resource};
+use crate::sasl::Sasl;
+
+/// Whether the target has memory and stack to spare, unlike a microcontroller.
+pub(crate) const IS_HOST: bool = cfg!(all(any(unix, windows), not(any(target_os = "espidf", target_os = "nuttx"))));
+
+/// The smallest request buffer or window.
+pub(crate) const MIN_BUFFER_LEN: usize = 128;
+
+/// How to reach a cluster. Start with [`Config::new`], and assign to the fields.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Config<'a> {
+    /// Brokers to ask for the others, such as `a:9092,[::1]:9093`. The default port is 9092.
+    pub bootstrap: &'a str,
+    /// The name in the broker's logs and quotas. Default: `kafka-view`.
+    pub client_id: &'a str,
+    /// How to log in. Default: no login.
+    pub sasl: Option<Sasl<'a>>,
+    /// How long connecting may take, with DNS and TLS. Default: 10 s.
+    pub connect_timeout_ms: u32,
+    /// How long a request may go without a byte in either direction, in addition to a long poll. Default: 30 s.
+    pub request_timeout_ms: u32,
+    /// How long an unused connection stays open. Default: 3 minutes, because some NATs silently drop it after 4.
+    pub max_idle_ms: u32,
+    /// The pause after a failure. It doubles with each further one, and jitter takes off up to half. Default: 100 ms.
+    pub backoff_ms: u32,
+    /// The longest pause after a failure. Default: 1 s.
+    pub max_backoff_ms: u32,
+    /// The age at which a client in use refreshes its metadata, to find new partitions. Default: 5 minutes.
+    pub metadata_max_age_ms: u32,
+    /// Whether to ask the broker to create missing topics. Default: `false`.
+    pub create_topics: bool,
+    /// The bytes per socket for one request, without its records. An OAUTHBEARER token has to fit.
+    /// Default: 512 on microcontrollers, and 16 KiB on hosts.
+    pub request_buffer_len: usize,
+}
+
+impl<'a> Config<'a> {
+    /// The default settings, with a bootstrap list.
+    #[must_use]
+    pub const fn new(bootstrap: &'a str) -> Self {
+        Config {
+            bootstrap,
+            client_id: "kafka-view",
+            sasl: None,
+            connect_timeout_ms: 10_000,
+            request_timeout_ms: 30_000,
+            max_idle_ms: 180_000,
+            backoff_ms: 100,
+            max_backoff_ms: 1000,
+            metadata_max_age_ms: 300_000,
+            create_topics: false,
+            request_buffer_len: if IS_HOST { 16 << 10 } else { 512 },
+        }
+    }
+
+    /// Checks the settings, and that `len` bytes are enough for `sockets`. Returns the length of the bootstrap list.
+    pub(crate) fn check(&self, sockets: usize, len: usize) -> Result<usize, Error> {
+        let count = Address::list(self.bootstrap).try_fold(0, |count, address| address.map(|_| count + 1));
+        let count = count.filter(|count| *count > 0).ok_or(Invalid::Bootstrap)?;
+        if self.connect_timeout_ms == 0 || self.request_timeout_ms == 0 || self.max_idle_ms == 0 {
+            return Err(Invalid::Timeout.into());
+        }
+        Resource::RequestBuffer.check(self.request_buffer_len, MIN_BUFFER_LEN)?;
+        Resource::Memory.check(len, self.request_buffer_len.saturating_add(MIN_BUFFER_LEN).saturating_mul(sockets))?;
+        Ok(count)
+    }
+
+    #[inline(never)]
+    pub(crate) fn bootstrap_address(&self, index: usize) -> Address<'a> {
+        Address::list(self.bootstrap).nth(index).flatten().unwrap_or_default()
+    }
+}

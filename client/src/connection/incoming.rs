@@ -1,0 +1,75 @@
+//! Splits the received bytes into responses, which may be larger than the window.
+
+use crate::error::{Error, ProtocolError, Resource};
+use kafka_view::{ApiKey, Window, frame};
+
+pub(super) struct Incoming<'m> {
+    pub window: Window<'m>,
+    /// The number of bytes received. Like `end`, it wraps.
+    received: usize,
+    /// Where the latest response ends in the stream.
+    end: usize,
+    /// The length of its body, until it is finished.
+    pub body_len: Option<usize>,
+}
+
+impl<'m> Incoming<'m> {
+    pub const fn new(memory: &'m mut [u8]) -> Self {
+        Incoming { window: Window::new(memory), received: 0, end: 0, body_len: None }
+    }
+
+    pub fn clear(&mut self) {
+        self.window.consume(usize::MAX);
+        (self.received, self.end, self.body_len) = (0, 0, None);
+    }
+
+    pub fn filled(&mut self, len: usize) {
+        let before = self.available();
+        self.window.filled(len);
+        self.received = self.received.wrapping_add(self.available() - before);
+    }
+
+    #[inline(never)]
+    pub fn available(&self) -> usize {
+        self.window.unread().len()
+    }
+
+    /// The number of unread bytes of the latest response, including those that have not arrived.
+    pub fn left(&self) -> usize {
+        self.end.wrapping_sub(self.received).wrapping_add(self.available())
+    }
+
+    /// Whether the response waits for its reader rather than for the broker.
+    pub fn awaits_reader(&self) -> bool {
+        self.body_len.is_some() && self.available() >= self.left().min(self.window.capacity())
+    }
+
+    /// Drops what has arrived of the latest response. Returns whether that was all of it.
+    pub fn skip(&mut self) -> bool {
+        self.window.consume(self.left());
+        self.left() == 0
+    }
+
+    /// Starts the next response, if its header has arrived.
+    pub fn start(&mut self, api: ApiKey, version: i16, correlation_id: i32) -> Result<(), Error> {
+        match frame::response_preamble(self.window.unread(), api, version, usize::MAX) {
+            Ok(preamble) if preamble.correlation_id == correlation_id => {
+                self.window.consume(preamble.size);
+                self.end = self.end.wrapping_add(preamble.size + preamble.body_len);
+                self.body_len = Some(preamble.body_len);
+                Ok(())
+            }
+            Ok(_) => Err(ProtocolError::Correlation.into()),
+            Err(error) if error.is_incomplete() => Resource::Window.check(self.window.capacity(), self.available() + 1),
+            Err(_) => Err(ProtocolError::Malformed(api).into()),
+        }
+    }
+
+    /// The body of the response, once all of it is in the window.
+    #[inline(never)]
+    pub fn body(&self) -> Result<Option<&[u8]>, Error> {
+        let Some(len) = self.body_len else { return Ok(None) };
+        Resource::Window.check(self.window.capacity(), len)?;
+        Ok(self.window.unread().get(..len))
+    }
+}

@@ -1,0 +1,276 @@
+//! What can go wrong.
+
+use core::fmt;
+use kafka_view::{ApiKey, ErrorCode};
+
+/// Why an operation failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Error {
+    /// A connection could not be opened, or broke.
+    Network(NetworkError),
+    /// A broker did not answer in time.
+    TimedOut,
+    /// The peer broke the protocol.
+    Protocol(ProtocolError),
+    /// The login failed.
+    Authentication(AuthError),
+    /// The broker has no suitable version of an API.
+    Unsupported(ApiKey),
+    /// The broker answered a request with an error.
+    Broker(ApiKey, ErrorCode),
+    /// A buffer or table is too small.
+    TooSmall {
+        /// What to enlarge.
+        resource: Resource,
+        /// A lower bound for its bytes or entries.
+        needed: usize,
+    },
+    /// A setting or argument is invalid.
+    Invalid(Invalid),
+    /// Backpressure: a sans-IO client has to make progress before it accepts this.
+    Full,
+}
+
+impl Error {
+    /// Whether the cause may pass by itself, as an outage does and a wrong password does not.
+    #[must_use]
+    pub const fn is_retriable(self) -> bool {
+        match self {
+            Error::Network(NetworkError::Tls) | Error::Protocol(ProtocolError::Tls) => false,
+            Error::Network(_) | Error::Protocol(_) | Error::TimedOut | Error::Full => true,
+            Error::Broker(_, code) => code.is_retriable(),
+            _ => false,
+        }
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::Network(error) => error.fmt(f),
+            Error::TimedOut => f.write_str("no answer in time"),
+            Error::Protocol(error) => error.fmt(f),
+            Error::Authentication(error) => write!(f, "the login failed: {error}"),
+            Error::Unsupported(api) => write!(f, "the broker has no suitable version of {api}"),
+            Error::Broker(api, code) => write!(f, "{api} failed with {code}"),
+            Error::TooSmall { resource, needed } => write!(f, "{resource} must be at least {needed}"),
+            Error::Invalid(error) => error.fmt(f),
+            Error::Full => f.write_str("the client has no room yet"),
+        }
+    }
+}
+
+impl core::error::Error for Error {}
+
+/// Why a socket failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum NetworkError {
+    /// DNS has no address for the host.
+    Resolve,
+    /// Nothing listens on the port.
+    Refused,
+    /// The peer closed or reset the connection. A broker that expects a login does so after any other request.
+    Closed,
+    /// TLS failed, for example because a certificate is not trusted.
+    Tls,
+    /// Connecting or writing took too long.
+    TimedOut,
+    /// Any other failure.
+    Other,
+}
+
+impl fmt::Display for NetworkError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            NetworkError::Resolve => "the host name cannot be resolved",
+            NetworkError::Refused => "the connection was refused",
+            NetworkError::Closed => "the broker closed the connection",
+            NetworkError::Tls => "TLS failed",
+            NetworkError::TimedOut => "the connection timed out",
+            NetworkError::Other => "the connection failed",
+        })
+    }
+}
+
+impl From<NetworkError> for Error {
+    fn from(error: NetworkError) -> Self {
+        Error::Network(error)
+    }
+}
+
+/// How a peer broke the protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum ProtocolError {
+    /// It answered plaintext with a TLS alert.
+    Tls,
+    /// Its first bytes are not a Kafka response.
+    NotKafka,
+    /// A response does not belong to the oldest request in flight.
+    Correlation,
+    /// A response cannot be decoded, or lacks what was asked for.
+    Malformed(ApiKey),
+}
+
+impl fmt::Display for ProtocolError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ProtocolError::Tls => "the broker expects TLS on this port",
+            ProtocolError::NotKafka => "the peer does not speak Kafka on this port",
+            ProtocolError::Correlation => "a response matches no request",
+            ProtocolError::Malformed(api) => return write!(f, "the response to {api} is malformed"),
+        })
+    }
+}
+
+impl From<ProtocolError> for Error {
+    fn from(error: ProtocolError) -> Self {
+        Error::Protocol(error)
+    }
+}
+
+/// Why a login failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum AuthError {
+    /// The broker rejected the user, password or token.
+    Rejected,
+    /// The listener uses SASL, but other mechanisms.
+    Mechanism,
+    /// The listener expects no login.
+    NotEnabled,
+    /// The credentials cannot be sent with this mechanism.
+    Credentials,
+    /// The broker's SCRAM message is malformed, or has another nonce.
+    Challenge,
+    /// The SCRAM iteration count would expose the password, or stall the client.
+    Iterations(u32),
+    /// The SCRAM server did not prove that it knows the password.
+    ServerSignature,
+}
+
+impl fmt::Display for AuthError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            AuthError::Rejected => "the broker rejected the credentials",
+            AuthError::Mechanism => "the broker does not offer this SASL mechanism",
+            AuthError::NotEnabled => "the broker does not use SASL on this port",
+            AuthError::Credentials => "the credentials are empty or contain a forbidden character",
+            AuthError::Challenge => "the SCRAM challenge is invalid",
+            AuthError::Iterations(count) => {
+                return write!(f, "the broker asks for {count} SCRAM iterations; 4096 to 1048576 are safe");
+            }
+            AuthError::ServerSignature => "the broker does not know the password: it may be another server",
+        })
+    }
+}
+
+impl From<AuthError> for Error {
+    fn from(error: AuthError) -> Self {
+        Error::Authentication(error)
+    }
+}
+
+/// Which setting or argument is invalid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Invalid {
+    /// The bootstrap list is empty, or has an invalid entry.
+    Bootstrap,
+    /// A timeout is 0.
+    Timeout,
+    /// An idempotent producer does not wait for all replicas.
+    Acks,
+    /// `max_in_flight` is out of range.
+    MaxInFlight,
+    /// Kafka does not allow the name.
+    TopicName,
+    /// A partition index is negative.
+    Partition,
+    /// A timestamp is below -1, which means none.
+    Timestamp,
+    /// A finished batch is damaged, empty, transactional, of an old format, or has gaps in its offsets.
+    Batch,
+    /// A request cannot be encoded in the chosen version.
+    Request(ApiKey),
+}
+
+impl fmt::Display for Invalid {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Invalid::Bootstrap => "bootstrap must be a list like host:9092,[::1]:9092",
+            Invalid::Timeout => "timeouts must not be 0",
+            Invalid::Acks => "idempotence needs Acks::All",
+            Invalid::MaxInFlight => "max_in_flight must be 1 to 5",
+            Invalid::TopicName => "a topic name has 1 to 249 letters, digits, '.', '_' or '-'",
+            Invalid::Partition => "a partition must not be negative",
+            Invalid::Timestamp => "a timestamp must not be below -1",
+            Invalid::Batch => "a batch needs magic 2, a valid checksum, records without gaps, and no transaction",
+            Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
+        })
+    }
+}
+
+impl From<Invalid> for Error {
+    fn from(error: Invalid) -> Self {
+        Error::Invalid(error)
+    }
+}
+
+/// A buffer or table of limited size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Resource {
+    /// The bytes given to the client.
+    Memory,
+    /// [`Config::request_buffer_len`](crate::Config::request_buffer_len).
+    RequestBuffer,
+    /// The bytes in which one socket receives. A producer's window has `request_buffer_len` bytes.
+    Window,
+    /// The part of a producer's bytes that holds batches.
+    Batches,
+    /// The sockets of the network, which needs as many as the client's `Memory`.
+    Sockets,
+    /// `PARTITIONS` of the `Memory`, which counts those of all topics.
+    Partitions,
+    /// `TOPICS` of the `Memory`.
+    Topics,
+    /// `BROKERS` of the `Memory`, which counts the leaders and coordinators in use.
+    Brokers,
+    /// The room for a broker's host name: 127 bytes on microcontrollers, and 255 on hosts.
+    HostName,
+}
+
+impl fmt::Display for Resource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Resource::Memory => "the bytes of memory",
+            Resource::RequestBuffer => "request_buffer_len",
+            Resource::Window => "the bytes of a socket's receive window",
+            Resource::Batches => "the bytes of memory for batches",
+            Resource::Sockets => "the number of sockets",
+            Resource::Partitions => "PARTITIONS",
+            Resource::Topics => "TOPICS",
+            Resource::Brokers => "BROKERS",
+            Resource::HostName => "the room for a host name",
+        })
+    }
+}
+
+impl Resource {
+    pub(crate) const fn needs(self, needed: usize) -> Error {
+        Error::TooSmall { resource: self, needed }
+    }
+
+    pub(crate) const fn check(self, available: usize, needed: usize) -> Result<(), Error> {
+        if available < needed { Err(self.needs(needed)) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,73 @@
+//! A Kafka client that needs neither `std` nor a heap.
+//!
+//! ```no_run
+//! use kafka_view_client::producer::{Memory, ProducerConfig};
+//! use kafka_view_client::{adapters::StdNetwork, blocking::Producer};
+//!
+//! let config = ProducerConfig::new("localhost:9092");
+//! let mut memory = Memory::on_heap(4 << 20);
+//! let mut producer = Producer::connect(StdNetwork::new()?, &config, &mut memory)?;
+//! producer.send("readings", Some(b"sensor-1"), b"21.5")?;
+//! producer.flush()?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! Each client comes in three forms: async in [`adapters`], in [`blocking`], and as a sans-IO [`Machine`], for which
+//! you supply bytes, time and entropy. There is no background task, so a client works only while you call it.
+//!
+//! Rebalancing consumer groups and transactions are not supported.
+//!
+//! # Features
+//!
+//! | feature | adds |
+//! |---|---|
+//! | `scram` (default) | SCRAM-SHA-256 and SCRAM-SHA-512 |
+//! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
+//! | `std` | `StdNetwork` |
+//! | `tokio` | `TokioNetwork` |
+//! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
+//! | `alloc` | `Memory::on_heap`, and compression with gzip |
+//! | `defmt` | `defmt::Format` for configurations, errors and outcomes |
+
+#![no_std]
+#![forbid(unsafe_code)]
+#![cfg_attr(
+    not(test),
+    warn(
+        clippy::cast_possible_truncation,
+        clippy::expect_used,
+        clippy::indexing_slicing,
+        clippy::missing_errors_doc,
+        clippy::panic,
+        clippy::unwrap_used,
+        missing_docs
+    )
+)]
+
+#[cfg(feature = "alloc")]
+extern crate alloc;
+#[cfg(any(feature = "std", test))]
+extern crate std;
+
+pub mod adapters;
+mod address;
+pub mod blocking;
+mod bytes;
+pub mod cluster;
+mod config;
+mod connection;
+mod error;
+mod machine;
+pub mod producer;
+mod sasl;
+mod time;
+
+pub use address::Address;
+pub use config::Config;
+pub use connection::{Connection, Status};
+pub use error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource};
+/// The protocol library, whose types appear in this API.
+pub use kafka_view;
+pub use machine::{Action, Machine, Socket};
+pub use sasl::{Sasl, TokenSource};
+pub use time::Time;

@@ -1,0 +1,122 @@
+//! The sans-IO interface of all clients.
+
+use crate::address::Address;
+use crate::connection::{Connection, Payload, Phase};
+use crate::error::NetworkError;
+use crate::time::Time;
+use core::fmt;
+
+/// A client without I/O, whose memory lives for `'m`.
+///
+/// Its caller repeats four steps, as [`drive`](crate::adapters::drive) does:
+///
+/// 1. Read from each socket into its [`input`](Socket::input).
+/// 2. Call [`advance`](Self::advance).
+/// 3. Perform each socket's [`action`](Socket::action).
+/// 4. If nothing happened, wait for a socket or the deadline.
+pub trait Machine<'m> {
+    /// Reads responses, checks timers and prepares requests. Returns the uptime at which to call it again, which may
+    /// have passed. Also call it after any I/O, and after giving the client work.
+    fn advance(&mut self, now: Time) -> u64;
+
+    /// One of the client's sockets, counted from 0, or `None` after the last.
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>>;
+}
+
+/// What a client wants done with a socket. It keeps asking until it gets the answer, or [`Socket::failed`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum Action<'a> {
+    /// Connect, and call [`Socket::connected`].
+    Connect(Address<'a>),
+    /// Write some of [`Socket::output`], and call [`Socket::written`].
+    Write,
+    /// Drop the connection or the attempt, if there is one, and call [`Socket::closed`].
+    Close,
+}
+
+/// A client's side of one socket.
+pub struct Socket<'a, 'm> {
+    pub(crate) connection: &'a mut Connection<'m>,
+    /// Only set while connecting.
+    pub(crate) address: Address<'a>,
+    pub(crate) payload: Payload<'a>,
+}
+
+impl<'a> Socket<'a, '_> {
+    /// What to do next, besides reading.
+    #[must_use]
+    pub fn action(&self) -> Option<Action<'a>> {
+        match self.connection.phase {
+            Phase::Connecting => Some(Action::Connect(self.address)),
+            Phase::Closing => Some(Action::Close),
+            _ => (!self.connection.outgoing.is_empty()).then_some(Action::Write),
+        }
+    }
+
+    /// The uptime at which a blocking connect or write should give up.
+    #[must_use]
+    pub fn deadline(&self) -> u64 {
+        self.connection.timeout_at()
+    }
+
+    /// Reports that the socket is connected, or that it is connecting and will accept bytes later.
+    pub fn connected(&mut self) {
+        if self.connection.phase == Phase::Connecting {
+            self.connection.phase = Phase::Negotiating;
+        }
+    }
+
+    /// The bytes to write, in pieces that are not empty.
+    pub fn output(&self) -> impl Iterator<Item = &[u8]> {
+        let mut skip = 0;
+        core::iter::from_fn(move || {
+            self.connection.outgoing.piece(self.payload, skip).inspect(|piece| skip += piece.len())
+        })
+    }
+
+    /// Reports that the first `len` bytes of the output were written.
+    pub fn written(&mut self, len: usize) {
+        self.connection.written(len);
+    }
+
+    /// The room for received bytes. Do not read while it is empty.
+    pub fn input(&mut self) -> &mut [u8] {
+        if self.connection.phase > Phase::Connecting { self.connection.window().space() } else { &mut [] }
+    }
+
+    /// Reports that `len` bytes were read into the input.
+    pub fn received(&mut self, len: usize) {
+        self.connection.received(len);
+    }
+
+    /// Reports an error, or the end of the stream. The next action is to close the socket.
+    pub fn failed(&mut self, error: NetworkError) {
+        self.connection.fail(error.into());
+    }
+
+    /// Reports that the socket is closed.
+    pub fn closed(&mut self) {
+        self.failed(NetworkError::Closed);
+        self.connection.phase = Phase::Closed;
+    }
+}
+
+impl fmt::Debug for Socket<'_, '_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.connection.fmt(f)
+    }
+}
+
+impl<'m> Machine<'m> for Connection<'m> {
+    fn advance(&mut self, now: Time) -> u64 {
+        self.update(now.uptime());
+        self.deadline()
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        let address =
+            if self.phase == Phase::Connecting { self.config.bootstrap_address(0) } else { Address::default() };
+        (index == 0).then_some(Socket { connection: self, address, payload: Payload::default() })
+    }
+}

@@ -1,0 +1,237 @@
+//! A record batch that is built, split and renumbered in place.
+//!
+//! Its memory holds the header and the records at the front, and the records' IDs at the back. The library's builder
+//! would need a second buffer to take records out, which a producer with full memory does not have.
+
+use super::record::write_varint;
+use crate::bytes::{Writer, copy};
+use core::cell::Cell;
+use core::ops::Range;
+use kafka_view::records::{HEADER_LEN, RecordBatch, crc32c};
+use kafka_view::varint;
+use zerocopy::big_endian::{I16, I32, I64, U32};
+use zerocopy::{Immutable, IntoBytes};
+
+pub(super) const ID_LEN: usize = size_of::<u32>();
+
+/// The bytes of a batch with one record, apart from its key, value and headers, at most.
+pub(super) const OVERHEAD: usize = HEADER_LEN + 8 + ID_LEN;
+
+/// Some or all records at the front of a batch.
+#[derive(Clone, Copy)]
+pub(super) struct Extent {
+    /// The bytes, with the header.
+    pub len: usize,
+    pub count: usize,
+    pub max_timestamp: i64,
+}
+
+impl Extent {
+    const EMPTY: Self = Extent { len: HEADER_LEN, count: 0, max_timestamp: -1 };
+
+    #[inline]
+    fn add(&mut self, end: usize, timestamp: i64) {
+        *self = Extent { len: end, count: self.count + 1, max_timestamp: self.max_timestamp.max(timestamp) };
+    }
+}
+
+/// What lets a broker recognize a batch.
+#[derive(Clone, Copy)]
+pub(super) struct Numbers {
+    pub producer_id: i64,
+    pub epoch: i16,
+    pub sequence: i32,
+}
+
+impl Numbers {
+    pub const NONE: Self = Numbers { producer_id: -1, epoch: -1, sequence: -1 };
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Batch {
+    /// The records that are sent and get an outcome together. That is all of them, unless the batch is too large.
+    pub front: Extent,
+    /// The number of records after those.
+    pub held_back: usize,
+    /// The attributes of a batch that the application has finished. It has one ID, and its records are not read.
+    pub finished: Option<i16>,
+    pub base_timestamp: i64,
+}
+
+/// A record in a batch.
+pub(super) struct Entry<'a> {
+    pub id: u32,
+    pub timestamp: i64,
+    /// Its key, value and headers.
+    pub content: &'a [u8],
+}
+
+impl<'a> Entry<'a> {
+    pub fn key(&self) -> Option<&'a [u8]> {
+        let mut at = 0;
+        let len = usize::try_from(read_varint(self.content, &mut at)).ok()?;
+        self.content.get(at..)?.get(..len)
+    }
+}
+
+impl Batch {
+    pub const fn new(base_timestamp: i64) -> Self {
+        Batch { front: Extent::EMPTY, held_back: 0, finished: None, base_timestamp }
+    }
+
+    pub fn copy_of(batch: &RecordBatch<'_>, count: usize, id: u32, memory: &mut [u8]) -> Self {
+        copy(memory, batch.as_bytes());
+        set_id(memory, 0, id);
+        let front = Extent { len: batch.size(), count, max_timestamp: batch.max_timestamp() };
+        Batch { front, held_back: 0, finished: Some(batch.codec().id().into()), base_timestamp: batch.base_timestamp() }
+    }
+
+    pub fn can_split(&self) -> bool {
+        self.finished.is_none() && self.front.count > 1
+    }
+
+    /// Adds a record if the batch stays within `limit`, and returns the place for its content.
+    #[inline]
+    pub fn push<'b>(
+        &mut self,
+        memory: &'b mut [u8],
+        limit: usize,
+        id: u32,
+        timestamp: i64,
+        content_len: usize,
+    ) -> Option<&'b mut [u8]> {
+        let Extent { len, count, .. } = self.front;
+        let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
+        let write_deltas = |out: &mut Writer<'_>| {
+            out.byte(0); // attributes
+            write_varint(timestamp.wrapping_sub(self.base_timestamp), out);
+            write_varint(count as i64, out);
+        };
+        let mut counter = Writer::new(&mut []);
+        write_deltas(&mut counter);
+        let mut out = Writer::new(memory.get_mut(len..limit)?);
+        write_varint(counter.len().checked_add(content_len)? as i64, &mut out);
+        write_deltas(&mut out);
+        let start = len + out.len();
+        let end = start.checked_add(content_len).filter(|end| *end <= limit)?;
+        set_id(memory, count, id);
+        self.front.add(end, timestamp);
+        memory.get_mut(start..end)
+    }
+
+    /// Holds back the records beyond `limit`, but never the first.
+    pub fn shorten(&mut self, memory: &[u8], limit: usize) {
+        if self.front.len <= limit || !self.can_split() {
+            return;
+        }
+        let count = core::mem::replace(&mut self.front, Extent::EMPTY).count;
+        while self.front.count < count {
+            let (timestamp, content) = self.read(memory, self.front.len);
+            if self.front.count > 0 && content.end > limit {
+                break;
+            }
+            self.front.add(content.end, timestamp);
+        }
+        self.held_back += count - self.front.count;
+    }
+
+    /// Keeps the records for which `keep` is true, and puts all of them into the front.
+    #[inline(never)]
+    pub fn retain(&mut self, memory: &mut [u8], keep: &mut dyn FnMut(&Entry<'_>) -> bool) {
+        let count = self.front.count + self.held_back;
+        *self = Batch::new(self.base_timestamp);
+        let mut at = HEADER_LEN;
+        for index in 0..count {
+            let ((timestamp, content), id) = (self.read(memory, at), id(memory, index));
+            at = content.end;
+            if keep(&Entry { id, timestamp, content: memory.get(content.clone()).unwrap_or_default() }) {
+                // The offset delta can only shrink, so the record's new start does not overwrite its content.
+                self.push(memory, usize::MAX, id, timestamp, content.len());
+                let cells = Cell::from_mut(&mut *memory).as_slice_of_cells();
+                let to = cells.get(self.front.len.wrapping_sub(content.len())..).unwrap_or_default();
+                to.iter().zip(cells.get(content).unwrap_or_default()).for_each(|(to, from)| to.set(from.get()));
+            }
+        }
+    }
+
+    pub fn first<'b>(&self, memory: &'b [u8]) -> Entry<'b> {
+        let (timestamp, content) = self.read(memory, HEADER_LEN);
+        Entry { id: id(memory, 0), timestamp, content: memory.get(content).unwrap_or_default() }
+    }
+
+    /// The timestamp and the content of the record at a position.
+    #[inline(never)]
+    fn read(&self, memory: &[u8], mut at: usize) -> (i64, Range<usize>) {
+        let len = usize::try_from(read_varint(memory, &mut at)).unwrap_or(0);
+        let end = at + len;
+        at += 1;
+        let timestamp = self.base_timestamp.wrapping_add(read_varint(memory, &mut at));
+        read_varint(memory, &mut at);
+        (timestamp, at..end)
+    }
+
+    /// Writes the header and the checksum of the front.
+    #[inline(never)]
+    pub fn seal(&self, memory: &mut [u8], numbers: &Numbers) {
+        const LENGTH_END: usize = core::mem::offset_of!(Header, partition_leader_epoch);
+        const CRC_START: usize = core::mem::offset_of!(Header, crc);
+        const CRC_END: usize = core::mem::offset_of!(Header, attributes);
+        let int = |value: usize| I32::new(value.try_into().unwrap_or(i32::MAX));
+        let header = Header {
+            base_offset: I64::ZERO,
+            length: int(self.front.len - LENGTH_END),
+            partition_leader_epoch: I32::new(-1),
+            magic: 2,
+            crc: U32::ZERO,
+            attributes: self.finished.unwrap_or(0).into(),
+            last_offset_delta: int(self.front.count.wrapping_sub(1)),
+            base_timestamp: self.base_timestamp.into(),
+            max_timestamp: self.front.max_timestamp.into(),
+            producer_id: numbers.producer_id.into(),
+            producer_epoch: numbers.epoch.into(),
+            base_sequence: numbers.sequence.into(),
+            count: int(self.front.count),
+        };
+        copy(memory, header.as_bytes());
+        let crc = crc32c(memory.get(CRC_END..self.front.len).unwrap_or_default());
+        copy(memory.get_mut(CRC_START..).unwrap_or_default(), &crc.to_be_bytes());
+    }
+}
+
+#[derive(IntoBytes, Immutable)]
+#[repr(C)]
+struct Header {
+    base_offset: I64,
+    length: I32,
+    partition_leader_epoch: I32,
+    magic: u8,
+    crc: U32,
+    attributes: I16,
+    last_offset_delta: I32,
+    base_timestamp: I64,
+    max_timestamp: I64,
+    producer_id: I64,
+    producer_epoch: I16,
+    base_sequence: I32,
+    count: I32,
+}
+
+pub(super) fn id(memory: &[u8], index: usize) -> u32 {
+    let bytes = memory.get(..memory.len().wrapping_sub(index * ID_LEN)).and_then(<[u8]>::last_chunk);
+    bytes.map_or(0, |bytes| u32::from_ne_bytes(*bytes))
+}
+
+#[inline]
+fn set_id(memory: &mut [u8], index: usize, id: u32) {
+    let end = memory.len().wrapping_sub(index * ID_LEN);
+    if let Some(bytes) = memory.get_mut(..end).and_then(<[u8]>::last_chunk_mut) {
+        *bytes = id.to_ne_bytes();
+    }
+}
+
+#[inline(never)]
+fn read_varint(bytes: &[u8], at: &mut usize) -> i64 {
+    let (value, len) = varint::signed_long(bytes.get(*at..).unwrap_or_default()).unwrap_or_default();
+    *at += len;
+    value
+}

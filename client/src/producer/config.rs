@@ -1,0 +1,122 @@
+//! The settings of a producer.
+
+use crate::config::Config;
+use crate::connection::MAX_IN_FLIGHT;
+use crate::error::{Error, Invalid};
+use core::fmt;
+use kafka_view::compression::Codec;
+
+/// How to produce. Start with [`ProducerConfig::new`], and assign to the fields.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct ProducerConfig<'a> {
+    /// How to reach the cluster.
+    pub client: Config<'a>,
+    /// Whether batches get sequence numbers. Without them, each partition has one batch in flight, and a batch whose
+    /// response is lost ends as unknown. Default: `true`.
+    pub idempotent: bool,
+    /// Which replicas confirm a batch. Default: all.
+    pub acks: Acks,
+    /// How long a batch waits for more records. Default: 5 ms.
+    pub linger_ms: u32,
+    /// The most bytes in a batch of several records, before compression. A block of the [`Memory`](super::Memory) is
+    /// usually the tighter limit. Default: 1,000,000.
+    pub batch_size: usize,
+    /// The most requests in flight on a connection, from 1 to 5. Default: 5.
+    pub max_in_flight: usize,
+    /// How to compress batches. Default: none.
+    pub compression: Option<Compression>,
+    /// When to stop retrying a batch, counted from its first record. `None` keeps records through any outage.
+    /// Default: 2 minutes.
+    pub delivery_timeout_ms: Option<u32>,
+    /// The brokers' `producer.id.expiration.ms`. A higher value than theirs can cause duplicates. Default: 24 hours.
+    pub producer_expiry_ms: u32,
+    /// Promises that all topics have `message.timestamp.type=LogAppendTime`. Retries are then safe without a wall
+    /// clock, and with old timestamps. Default: `false`.
+    pub log_append_time: bool,
+}
+
+impl<'a> ProducerConfig<'a> {
+    /// The default settings, with a [bootstrap list](Config::bootstrap).
+    #[must_use]
+    pub const fn new(bootstrap: &'a str) -> Self {
+        ProducerConfig {
+            client: Config::new(bootstrap),
+            idempotent: true,
+            acks: Acks::All,
+            linger_ms: 5,
+            batch_size: 1_000_000,
+            max_in_flight: MAX_IN_FLIGHT,
+            compression: None,
+            delivery_timeout_ms: Some(120_000),
+            producer_expiry_ms: 86_400_000,
+            log_append_time: false,
+        }
+    }
+
+    pub(super) fn check(&self) -> Result<(), Error> {
+        match self {
+            Self { idempotent: true, acks: Acks::Leader, .. } => Err(Invalid::Acks.into()),
+            Self { delivery_timeout_ms: Some(0), .. } => Err(Invalid::Timeout.into()),
+            Self { max_in_flight: 1..=MAX_IN_FLIGHT, .. } => Ok(()),
+            _ => Err(Invalid::MaxInFlight.into()),
+        }
+    }
+}
+
+/// Which replicas confirm a batch. Kafka's `acks=0` is left out, because it gives no outcome.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Acks {
+    /// All in-sync replicas.
+    All = -1,
+    /// Only the leader. A stored record is lost if the leader fails before it is replicated.
+    Leader = 1,
+}
+
+/// A codec with its compressor. A program links only those that it names.
+#[derive(Clone, Copy)]
+pub struct Compression {
+    pub(super) codec: Codec,
+    pub(super) compress: fn(&[u8], &mut [u8]) -> Option<usize>,
+}
+
+macro_rules! built_in {
+    ($($name:ident $codec:ident $condition:meta, $doc:literal;)+) => { $(
+        #[doc = $doc]
+        #[cfg($condition)]
+        pub const $name: Self = Self::new(Codec::$codec, |input, output| {
+            kafka_view::compression::compress(Codec::$codec, input, output).ok()
+        });
+    )+ };
+}
+
+impl Compression {
+    built_in! {
+        GZIP Gzip all(feature = "gzip", feature = "alloc"), "gzip, which needs a heap.";
+        SNAPPY Snappy feature = "snappy", "Snappy.";
+        LZ4 Lz4 feature = "lz4", "LZ4.";
+        ZSTD Zstd feature = "zstd", "Zstandard, which needs a heap.";
+    }
+
+    /// Your own compressor. It returns the length of its output, or `None` if that does not fit.
+    #[must_use]
+    pub const fn new(codec: Codec, compress: fn(&[u8], &mut [u8]) -> Option<usize>) -> Self {
+        Compression { codec, compress }
+    }
+}
+
+impl fmt::Debug for Compression {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.codec.fmt(f)
+    }
+}
+
+#[cfg(feature = "defmt")]
+impl defmt::Format for Compression {
+    fn format(&self, f: defmt::Formatter<'_>) {
+        self.codec.format(f);
+    }
+}

@@ -1,0 +1,112 @@
+//! The memory of a producer.
+
+use super::config::ProducerConfig;
+use super::identity::Identity;
+use super::pool::{Block, Pool, Queue};
+use super::sequencer::Sequencer;
+use super::state::{BATCHES_PER_REQUEST, Producer, TopicState};
+use crate::bytes::take;
+use crate::cluster::{Cluster, Tables};
+use crate::connection::Splice;
+use crate::error::{Error, Resource};
+use crate::time::NEVER;
+
+const MIN_BLOCK_LEN: usize = 96;
+
+/// The memory of one producer: bytes, and tables of these sizes.
+///
+/// | parameter | counts |
+/// |---|---|
+/// | `SOCKETS` | connections at a time; if there are more leaders, they take turns |
+/// | `PARTITIONS` | all partitions of all topics that it sends to |
+/// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
+/// | `TOPICS` | all topics that it ever sends to |
+/// | `BROKERS` | the leaders of the partitions |
+///
+/// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The rest is divided
+/// into `BATCHES` equal blocks, and with compression one more per socket. A batch fills one block. A larger record can
+/// take up to `BATCHES - 1`, and is compressed only if the result fits into one.
+///
+/// ```
+/// use kafka_view_client::producer::Memory;
+///
+/// let mut bytes = [0; 4096];
+/// let memory = Memory::<_, 1, 4>::new(&mut bytes); // one socket, four partitions
+/// ```
+pub struct Memory<
+    'm,
+    B,
+    const SOCKETS: usize = 1,
+    const PARTITIONS: usize = 4,
+    const BATCHES: usize = 6,
+    const TOPICS: usize = 1,
+    const BROKERS: usize = 4,
+> {
+    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    blocks: [Block; BATCHES],
+    partitions: [Sequencer; PARTITIONS],
+    topics: [TopicState; TOPICS],
+    splices: [[Splice; BATCHES_PER_REQUEST]; SOCKETS],
+    bytes: B,
+}
+
+impl<B: AsMut<[u8]>, const S: usize, const P: usize, const Q: usize, const T: usize, const N: usize>
+    Memory<'_, B, S, P, Q, T, N>
+{
+    /// Memory with the bytes of an array, a slice or a `Vec`.
+    #[inline]
+    pub fn new(bytes: B) -> Self {
+        const { assert!(Q >= 2, "a producer needs two batches") };
+        Memory {
+            tables: Tables::new(),
+            blocks: [Block::FREE; Q],
+            partitions: [Sequencer::NEW; P],
+            topics: [TopicState { unassigned: Queue::EMPTY, sticky: None }; T],
+            splices: [[Splice::default(); BATCHES_PER_REQUEST]; S],
+            bytes,
+        }
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 64, 32, 32> {
+    /// Memory with tables for a host, and `len` bytes on the heap. The sockets take 512 KiB by default.
+    #[must_use]
+    pub fn on_heap(len: usize) -> Self {
+        Self::new(alloc::vec![0; len])
+    }
+}
+
+impl<'m> Producer<'m> {
+    /// Creates a producer that connects on demand. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const Q: usize, const T: usize, const N: usize>(
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        config.check()?;
+        let mut bytes = memory.bytes.as_mut();
+        let blocks = if config.compression.is_some() { Q + S } else { Q };
+        let for_sockets = config.client.request_buffer_len.saturating_mul(2 * S);
+        Resource::Memory.check(bytes.len(), for_sockets.saturating_add(blocks * MIN_BLOCK_LEN))?;
+        let for_sockets = take(&mut bytes, for_sockets);
+        let block_len = bytes.len().checked_div(blocks).unwrap_or(0);
+        let mut identity = Identity::NONE;
+        identity.current = (!config.idempotent).then_some((-1, -1));
+        Ok(Producer {
+            config,
+            pool: Pool::new(&mut memory.blocks, bytes, block_len),
+            partitions: &mut memory.partitions,
+            topics: &mut memory.topics,
+            splices: &mut memory.splices,
+            due_at: NEVER,
+            identity,
+            cluster: Cluster::with_tables(&config.client, &mut memory.tables, for_sockets, entropy)?,
+        })
+    }
+}

@@ -1,0 +1,61 @@
+//! What becomes of records.
+
+use crate::error::Error;
+use core::fmt;
+
+/// What became of a record.
+///
+/// The guarantee holds if the cluster keeps what it has acknowledged, the topic is not recreated, and the producer can
+/// tell when a broker may have forgotten it: [`producer_expiry_ms`](super::ProducerConfig::producer_expiry_ms) is not
+/// above the brokers' setting, and the wall clock, if there is one, lags theirs by less than a sixteenth of that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+pub enum Outcome {
+    /// The partition has the record once, after the stored records that this producer accepted earlier.
+    Stored {
+        /// The offset of the delivery's first record, unless the broker left it out.
+        base_offset: Option<i64>,
+    },
+    /// The partition does not have the record.
+    Refused(Error),
+    /// The partition has the record once or not at all. Sending it again may duplicate it.
+    Unknown(Error),
+}
+
+/// Why a call to an async or blocking producer failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum ProduceError {
+    /// The record is invalid, or the client cannot work. Records accepted earlier stay queued.
+    Client(Error),
+    /// Records accepted earlier were not stored, or may not have been. Each is counted in one error.
+    #[non_exhaustive]
+    Undelivered {
+        /// The number of [refused](Outcome::Refused) records.
+        refused: usize,
+        /// The number of records whose outcome is [unknown](Outcome::Unknown).
+        unknown: usize,
+        /// The error of the first of them.
+        cause: Error,
+    },
+}
+
+impl From<Error> for ProduceError {
+    fn from(error: Error) -> Self {
+        ProduceError::Client(error)
+    }
+}
+
+impl fmt::Display for ProduceError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ProduceError::Client(error) => error.fmt(f),
+            ProduceError::Undelivered { refused, unknown, cause } => {
+                write!(f, "records were not confirmed ({refused} refused, {unknown} unknown): {cause}")
+            }
+        }
+    }
+}
+
+impl core::error::Error for ProduceError {}

@@ -1,0 +1,113 @@
+//! Applies responses, lost connections and timeouts to the batches.
+
+use super::pool::State;
+use super::sequencer::{Clock, Sequencer};
+use super::state::Producer;
+use crate::cluster::Ticket;
+use crate::connection::Status;
+use crate::error::Error;
+use crate::time::LATE_MS;
+use kafka_view::messages::produce::ProduceRequest;
+use kafka_view::{ApiKey, ErrorCode};
+
+const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
+
+impl Producer<'_> {
+    /// Reads the Produce responses that have arrived.
+    #[inline(never)]
+    pub(super) fn receive(&mut self) {
+        for socket in 0..self.splices.len() {
+            while self.receive_one(socket).is_some() {}
+        }
+    }
+
+    fn receive_one(&mut self, socket: usize) -> Option<()> {
+        let (connection, topics) = self.cluster.connection_and_topics(socket)?;
+        let ticket = Ticket { socket, id: connection.oldest_of(ApiKey::PRODUCE)? };
+        let response = match connection.response::<ProduceRequest<'_>>(ticket.id) {
+            Ok(response) => response?,
+            Err(error) => {
+                connection.fail(error);
+                self.cluster.report(error);
+                return None;
+            }
+        };
+        let mut is_stale = false;
+        for topic in response.responses {
+            let topic_slot = topics.find(topic.name.as_bytes());
+            for result in topic.partition_responses {
+                let slot = topic_slot.and_then(|topic| topics.find_partition(topic, result.index));
+                let Some(partition) = slot.and_then(|slot| self.partitions.get_mut(slot)) else { continue };
+                let is_sent = |state| matches!(state, State::InFlight(sent) if sent == ticket);
+                let Some((index, _)) = self.pool.iter(partition.queue.first).find(|(_, block)| is_sent(block.state))
+                else {
+                    continue;
+                };
+                match result.error_code {
+                    ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
+                        partition.stored(&mut self.pool, index, Some(result.base_offset).filter(|offset| *offset >= 0));
+                    }
+                    code => {
+                        // Also after a timeout, the broker may be a former leader that is cut off from its cluster.
+                        is_stale |= code.is_retriable();
+                        partition.failed(&mut self.pool, index, Ok(code));
+                    }
+                }
+            }
+        }
+        connection.throttle(response.throttle_time_ms);
+        // A batch that the response leaves out is lost from here on.
+        connection.finish(ticket.id);
+        if is_stale {
+            self.cluster.refresh();
+        }
+        Some(())
+    }
+
+    /// Handles a partition's lost requests, and then gives up its head or prepares it for sending.
+    #[inline(never)]
+    pub(super) fn settle(&mut self, slot: usize, clock: &Clock) -> Option<()> {
+        let partition = self.partitions.get_mut(slot)?;
+        let mut next = partition.queue.first;
+        while let Some(block) = self.pool.blocks.get(next) {
+            let index = core::mem::replace(&mut next, block.next);
+            if matches!(block.state, State::InFlight(ticket) if self.cluster.status(ticket) == Status::Lost) {
+                partition.failed(&mut self.pool, index, Err(self.cluster.cause()));
+            }
+        }
+        let head = partition.resting_head(&self.pool)?;
+        if core::mem::take(&mut self.pool.blocks.get_mut(head)?.needs_backoff) {
+            self.cluster.backoff(&mut partition.backoff);
+        }
+        let must_end = self.has_expired(head, u32::MAX) || !Sequencer::is_safe(&self.pool, head, clock);
+        let partition = self.partitions.get_mut(slot)?;
+        if must_end {
+            let is_leaderless = self.cluster.topics.partitions().get(slot)?.leader < 0;
+            let cause = if is_leaderless { NO_LEADER } else { self.cluster.cause() };
+            partition.give_up(&mut self.pool, head, partition.error.unwrap_or(cause));
+            self.cluster.wake_at(0);
+        } else {
+            partition.renew(&mut self.pool, head, &mut self.identity.current);
+        }
+        Some(())
+    }
+
+    /// Whether a batch has reached its delivery timeout, or `limit_ms` if that is shorter.
+    #[inline(never)]
+    pub(super) fn has_expired(&mut self, index: usize, limit_ms: u32) -> bool {
+        match (self.pool.blocks.get(index), self.config.delivery_timeout_ms) {
+            (Some(block), Some(timeout)) => self.cluster.is_due(block.since + u64::from(timeout.min(limit_ms))),
+            _ => false,
+        }
+    }
+
+    /// Restarts the delivery timeout, once, of batches that spent much of it while the application was away.
+    pub(super) fn excuse_absence(&mut self, now: u64) {
+        let half_timeout = u64::from(self.config.delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
+        if now.saturating_sub(self.due_at) > half_timeout.max(LATE_MS) {
+            for block in self.pool.blocks.iter_mut().filter(|block| !block.had_grace) {
+                (block.since, block.had_grace, block.is_flushed) = (now, true, true);
+            }
+        }
+    }
+}

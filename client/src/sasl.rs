@@ -1,0 +1,86 @@
+//! SASL mechanisms. Each is reached through a function pointer, so a program links only those that it names.
+
+mod exchange;
+mod oauth;
+mod plain;
+#[cfg(feature = "scram")]
+mod scram;
+
+use crate::bytes::Writer;
+use crate::error::AuthError;
+use core::fmt;
+pub use exchange::TokenSource;
+use exchange::{Credentials, Respond};
+pub(crate) use exchange::{Exchange, Step};
+
+/// A SASL mechanism with its credentials. `Debug` and `defmt` show only the mechanism.
+#[derive(Clone, Copy)]
+pub struct Sasl<'a> {
+    mechanism: &'static str,
+    respond: Respond,
+    credentials: Credentials<'a>,
+}
+
+impl<'a> Sasl<'a> {
+    /// PLAIN (RFC 4616). It sends the password as it is, so use it over TLS.
+    #[must_use]
+    pub const fn plain(user: &'a str, password: &'a str) -> Self {
+        Self::with_password("PLAIN", plain::respond, user, password)
+    }
+
+    /// SCRAM-SHA-256 (RFC 7677). Like Kafka, it does not normalize the password with SASLprep.
+    #[cfg(feature = "scram")]
+    #[must_use]
+    pub const fn scram_sha_256(user: &'a str, password: &'a str) -> Self {
+        Self::with_password("SCRAM-SHA-256", scram::SHA_256, user, password)
+    }
+
+    /// SCRAM-SHA-512. Like Kafka, it does not normalize the password with SASLprep.
+    #[cfg(feature = "scram")]
+    #[must_use]
+    pub const fn scram_sha_512(user: &'a str, password: &'a str) -> Self {
+        Self::with_password("SCRAM-SHA-512", scram::SHA_512, user, password)
+    }
+
+    /// OAUTHBEARER (RFC 7628). It asks `token` at each login and re-authentication. Use it over TLS.
+    #[must_use]
+    pub const fn oauth_bearer(token: &'a dyn TokenSource) -> Self {
+        let credentials = Credentials { user: "", password: "", token: Some(token) };
+        Sasl { mechanism: "OAUTHBEARER", respond: oauth::respond, credentials }
+    }
+
+    const fn with_password(mechanism: &'static str, respond: Respond, user: &'a str, password: &'a str) -> Self {
+        Sasl { mechanism, respond, credentials: Credentials { user, password, token: None } }
+    }
+
+    /// The mechanism's name, such as `PLAIN`.
+    #[must_use]
+    pub const fn mechanism(&self) -> &'static str {
+        self.mechanism
+    }
+
+    /// Writes the answer to the broker's challenge, which is empty in the first round.
+    pub(crate) fn respond(
+        &self,
+        exchange: &mut Exchange,
+        challenge: &[u8],
+        out: &mut Writer<'_>,
+    ) -> Result<Step, AuthError> {
+        let step = (self.respond)(&self.credentials, exchange, challenge, out);
+        exchange.round = exchange.round.saturating_add(1);
+        step
+    }
+}
+
+impl fmt::Debug for Sasl<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Sasl({})", self.mechanism)
+    }
+}
+
+#[cfg(feature = "defmt")]
+impl defmt::Format for Sasl<'_> {
+    fn format(&self, f: defmt::Formatter<'_>) {
+        defmt::write!(f, "Sasl({=str})", self.mechanism);
+    }
+}

@@ -1,0 +1,141 @@
+//! SCRAM (RFC 5802, RFC 7677), without channel binding, which Kafka lacks.
+
+use super::exchange::{Credentials, Exchange, Respond, Step};
+use crate::bytes::{Writer, copy, decimal};
+use crate::error::AuthError;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use core::ops::RangeInclusive;
+use hmac::Hmac;
+use hmac::digest::{Digest, FixedOutput, KeyInit, Output};
+use sha2::{Sha256, Sha512};
+
+pub(super) const SHA_256: Respond = respond::<Sha256, Hmac<Sha256>>;
+pub(super) const SHA_512: Respond = respond::<Sha512, Hmac<Sha512>>;
+
+/// With fewer, a false broker could find the password from the proof. With more, it could stall the client.
+const ITERATIONS: RangeInclusive<u32> = 4096..=1 << 20;
+
+/// Kafka's salts have about 26 bytes.
+const MAX_SALT_LEN: usize = 192;
+
+/// The length of the longest hash in Base64.
+const MAX_TEXT_LEN: usize = 88;
+
+/// The start of the client's final message. `biws` is the header `n,,` in Base64.
+const FINAL_PREFIX: &[u8] = b"c=biws,r=";
+
+trait Mac: KeyInit + FixedOutput + Clone + Sync {}
+
+impl<M: KeyInit + FixedOutput + Clone + Sync> Mac for M {}
+
+fn respond<H: Digest, M: Mac>(
+    credentials: &Credentials<'_>,
+    exchange: &mut Exchange,
+    challenge: &[u8],
+    out: &mut Writer<'_>,
+) -> Result<Step, AuthError> {
+    let random = sign::<M>(&exchange.seed, &exchange.logins.to_be_bytes())?;
+    let mut text = [0; MAX_TEXT_LEN];
+    let nonce = encode(random.get(..18).unwrap_or_default(), &mut text)?;
+    respond_with_nonce::<H, M>(credentials, nonce, exchange, challenge, out)
+}
+
+fn respond_with_nonce<H: Digest, M: Mac>(
+    credentials: &Credentials<'_>,
+    nonce: &[u8],
+    exchange: &mut Exchange,
+    challenge: &[u8],
+    out: &mut Writer<'_>,
+) -> Result<Step, AuthError> {
+    match exchange.round {
+        0 if credentials.user.is_empty() => return Err(AuthError::Credentials),
+        0 => {
+            out.bytes(b"n,,");
+            first_message(credentials.user, nonce, &mut |bytes| out.bytes(bytes));
+        }
+        1 => copy(&mut exchange.server_signature, &prove::<H, M>(credentials, nonce, challenge, out)?),
+        _ => return verify(exchange.server_signature.get(..M::output_size()).unwrap_or_default(), challenge),
+    }
+    Ok(Step::Send)
+}
+
+/// Writes the client's first message, without its header.
+fn first_message(user: &str, nonce: &[u8], write: &mut dyn FnMut(&[u8])) {
+    write(b"n=");
+    for byte in user.bytes() {
+        match byte {
+            b'=' => write(b"=3D"),
+            b',' => write(b"=2C"),
+            _ => write(&[byte]),
+        }
+    }
+    write(b",r=");
+    write(nonce);
+}
+
+/// Writes the client's final message, and returns the signature that the server owes.
+fn prove<H: Digest, M: Mac>(
+    credentials: &Credentials<'_>,
+    nonce: &[u8],
+    challenge: &[u8],
+    out: &mut Writer<'_>,
+) -> Result<Output<M>, AuthError> {
+    let mut attributes = challenge.split(|byte| *byte == b',');
+    let mut next =
+        |name: &[u8; 2]| attributes.next().and_then(|text| text.strip_prefix(name)).ok_or(AuthError::Challenge);
+    let (both_nonces, salt_text, iterations) = (next(b"r=")?, next(b"s=")?, next(b"i=")?);
+    if !both_nonces.starts_with(nonce) {
+        return Err(AuthError::Challenge);
+    }
+    let iterations = decimal(iterations).ok_or(AuthError::Challenge)?;
+    if !ITERATIONS.contains(&iterations) {
+        return Err(AuthError::Iterations(iterations));
+    }
+    let mut salt = [0; MAX_SALT_LEN];
+    let salt =
+        BASE64.decode_slice(salt_text, &mut salt).ok().and_then(|len| salt.get(..len)).ok_or(AuthError::Challenge)?;
+
+    let mut salted = Output::<M>::default();
+    pbkdf2::pbkdf2::<M>(credentials.password.as_bytes(), salt, iterations, &mut salted)
+        .map_err(|_| AuthError::Credentials)?;
+    let sign_messages = |key: &[u8]| {
+        sign_parts::<M>(key, &|write| {
+            first_message(credentials.user, nonce, write);
+            [b",", challenge, b",", FINAL_PREFIX, both_nonces].into_iter().for_each(write);
+        })
+    };
+    let client_key = sign::<M>(&salted, b"Client Key")?;
+    let mut proof = sign_messages(&H::digest(&client_key))?;
+    proof.iter_mut().zip(&client_key).for_each(|(proof, key)| *proof ^= key);
+    for part in [FINAL_PREFIX, both_nonces, b",p=", encode(&proof, &mut [0; MAX_TEXT_LEN])?] {
+        out.bytes(part);
+    }
+    sign_messages(&sign::<M>(&salted, b"Server Key")?)
+}
+
+/// Checks the server's final message. Each signature gets one attempt, so the comparison's timing reveals nothing.
+fn verify(signature: &[u8], message: &[u8]) -> Result<Step, AuthError> {
+    match message.split(|byte| *byte == b',').next() {
+        Some([b'v', b'=', text @ ..]) if text == encode(signature, &mut [0; MAX_TEXT_LEN])? => Ok(Step::Done),
+        Some([b'e', b'=', ..]) => Err(AuthError::Rejected),
+        _ => Err(AuthError::ServerSignature),
+    }
+}
+
+fn sign<M: Mac>(key: &[u8], message: &[u8]) -> Result<Output<M>, AuthError> {
+    sign_parts::<M>(key, &|write| write(message))
+}
+
+/// A message that passes its parts to a writer.
+type Parts<'a> = &'a dyn Fn(&mut dyn FnMut(&[u8]));
+
+fn sign_parts<M: Mac>(key: &[u8], message: Parts<'_>) -> Result<Output<M>, AuthError> {
+    let mut mac = M::new_from_slice(key).map_err(|_| AuthError::Credentials)?;
+    message(&mut |part| mac.update(part));
+    Ok(mac.finalize_fixed())
+}
+
+fn encode<'t>(bytes: &[u8], text: &'t mut [u8; MAX_TEXT_LEN]) -> Result<&'t [u8], AuthError> {
+    BASE64.encode_slice(bytes, text).ok().and_then(|len| text.get(..len)).ok_or(AuthError::Challenge)
+}

@@ -1,0 +1,30 @@
+//! The caller's clocks.
+
+/// A reading of the caller's clocks. Deadlines are values of `uptime_ms`, and `u64::MAX` means never.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Time {
+    /// Milliseconds since any fixed moment. It never decreases.
+    pub uptime_ms: u64,
+    /// Milliseconds since 1970, or `None` while the date is unknown. It may jump.
+    pub unix_ms: Option<i64>,
+}
+
+impl Time {
+    /// Combines the readings of a monotonic clock and a wall clock.
+    #[must_use]
+    pub const fn new(uptime_ms: u64, unix_ms: Option<i64>) -> Self {
+        Time { uptime_ms, unix_ms }
+    }
+
+    /// The uptime, in a range where adding timeouts cannot overflow.
+    pub(crate) const fn uptime(self) -> u64 {
+        self.uptime_ms & (u64::MAX >> 2)
+    }
+}
+
+pub(crate) const NEVER: u64 = u64::MAX;
+
+/// A call that comes more than this after its deadline shows that the application was away, not that a broker is slow.
+pub(crate) const LATE_MS: u64 = 1000;
