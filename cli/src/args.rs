@@ -11,7 +11,8 @@ pub use crate::commands::records::{Records, TopicArg};
 pub use crate::commands::tap::Tap;
 pub use crate::traffic::{Detail, Selection};
 
-use clap::{Parser, Subcommand};
+use crate::commands::shared::Shared;
+use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use std::path::PathBuf;
 
@@ -22,6 +23,11 @@ pub struct CommandLine {
     /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
+}
+
+/// The whole command line, including the options that subcommands share.
+pub(crate) fn definition() -> clap::Command {
+    Shared::attach(CommandLine::command())
 }
 
 const AFTER_HELP: &str = "\
@@ -92,7 +98,9 @@ pub enum Command {
     /// Convert JSON, as printed by `json`, to a message body
     #[command(after_help = examples::ENCODE)]
     Encode(Coding),
-    /// Show the batches and records of a log segment or a records field
+    /// Show the batches and records of log segments or a records field
+    ///
+    /// It also reads the folder of a partition, with its indexes and producer snapshots.
     #[command(after_help = examples::RECORDS)]
     Records(Records),
     /// Show the fields of a message, as Kafka's schema JSON or as a table of one version

@@ -13,5 +13,6 @@ pub mod pcap;
 pub mod records;
 pub mod sample;
 pub mod schema;
+pub(crate) mod shared;
 pub(crate) mod site;
 pub mod tap;

@@ -1,7 +1,15 @@
 //! Turns files and pasted text into bytes.
 
 mod files;
+pub(crate) mod folder;
 pub(crate) mod json;
+mod paste;
+mod reading;
+mod source;
 mod tree;
+mod unicode;
 
-pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar, read, read_bytes};
+pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar};
+pub(crate) use reading::{Form, Reading};
+pub(crate) use source::{read_bytes, read_json, to_bytes};
+pub(crate) use unicode::{is_text, to_utf8};

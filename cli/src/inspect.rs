@@ -3,14 +3,18 @@
 mod batches;
 pub(crate) mod budget;
 pub(crate) mod changes;
+pub(crate) mod cut;
 pub(crate) mod embedded;
 mod expected;
 pub(crate) mod fields;
+pub(crate) mod index;
 mod message;
 pub(crate) mod part;
 pub(crate) mod payload;
 mod record;
 pub mod rows;
+pub(crate) mod secrets;
+pub(crate) mod shape;
 pub(crate) mod strict;
 
 pub(crate) use message::Decoded;

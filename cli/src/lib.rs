@@ -23,18 +23,22 @@ pub use commands::{apis, conversation, diff, encode, explain, json, lines, pcap,
 pub use output::text;
 
 use args::{Command, CommandLine};
-use clap::{CommandFactory, Parser};
+use clap::FromArgMatches;
+use commands::shared::Shared;
 use commands::{install, site};
 use error::Error;
 use std::ffi::OsString;
-use std::io::{self, BufRead, BufWriter, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::process::ExitCode;
 use text::Text;
 
 /// Runs a command line. The exit status is 0 for success, 1 for invalid input, and 2 for a wrong command line.
 pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let command = match CommandLine::try_parse_from(args) {
-        Ok(args) => args.command,
+    let parsed = args::definition()
+        .try_get_matches_from(args)
+        .and_then(|matches| Ok((CommandLine::from_arg_matches(&matches)?.command, Shared::of(&matches))));
+    let (command, shared) = match parsed {
+        Ok(parsed) => parsed,
         Err(error) => {
             // If printing fails, there is nowhere to report it.
             let _ = error.print();
@@ -46,7 +50,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let width = terminal_size::terminal_size_of(&stdout).map(|(width, _)| usize::from(width.0));
     let mut out = BufWriter::new(stdout.lock());
     let mut text = Text { out: &mut out, colour, width };
-    let done = execute(&command, &mut io::stdin().lock(), &mut text, &mut io::stderr());
+    let done = dispatch(&command, &shared, &mut BufReader::new(io::stdin()), &mut text, &mut io::stderr());
     match done.and_then(|()| Ok(out.flush()?)) {
         Ok(()) => ExitCode::SUCCESS,
         // The reader may stop early, as `head` does.
@@ -64,6 +68,8 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 /// Executes a command. Notes that are not part of the output go to `notes`.
 ///
+/// The options that are not part of [`Command`], such as `--from` and `--show-secrets`, have their defaults.
+///
 /// # Errors
 /// Fails if the command line asks for something that does not exist, the input is invalid, or the output cannot be
 /// written.
@@ -73,23 +79,33 @@ pub fn execute(
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
+    dispatch(command, &Shared::default(), stdin, text, notes)
+}
+
+fn dispatch(
+    command: &Command,
+    shared: &Shared,
+    stdin: &mut dyn BufRead,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
     match command {
         Command::Sample { name, version, html: true, .. } => sample::write_page(name, *version, text.out),
         Command::Sample { name, version, json, .. } => sample::run(name, *version, *json, text),
         Command::Site { dir } => site::run(dir),
-        Command::Explain(args) => explain::run(args, stdin, text, notes),
-        Command::Conversation(args) => conversation::run(args, stdin, text),
-        Command::Pcap(args) => pcap::run(args, stdin, text),
-        Command::Tap(args) => tap::run(args, text, notes),
-        Command::Diff(args) => diff::run(args, stdin, text),
-        Command::Json(args) if args.lines => Ok(lines::run(stdin, text.out, lines::decode)?),
-        Command::Json(args) => json::run(args, stdin, text, notes),
+        Command::Explain(args) => explain::run(args, shared, stdin, text, notes),
+        Command::Conversation(args) => conversation::run(args, shared, stdin, text, notes),
+        Command::Pcap(args) => pcap::run(args, shared, stdin, text, notes),
+        Command::Tap(args) => tap::run(args, shared, text, notes),
+        Command::Diff(args) => diff::run(args, shared, stdin, text, notes),
+        Command::Json(args) if args.lines => Ok(lines::decode_all(shared.secrets, stdin, text.out, notes)?),
+        Command::Json(args) => json::run(args, shared, stdin, text, notes),
         Command::Encode(args) if args.lines => Ok(lines::run(stdin, text.out, lines::encode)?),
-        Command::Encode(args) => encode::run(args, stdin, text),
-        Command::Records(args) => records::run(args, stdin, text, notes),
+        Command::Encode(args) => encode::run(args, stdin, text, notes),
+        Command::Records(args) => records::run(args, shared, stdin, text, notes),
         Command::Schema { name, version } => schema::run(name, *version, text),
         Command::Apis { json } => Ok(apis::run(*json, text.out)?),
-        Command::Completions { shell } => Ok(install::completions(CommandLine::command(), *shell, text.out)?),
-        Command::Man { dir } => install::man(CommandLine::command(), dir),
+        Command::Completions { shell } => Ok(install::completions(args::definition(), *shell, text.out)?),
+        Command::Man { dir } => install::man(args::definition(), dir),
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod batch_json;
 pub(crate) mod change;
 pub(crate) mod html;
+pub(crate) mod index;
 pub(crate) mod json;
 mod message;
 pub(crate) mod records;

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 
 fn answers(command: &str, lines: &[String]) -> Vec<Value> {
     let output = kafka_view(&[command, "--lines"], lines.join("\n").as_bytes());
-    assert_eq!((output.status, output.stderr.as_str()), (0, ""));
+    assert_eq!(output.status, 0);
+    assert!(output.stderr.lines().all(|line| line.contains("--redact")), "{}", output.stderr);
     let answers: Vec<_> = output.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(answers.len(), lines.len());
     answers

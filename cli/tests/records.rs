@@ -208,7 +208,7 @@ fn timestamps_without_a_date() {
 fn directories_and_empty_inputs() {
     let folder = project("cli");
     let folder = folder.to_str().unwrap();
-    for args in [&["records"][..], &["explain"], &["json", "ShareFetchRequest", "--version", "1"]] {
+    for args in [&["explain"][..], &["json", "ShareFetchRequest", "--version", "1"]] {
         let output = kafka_view(&[args, &[folder]].concat(), b"");
         assert_eq!(output.status, 1);
         assert_eq!(output.stderr, format!("kafka-view: cannot read {folder}: it is a directory\n"));

@@ -17,6 +17,7 @@ examples! {
     EXPLAIN: "explain request.bin"
         "explain --response Fetch --version 12 response.bin"
         "explain --response Fetch --version 12 --body --hex - < body.hex"
+        "explain --from base64 request.txt"
         "explain --strict request.bin"
         "explain --html request.bin > request.html";
     CONVERSATION: "conversation client.bin broker.bin" "conversation client.bin broker.bin --timing chunks.json -v";
@@ -35,7 +36,8 @@ examples! {
     JSON: "json MetadataResponse --version 12 body.bin" "json FetchRequest --version 12 --hex - < body.hex";
     ENCODE: "encode MetadataResponse --version 12 body.json > body.bin";
     RECORDS: "records 00000000000000000000.log"
-        "records --verify 00000000000000000000.log"
+        "records --verify /var/lib/kafka/orders-0"
+        "records 00000000000000000000.index 00000000000000000000.timeindex"
         "records --records --as consumer-offsets 00000000000000000000.log";
     SCHEMA: "schema FetchRequest" "schema Fetch --version 12";
     APIS: "apis" "apis --json | jq -r .name";
@@ -48,8 +50,7 @@ examples! {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::args::CommandLine;
-    use clap::Parser;
+    use crate::args::definition;
 
     /// Every example is a valid command line.
     #[test]
@@ -57,7 +58,7 @@ mod tests {
         for line in ALL.iter().flat_map(|examples| examples.lines().skip(1)) {
             let command = line.split([">", "<", "|"].map(|of| of.chars().next().unwrap())).next().unwrap();
             let args = command.split_whitespace();
-            assert!(CommandLine::try_parse_from(args).is_ok(), "{line}");
+            assert!(definition().try_get_matches_from(args).is_ok(), "{line}");
         }
     }
 }

@@ -17,7 +17,7 @@ pub struct Coding {
     /// A file, or - for standard input
     #[arg(default_value = "-")]
     pub input: String,
-    /// The message body is hex rather than binary
+    /// The message body is hex rather than binary; `json` also reads dumps, byte lists, escaped strings and base64
     #[arg(long)]
     pub hex: bool,
     /// Answer each line of standard input with a line of JSON

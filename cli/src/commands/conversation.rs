@@ -5,11 +5,12 @@ pub use crate::traffic::{
     MAX_OF_MESSAGE, Peers, Row, Summary, Timing, Traffic, What, Why, json, print,
 };
 
+use super::shared::Shared;
 use crate::error::Error;
-use crate::input;
+use crate::input::{self, Reading};
 use crate::output::text::Text;
 use clap::{ArgAction, Args};
-use std::io::BufRead;
+use std::io::{BufRead, Write};
 
 /// Arguments of `conversation`.
 #[derive(Debug, Args)]
@@ -32,10 +33,20 @@ pub struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) fn run(args: &Arguments, stdin: &mut dyn BufRead, text: &mut Text<'_>) -> Result<(), Error> {
+pub(crate) fn run(
+    args: &Arguments,
+    shared: &Shared,
+    stdin: &mut dyn BufRead,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
     input::check_standard_input([Some(&args.c2s), Some(&args.s2c), args.timing.as_ref()])?;
-    let (c2s, s2c) = (input::read(&args.c2s, stdin)?, input::read(&args.s2c, stdin)?);
-    let timing = args.timing.as_ref().map(|path| Timing::parse(&input::read(path, stdin)?)).transpose()?;
+    let reading = shared.reading(false);
+    let c2s = input::read_bytes(&args.c2s, reading, stdin, notes)?;
+    let s2c = input::read_bytes(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
+    let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin, notes)).transpose();
+    let timing = timing.map_err(|error| Error::input(error.to_string().replace("invalid JSON", "invalid timing")))?;
+    let timing = timing.map(|json| Timing::parse(json.to_string().as_bytes())).transpose()?;
     // Show the bar first, because finding all requests takes a while.
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;

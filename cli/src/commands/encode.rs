@@ -6,13 +6,17 @@ use super::coding::Coding;
 use crate::error::Error;
 use crate::input;
 use crate::output::text::Text;
-use std::io::BufRead;
+use std::io::{BufRead, Write};
 
 /// Runs the command.
-pub(crate) fn run(args: &Coding, stdin: &mut dyn BufRead, text: &mut Text<'_>) -> Result<(), Error> {
+pub(crate) fn run(
+    args: &Coding,
+    stdin: &mut dyn BufRead,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
     let (message, version) = args.message_and_version()?;
-    let json = input::read(&args.input, stdin)?;
-    let json = serde_json::from_slice(&json).map_err(|error| Error::input(format_args!("invalid JSON: {error}")))?;
+    let json = input::read_json(&args.input, stdin, notes)?;
     let bytes = encode(message, version, &json, &[]).map_err(Error::input)?;
     if args.hex {
         writeln!(text.out, "{}", hex::encode(bytes))?;

@@ -2,13 +2,16 @@
 
 pub use crate::inspect::{Explained, StartsWith, What, explain, explain_within, rows};
 
+use super::shared::Shared;
 use crate::error::{Error, Faults};
+use crate::input::{self, Reading};
 use crate::inspect::budget::Budget;
-use crate::inspect::strict;
+use crate::inspect::{secrets::Mask, shape, strict};
+use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
-use crate::{input, names};
 use clap::Args;
+use kafka_view::frame::FrameKind;
 use kafka_view::schema::MessageKind;
 use maud::Markup;
 use std::io::{self, BufRead, Write};
@@ -32,7 +35,7 @@ pub struct Explain {
     /// The input is one body, without a header
     #[arg(long, requires = "what", conflicts_with = "unframed")]
     pub body: bool,
-    /// The input is hex; spaces and line breaks are ignored
+    /// The input is text: hex, a dump, a byte list, an escaped string or base64
     #[arg(long)]
     pub hex: bool,
     /// Also report what Kafka accepts but never writes, such as overlong varints, tags out of order and invalid UTF-8
@@ -53,13 +56,17 @@ pub struct Explain {
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
     args: &Explain,
+    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let what = what(args)?;
     let starts_with = starts_with(args);
-    let bytes = input::read_bytes(&args.input, args.hex, stdin)?;
+    let bytes = read(args, shared, stdin, notes)?;
+    let mask = Mask::new(shared.secrets, args.json);
+    let bytes = mask.stream(&bytes, what, starts_with);
+    mask.report(notes)?;
     // Some bodies are empty.
     if bytes.is_empty() && starts_with != StartsWith::Body {
         return Err(Error::input("the input is empty"));
@@ -101,6 +108,24 @@ pub(crate) fn run(
         page.write(&title, Assets::Inside, &Markup::default(), text.out)?;
     }
     faults.into_result()
+}
+
+/// Reads the input, and gives a hint if it does not start with what the command line says.
+pub(super) fn read(
+    args: &Explain,
+    shared: &Shared,
+    stdin: &mut dyn BufRead,
+    notes: &mut dyn Write,
+) -> Result<Vec<u8>, Error> {
+    let (what, starts_with) = (what(args)?, starts_with(args));
+    let is_response = what.frame_kind() == FrameKind::Response;
+    let fits = |bytes: &[u8]| shape::is_message(bytes, what, starts_with);
+    let bytes =
+        input::read_bytes(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
+    if let Some(hint) = shape::hint(&bytes, what, starts_with) {
+        writeln!(notes, "kafka-view: hint: {hint}")?;
+    }
+    Ok(bytes)
 }
 
 /// What the input starts with, according to the command line.

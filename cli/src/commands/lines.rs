@@ -2,9 +2,12 @@
 
 use super::json;
 use crate::error::Fault;
+use crate::input::to_utf8;
 use crate::inspect::budget::{self, Budget};
 use crate::inspect::embedded::is_embedded;
 use crate::inspect::payload::each_record;
+use crate::inspect::secrets::{Mask, Secrets};
+use crate::inspect::{StartsWith, What};
 use crate::names;
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::json::{Decoded, Unknown, decode_with_path};
@@ -16,6 +19,7 @@ use kafka_view::records::{Batches, Record};
 use kafka_view::schema::MessageKind;
 use kafka_view::{ApiKey, DecodeError, DecodeErrorKind, varint};
 use serde_json::{Map, Value, json};
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, BufRead, Write};
 
@@ -24,9 +28,32 @@ use std::io::{self, BufRead, Write};
 /// # Errors
 /// Fails if the input cannot be read or the output cannot be written.
 pub fn run(input: &mut dyn BufRead, out: &mut dyn Write, answer: fn(&[u8]) -> Value) -> io::Result<()> {
+    answer_all(input, out, |line| Ok(answer(line)))
+}
+
+/// Runs `json --lines`.
+pub(crate) fn decode_all(
+    secrets: Secrets,
+    input: &mut dyn BufRead,
+    out: &mut dyn Write,
+    notes: &mut dyn Write,
+) -> io::Result<()> {
+    let mask = Mask::new(secrets, true);
+    answer_all(input, out, |line| {
+        let answer = try_decode(line, &mask).unwrap_or_else(|fault| failure(&fault));
+        mask.report(notes).map(|()| answer)
+    })
+}
+
+fn answer_all(
+    input: &mut dyn BufRead,
+    out: &mut dyn Write,
+    mut answer: impl FnMut(&[u8]) -> io::Result<Value>,
+) -> io::Result<()> {
+    let mut input = to_utf8(input)?;
     let mut line = Vec::new();
     while input.read_until(b'\n', &mut line)? > 0 {
-        writeln!(out, "{}", safe(&answer(line.trim_ascii_end()).to_string()))?;
+        writeln!(out, "{}", safe(&answer(line.trim_ascii_end())?.to_string()))?;
         // A program may wait for this answer before it writes the next line.
         out.flush()?;
         line.clear();
@@ -52,7 +79,7 @@ pub fn run(input: &mut dyn BufRead, out: &mut dyn Write, answer: fn(&[u8]) -> Va
 /// | `uvarint`, `varint`, `varlong` | a number |
 #[must_use]
 pub fn decode(line: &[u8]) -> Value {
-    try_decode(line).unwrap_or_else(|fault| failure(&fault))
+    try_decode(line, &Mask::new(Secrets::Show, true)).unwrap_or_else(|fault| failure(&fault))
 }
 
 /// Converts JSON to bytes: `{"message","version","json","unknown"?}` to `{"ok","hex"}`.
@@ -161,10 +188,27 @@ fn unhex(text: &str) -> Result<Vec<u8>, Fault> {
     hex::decode(text).map_err(|error| Fault::new(format!("invalid hex: {error}")))
 }
 
-fn try_decode(line: &[u8]) -> Result<Value, Fault> {
+/// Masks the secrets in the bytes of a line. Returns `None` if the entry has none, or the line is invalid.
+fn masked<'a>(line: &Line, entry: &str, bytes: &'a [u8], mask: &Mask) -> Option<Cow<'a, [u8]>> {
+    Some(match entry {
+        "message" => mask.body(bytes, 0, line.message().ok()?, line.version().ok()?),
+        "versioned" => mask.body(bytes, 2, line.message().ok()?, i16::from_be_bytes(*bytes.first_chunk()?)),
+        "request" => mask.message(bytes, What::Requests, StartsWith::Header),
+        "response" => {
+            let (api, version) = (line.message().ok()?.schema().api_key?, line.version().ok()?);
+            mask.message(bytes, What::Known { kind: MessageKind::Response, api, version }, StartsWith::Header)
+        }
+        "frame" if line.frame_kind() != Ok(FrameKind::Request) => return None,
+        "frame" | "sasl" => mask.stream(bytes, What::Requests, StartsWith::Frame),
+        _ => return None,
+    })
+}
+
+fn try_decode(line: &[u8], mask: &Mask) -> Result<Value, Fault> {
     let line = Line::parse(line)?;
     let entry = line.0.get("entry").map_or(Ok("message"), |entry| text(entry, "entry"))?;
     let bytes = unhex(line.text("hex")?)?;
+    let bytes = masked(&line, entry, &bytes, mask).unwrap_or(Cow::Borrowed(&bytes));
     Ok(answer(match entry {
         "message" => body(line.message()?, line.version()?, &bytes, 0)?,
         "header" => body(line.message_of(MessageKind::Header)?, line.version()?, &bytes, 0)?,
@@ -173,9 +217,9 @@ fn try_decode(line: &[u8]) -> Result<Value, Fault> {
         "response" => response(line.message_of(MessageKind::Response)?, line.version()?, &bytes)?,
         "versioned" => versioned(line.message_of(MessageKind::Data)?, &bytes)?,
         "api-versions-fallback" => fallback(line.message_of(MessageKind::Response)?, line.version()?, &bytes)?,
-        "frame" => return frames(line.frame_kind()?, line.limit(usize::MAX)?, &bytes),
-        "records" => return Ok(records(&bytes, line.limit(budget::LIMIT)?)),
-        "record" => record(&bytes)?,
+        "frame" => return frames(line.frame_kind()?, line.limit(usize::MAX)?, &bytes, mask),
+        "records" => return Ok(records(&bytes, line.limit(budget::LIMIT)?, mask)),
+        "record" => record(&bytes, mask)?,
         "sasl" => return sasl(&bytes),
         "uvarint" => number(varint::unsigned(&bytes), bytes.len())?,
         "varint" => number(varint::signed(&bytes), bytes.len())?,
@@ -272,7 +316,7 @@ fn versioned(message: Message, bytes: &[u8]) -> Result<Decoded, Fault> {
 
 /// Decodes a records field: all batches and records, including their checksums. An invalid batch is part of the answer
 /// if its header can be read.
-fn records(bytes: &[u8], limit: usize) -> Value {
+fn records(bytes: &[u8], limit: usize, mask: &Mask) -> Value {
     let (mut batches, budget) = (Batches::new(bytes), Budget::with_limit(limit, bytes.len()));
     let mut found = Vec::new();
     let (consumed, fault) = loop {
@@ -285,7 +329,9 @@ fn records(bytes: &[u8], limit: usize) -> Value {
         let crc = batch.verify_crc();
         let mut records = Vec::new();
         let read = crc.map_err(Fault::from).and_then(|()| {
-            each_record(&batch, &budget, |record| records.push(record_json(record, batch.is_control(), Shape::Wire)))
+            each_record(&batch, &budget, |record| {
+                records.push(mask.record(record, None, |record| record_json(record, batch.is_control(), Shape::Wire)))
+            })
         });
         let mut json = batch_json(&batch, None, Shape::Wire);
         json.insert("records".to_owned(), records.into());
@@ -298,9 +344,10 @@ fn records(bytes: &[u8], limit: usize) -> Value {
 }
 
 /// Decodes a record of magic 2, as if its batch had base offset 0 and base timestamp 0.
-fn record(bytes: &[u8]) -> Result<Decoded, Fault> {
+fn record(bytes: &[u8], mask: &Mask) -> Result<Decoded, Fault> {
     let (record, rest) = Record::decode_prefix(bytes)?;
-    Ok(Decoded { json: record_json(&record, false, Shape::Wire), unknown: Vec::new(), rest: rest.len() })
+    let json = mask.record(&record, None, |record| record_json(record, false, Shape::Wire));
+    Ok(Decoded { json, unknown: Vec::new(), rest: rest.len() })
 }
 
 /// Decodes the response to an ApiVersions request. It is in version 0 if the broker does not support the version of the
@@ -313,8 +360,16 @@ fn fallback(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, Fau
 }
 
 /// Splits a stream into frames, and returns the content of each in hex.
-fn frames(kind: FrameKind, limit: usize, bytes: &[u8]) -> Result<Value, Fault> {
-    each_frame(limit, bytes, || kind, |content| Ok(hex::encode(content).into()))
+fn frames(kind: FrameKind, limit: usize, bytes: &[u8], mask: &Mask) -> Result<Value, Fault> {
+    each_frame(
+        limit,
+        bytes,
+        || kind,
+        |content| {
+            // Nothing says what a response or a raw frame contains.
+            Ok(hex::encode(if kind == FrameKind::Request { content.into() } else { mask.unknown(content) }).into())
+        },
+    )
 }
 
 /// Decodes what a client sends to authenticate: requests and raw tokens.

@@ -1,5 +1,6 @@
 //! `pcap`: shows the Kafka messages in a capture of network traffic.
 
+use super::shared::Shared;
 use crate::error::Error;
 use crate::input;
 use crate::output::text::Text;
@@ -9,7 +10,7 @@ use crate::traffic::capture::segment::Content;
 use crate::traffic::{Detail, Entry, Peers, Selection, Traffic};
 use crate::value::count;
 use clap::Args;
-use std::io::BufRead;
+use std::io::{BufRead, Write};
 
 /// Arguments of `pcap`.
 #[derive(Debug, Args)]
@@ -25,7 +26,13 @@ pub struct Pcap {
 }
 
 /// Runs the command.
-pub(crate) fn run(args: &Pcap, stdin: &mut dyn BufRead, text: &mut Text<'_>) -> Result<(), Error> {
+pub(crate) fn run(
+    args: &Pcap,
+    _shared: &Shared,
+    stdin: &mut dyn BufRead,
+    text: &mut Text<'_>,
+    _notes: &mut dyn Write,
+) -> Result<(), Error> {
     let mut traffic = Traffic::new(&args.selection, args.detail)?;
     let (file, size) = input::open(&args.input, stdin)?;
     let mut packets = Packets::open(input::name(&args.input), file)?;

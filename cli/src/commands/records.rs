@@ -1,13 +1,26 @@
-//! `records`: shows the batches and records of a log segment or a records field.
+//! `records`: shows a records field, or the segments and indexes of a partition.
 
 pub use crate::output::records::{Options, print};
 
+use super::shared::Shared;
 use crate::error::Error;
-use crate::input;
+use crate::input::folder::{self, IndexKind, Kind};
+use crate::input::{self, Form, Reading};
+use crate::inspect::index::Index;
+use crate::inspect::secrets::Mask;
+use crate::output;
+use crate::output::records::{Source, print_from};
 use crate::output::text::Text;
+use crate::value::safe;
 use clap::{Args, ValueEnum};
+use kafka_view::records::Batches;
 use kafka_view::storage::Topic;
-use std::io::{BufRead, Write};
+use std::fs::File;
+use std::io::{BufRead, Cursor, Read, Write};
+use std::path::Path;
+
+/// The largest binary file that is read into memory. By default, a broker's indexes have at most 10 MiB.
+const MAX_WHOLE: u64 = 256 << 20;
 
 /// Arguments of `records`.
 #[derive(Debug, Args)]
@@ -24,10 +37,10 @@ pub struct Records {
     /// Decode the keys and values of an internal topic
     #[arg(long = "as", value_name = "TOPIC")]
     pub topic: Option<TopicArg>,
-    /// The input is hex; spaces and line breaks are ignored
+    /// The input is text: hex, a dump, a byte list, an escaped string or base64
     #[arg(long)]
     pub hex: bool,
-    /// A file, or - for standard input
+    /// A file, the folder of a partition, or - for standard input
     pub input: String,
 }
 
@@ -61,6 +74,7 @@ impl From<TopicArg> for Topic {
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
     args: &Records,
+    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
@@ -68,13 +82,146 @@ pub(crate) fn run(
     let topic = args.topic.map(Into::into);
     let records = args.records || topic.is_some();
     let options = Options { records, json: args.json, verify: args.verify, topic };
-    if args.hex {
-        let bytes = input::read_bytes(&args.input, args.hex, stdin)?;
-        return print(&mut &bytes[..], options, text, notes, |_| {});
+    let reading = Reading { fits: &begins_with_batch, ..shared.reading(args.hex) };
+    let mut files = Files { options, reading, mask: Mask::new(shared.secrets, args.json), next_offset: None };
+    let inputs = || [&args.input].into_iter().chain(&shared.more_inputs);
+    input::check_standard_input(inputs().map(Some))?;
+    let is_folder = |input: &str| input != "-" && Path::new(input).is_dir();
+    let result = if shared.more_inputs.is_empty() && !is_folder(&args.input) {
+        files.print(&args.input, false, stdin, text, notes)
+    } else {
+        // A damaged file does not hide the others.
+        let mut errors = Vec::new();
+        for input in inputs() {
+            match if is_folder(input) { folder::list(input) } else { Ok(vec![input.clone()]) } {
+                Ok(paths) => errors.extend(files.print_all(&paths, stdin, text, notes)?),
+                Err(error) => errors.push(error.to_string()),
+            }
+        }
+        Error::result_of(errors)
+    };
+    files.mask.report(notes)?;
+    result
+}
+
+/// Prints files of any kind.
+struct Files<'a> {
+    options: Options,
+    reading: Reading<'a>,
+    mask: Mask,
+    /// The offset after the previous segment of the partition.
+    next_offset: Option<i64>,
+}
+
+impl Files<'_> {
+    /// Prints the files of one partition under their names, and returns their errors.
+    fn print_all(
+        &mut self,
+        paths: &[String],
+        stdin: &mut dyn BufRead,
+        text: &mut Text<'_>,
+        notes: &mut dyn Write,
+    ) -> Result<Vec<String>, Error> {
+        self.next_offset = None;
+        let mut errors = Vec::new();
+        for path in paths {
+            let name = input::name(path);
+            if !self.options.json {
+                text.title(&safe(name))?;
+            }
+            match self.print(path, true, stdin, text, notes) {
+                Err(Error::Input(found)) => {
+                    errors.extend(
+                        found.into_iter().map(|it| if it.contains(name) { it } else { format!("{name}: {it}") }),
+                    );
+                }
+                other => other?,
+            }
+            if !self.options.json {
+                writeln!(text.out)?;
+            }
+        }
+        Ok(errors)
     }
-    let (mut file, size) = input::open(&args.input, stdin)?;
-    let bar = input::progress_bar(size, text.width.is_some());
-    let printed = print(&mut file, options, text, notes, |position| bar.set_position(position));
-    bar.finish_and_clear();
-    printed
+
+    fn print(
+        &mut self,
+        path: &str,
+        is_one_of_many: bool,
+        stdin: &mut dyn BufRead,
+        text: &mut Text<'_>,
+        notes: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let cannot_read = |error| input::cannot_read(path, &error);
+        let kind = folder::kind(path);
+        let (mut file, size) = input::open(path, stdin)?;
+        if kind == Some(Kind::Text) {
+            return Ok(writeln!(notes, "kafka-view: note: {} is a text file without records", safe(path))?);
+        }
+        let is_text = match self.reading.form {
+            None => size <= MAX_WHOLE && input::is_text(file.fill_buf().map_err(cannot_read)?),
+            Some(form) => form != Form::Binary,
+        };
+        if is_text {
+            let mut content = Vec::new();
+            file.read_to_end(&mut content).map_err(cannot_read)?;
+            file = Box::new(Cursor::new(input::to_bytes(path, content, self.reading, notes)?));
+        }
+        if let Some(Kind::Index(kind)) = kind {
+            // People also call a copy of the metadata log a snapshot.
+            if !begins_with_batch(file.fill_buf().map_err(cannot_read)?) {
+                return self.print_index(path, kind, &mut file, text, notes);
+            }
+        }
+        // Snapshots and the leftovers of compaction overlap the segments.
+        let next_offset = if path.ends_with(".log") { &mut self.next_offset } else { &mut None };
+        let source = Source { file: is_one_of_many.then_some(path), mask: &self.mask, next_offset };
+        let bar = input::progress_bar(size, text.width.is_some());
+        let printed = print_from(source, &mut file, self.options, text, notes, |position| bar.set_position(position));
+        bar.finish_and_clear();
+        printed
+    }
+
+    fn print_index(
+        &self,
+        path: &str,
+        kind: IndexKind,
+        file: &mut dyn Read,
+        text: &mut Text<'_>,
+        notes: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let mut bytes = Vec::new();
+        if file.take(MAX_WHOLE + 1).read_to_end(&mut bytes).map_err(|error| input::cannot_read(path, &error))? as u64
+            > MAX_WHOLE
+        {
+            return Err(Error::input(format_args!("{path} exceeds the limit of {} MiB for an index", MAX_WHOLE >> 20)));
+        }
+        let base = folder::base_offset(path);
+        let mut index = Index::read(kind, base.unwrap_or(0), &bytes);
+        if matches!(kind, IndexKind::Offsets | IndexKind::Times) {
+            let segment = Path::new(path).with_extension("log");
+            if base.is_none() {
+                writeln!(
+                    notes,
+                    "kafka-view: note: the name {} has no base offset, so offsets are relative",
+                    safe(path)
+                )?;
+            } else if segment.is_file() {
+                let compared = File::open(&segment).and_then(|segment| index.compare(segment));
+                compared.map_err(|error| input::cannot_read(&segment.to_string_lossy(), &error))?;
+            } else if self.options.verify {
+                writeln!(notes, "kafka-view: note: {} has no segment beside it to compare with", safe(path))?;
+            }
+        }
+        if self.options.json {
+            output::index::json(&index, path, text.out)?;
+        } else {
+            output::index::table(&index, text)?;
+        }
+        index.faults.into_result()
+    }
+}
+
+fn begins_with_batch(bytes: &[u8]) -> bool {
+    Batches::new(bytes).next().is_some_and(|batch| batch.and_then(|batch| batch.verify_crc()).is_ok())
 }

@@ -2,6 +2,7 @@
 
 pub use crate::traffic::tap::view::View;
 
+use super::shared::Shared;
 use crate::error::Error;
 use crate::output::text::Text;
 use crate::traffic::tap::event::{Event, TICK};
@@ -50,7 +51,7 @@ fn address(text: &str) -> Result<(String, u16), &'static str> {
 }
 
 /// Runs the command until the user ends it.
-pub(crate) fn run(args: &Tap, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+pub(crate) fn run(args: &Tap, _shared: &Shared, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
     let mut traffic = Traffic::new(&args.selection, args.detail)?;
     nodes::connect(&args.upstream).map_err(Error::input)?;
     let cannot_listen = |error| Error::input(format_args!("cannot listen on {}: {error}", args.listen));

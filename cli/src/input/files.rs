@@ -1,4 +1,4 @@
-//! Reads files, standard input and hex, and shows progress.
+//! Reads files and standard input, and shows progress.
 
 use crate::error::Error;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -16,15 +16,6 @@ pub fn read(input: &str, stdin: &mut dyn Read) -> Result<Vec<u8>, Error> {
         path => std::fs::read(path),
     };
     read.map_err(|error| cannot_read(input, &error))
-}
-
-/// Like [`read`], but the input may be hex.
-///
-/// # Errors
-/// Fails if the file cannot be read or is not hex.
-pub fn read_bytes(input: &str, hex: bool, stdin: &mut dyn Read) -> Result<Vec<u8>, Error> {
-    let bytes = read(input, stdin)?;
-    if hex { unhex(&bytes) } else { Ok(bytes) }
 }
 
 /// Opens a file, or standard input for `-`, to read it piece by piece. Also returns its size, which is 0 if unknown.
@@ -64,26 +55,6 @@ pub(crate) fn cannot_read(input: &str, error: &io::Error) -> Error {
         io::ErrorKind::IsADirectory => Error::input(format_args!("cannot read {input}: it is a directory")),
         _ => Error::input(format_args!("cannot read {input}: {error}")),
     }
-}
-
-/// Decodes hex. Spaces and line breaks are ignored.
-///
-/// # Errors
-/// Fails if a character is not a hex digit, or if the number of digits is odd.
-pub fn unhex(text: &[u8]) -> Result<Vec<u8>, Error> {
-    let mut digits = Vec::with_capacity(text.len());
-    for (at, &byte) in text.iter().enumerate() {
-        if byte.is_ascii_hexdigit() {
-            digits.push(byte);
-        } else if !byte.is_ascii_whitespace() {
-            // A character has up to four bytes.
-            let found = String::from_utf8_lossy(text.get(at..text.len().min(at.saturating_add(4))).unwrap_or(&[]));
-            let found = found.chars().next().unwrap_or('?').escape_debug();
-            let line = text.iter().take(at).filter(|&&byte| byte == b'\n').count().saturating_add(1);
-            return Err(Error::input(format_args!("'{found}' at byte {at} (line {line}) is not a hex digit")));
-        }
-    }
-    hex::decode(&digits).map_err(|_| Error::input(format_args!("the number of hex digits is odd: {}", digits.len())))
 }
 
 /// Creates a progress bar on standard error for large inputs. It stays hidden if the output goes to a terminal, which

@@ -1,5 +1,6 @@
 //! Turns a records field into rows: batches, their headers and their records.
 
+use super::cut::CutBatch;
 use super::payload::{decompress, in_payload, in_records};
 use super::record::{self, Cursor};
 use super::rows::{Region, Row, Rows};
@@ -34,7 +35,7 @@ pub fn add(rows: &mut Rows, records: Records<'_>, at: usize, may_be_cut: bool, p
                 rows.close_to(depth, end);
             }
             Err(error) => {
-                add_unreadable(rows, error, start..end, batches.rest().len());
+                add_unreadable(rows, error, start..end, batches.rest());
                 if !(error.is_incomplete() && may_be_cut) {
                     rows.faults.push(FaultLocation { at, path, wrapper: None }.fault(error));
                 }
@@ -98,9 +99,9 @@ fn expected(kind: DecodeErrorKind) -> &'static str {
     }
 }
 
-/// Adds a row for an entry that cannot be read. If its end is unknown, the row covers the `rest` of the field.
-fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, rest: usize) {
-    let rest = entry.start..entry.start.saturating_add(rest);
+/// Adds a row for an entry that cannot be read. If its end is unknown, the row covers the remaining `bytes`.
+fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, bytes: &[u8]) {
+    let rest = entry.start..entry.start.saturating_add(bytes.len());
     match error.kind {
         DecodeErrorKind::UnsupportedMagic(magic) => {
             // An empty entry is incomplete. The next error says so and adds the row.
@@ -111,9 +112,22 @@ fn add_unreadable(rows: &mut Rows, error: DecodeError, entry: Range<usize>, rest
         DecodeErrorKind::Incomplete => {
             let missing = count(error.missing as usize, "byte is", "bytes are");
             let about = format!("Cut off: at least {missing} missing. Only the last batch of a fetch may be cut off.");
-            rows.add(Row::opaque("RecordBatch", "cut", rest).about(about));
+            rows.open(Row::opaque("RecordBatch", "cut", rest.clone()).about(about));
+            if let Some(cut) = CutBatch::new(bytes) {
+                add_cut(rows, &cut, rest.clone());
+            }
+            rows.close(rest.end);
         }
         _ => rows.add(Row::opaque("unread", "bytes", rest)),
+    }
+}
+
+/// Adds the header of a batch whose records are cut off.
+fn add_cut(rows: &mut Rows, cut: &CutBatch, span: Range<usize>) {
+    let Some(header) = cut.header() else { return };
+    add_header(rows, &header, span.start, cut.length, "crc32c of the bytes that follow: not checked.");
+    if span.len() > HEADER_LEN {
+        rows.add(Row::opaque("unread", "bytes", span.start.saturating_add(HEADER_LEN)..span.end));
     }
 }
 
@@ -137,7 +151,7 @@ fn add_batch(rows: &mut Rows, batch: &RecordBatch<'_>, span: Range<usize>, place
     let row = Row::new("RecordBatch", format!("v{}", batch.magic()), span.clone(), Region::Batch);
     rows.open(row.value(value).about(about));
     let crc = batch.compute_crc();
-    add_header(rows, batch, span.start, crc);
+    add_header(rows, batch, span.start, batch.batch_length(), &about_crc("crc32c", batch, crc));
     if let Err(error) = batch.verify_crc_with(|_| crc) {
         rows.faults.push(place.wrong_crc(error, crc));
     }
@@ -270,8 +284,8 @@ fn about_crc(name: &str, batch: &RecordBatch<'_>, crc: u32) -> String {
     }
 }
 
-/// Adds the header of a batch. `crc` is the correct checksum.
-fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, crc: u32) {
+/// Adds the header of a batch that declares `length`.
+fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, length: i32, about_crc: &str) {
     let dated = |about: &str, time: i64| date(time).map_or_else(|| about.to_owned(), |date| format!("{about} {date}"));
     let base_timestamp = if batch.delete_horizon().is_some() {
         "The time from which tombstones may be deleted."
@@ -280,7 +294,7 @@ fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, crc: u32) {
     };
     let numbers = [
         number("baseOffset", "int64", 8, batch.base_offset(), "Record offsets are relative to this."),
-        number("batchLength", "int32", 4, batch.batch_length().into(), "Number of bytes after this field."),
+        number("batchLength", "int32", 4, length.into(), "Number of bytes after this field."),
         number(
             "partitionLeaderEpoch",
             "int32",
@@ -289,7 +303,7 @@ fn add_header(rows: &mut Rows, batch: &RecordBatch<'_>, at: usize, crc: u32) {
             "Epoch of the leader that appended the batch; -1 from a producer.",
         ),
         number("magic", "int8", 1, batch.magic().into(), "Format of the batch."),
-        number("crc", "uint32", 4, batch.crc().into(), &about_crc("crc32c", batch, crc)),
+        number("crc", "uint32", 4, batch.crc().into(), about_crc),
         number("attributes", "int16", 2, batch.attributes().into(), &about_attributes(batch)),
         number("lastOffsetDelta", "int32", 4, batch.last_offset_delta().into(), "Last offset minus baseOffset."),
         number("baseTimestamp", "int64", 8, batch.base_timestamp(), &dated(base_timestamp, batch.base_timestamp())),

@@ -28,6 +28,15 @@ pub enum What {
     },
 }
 
+impl What {
+    pub(crate) const fn frame_kind(self) -> FrameKind {
+        match self {
+            What::Known { kind: MessageKind::Response, .. } => FrameKind::Response,
+            _ => FrameKind::Request,
+        }
+    }
+}
+
 /// What the input starts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StartsWith {
@@ -148,12 +157,8 @@ impl<'a> Explaining<'a> {
     fn message(&mut self, what: What, starts_with: StartsWith) -> Result<(), Failed> {
         let mut cut = None;
         if starts_with == StartsWith::Frame {
-            let kind = match what {
-                What::Known { kind: MessageKind::Response, .. } => FrameKind::Response,
-                _ => FrameKind::Request,
-            };
             let has_header = what == What::Requests && RequestHeaderView::split(self.rest()).is_ok();
-            cut = self.frame(kind)?;
+            cut = self.frame(what.frame_kind())?;
             if cut.is_some() && has_header {
                 self.rows
                     .notes

@@ -2,12 +2,14 @@
 
 mod stored;
 mod table;
+mod tail;
 
 use super::batch_json::{Shape, batch_json, record_json};
 use super::text::Text;
 use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
 use crate::inspect::payload::each_record;
+use crate::inspect::secrets::{Mask, Secrets};
 use crate::value::{count, safe};
 use kafka_view::DecodeError;
 use kafka_view::records::{Batches, Record, RecordBatch};
@@ -15,6 +17,7 @@ use kafka_view::storage::Topic;
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
 use stored::Stored;
+use tail::{Tail, TailKind};
 
 /// What to print, and how.
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,6 +41,31 @@ pub fn print(
     options: Options,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
+    progress: impl FnMut(u64),
+) -> Result<(), Error> {
+    let mask = Mask::new(Secrets::Auto, options.json);
+    let printed =
+        print_from(Source { file: None, mask: &mask, next_offset: &mut None }, input, options, text, notes, progress);
+    mask.report(notes)?;
+    printed
+}
+
+/// What an input shares with the other inputs of a command.
+pub(crate) struct Source<'a> {
+    /// Its name, if it is one of several.
+    pub(crate) file: Option<&'a str>,
+    pub(crate) mask: &'a Mask,
+    /// The lowest base offset that the next batch may have.
+    pub(crate) next_offset: &'a mut Option<i64>,
+}
+
+/// Like [`print()`], for one of a command's inputs.
+pub(crate) fn print_from(
+    source: Source<'_>,
+    input: &mut dyn Read,
+    options: Options,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
     mut progress: impl FnMut(u64),
 ) -> Result<(), Error> {
     let mut printer = Printer {
@@ -46,7 +74,7 @@ pub fn print(
         position: 0,
         batches: 0,
         records: 0,
-        next_offset: None,
+        source,
         budget: Budget::default(),
     };
     if !options.json {
@@ -54,12 +82,12 @@ pub fn print(
     }
     // Reads one entry at a time, as a segment may be larger than memory.
     let mut entry = Vec::new();
-    let rest = loop {
+    let tail = loop {
         let size = match first_entry(&entry) {
             Err(missing) => {
                 let read = input.take(missing).read_to_end(&mut entry).map_err(Error::input)?;
                 if (read as u64) < missing {
-                    break entry.len();
+                    break Tail::incomplete(&entry);
                 }
                 continue;
             }
@@ -68,12 +96,15 @@ pub fn print(
                 printer.batch(&batch, text)?;
                 size
             }
+            Ok((Err(error), 0)) => {
+                let tail = Tail::invalid(&entry, input).map_err(Error::input)?;
+                if !matches!(tail.kind, TailKind::Zeros) {
+                    printer.fault(error.into());
+                }
+                break tail;
+            }
             Ok((Err(error), size)) => {
                 printer.fault(error.into());
-                if size == 0 {
-                    let rest = io::copy(input, &mut io::sink()).map_err(Error::input)?;
-                    break entry.len().saturating_add(usize::try_from(rest).unwrap_or(usize::MAX));
-                }
                 printer.unreadable(error, size, text)?;
                 size
             }
@@ -82,7 +113,7 @@ pub fn print(
         progress(printer.position);
         entry.clear();
     };
-    printer.end(rest, text, notes)
+    printer.end(&tail, text, notes)
 }
 
 /// Returns the entry that `bytes` begins with, and its size. The size is 0 if an invalid entry does not tell it.
@@ -103,7 +134,7 @@ fn first_entry(bytes: &[u8]) -> Result<(Result<RecordBatch<'_>, DecodeError>, us
     Ok((entry, batches.consumed()))
 }
 
-struct Printer {
+struct Printer<'s> {
     options: Options,
     faults: Faults,
     /// The offset of the current batch in the input.
@@ -111,11 +142,10 @@ struct Printer {
     batches: usize,
     records: usize,
     budget: Budget,
-    /// The lowest base offset that the next batch may have.
-    next_offset: Option<i64>,
+    source: Source<'s>,
 }
 
-impl Printer {
+impl Printer<'_> {
     /// Adds an error in the current batch.
     fn fault(&mut self, fault: Fault) {
         self.faults.add(|| fault.shifted(self.position).to_string());
@@ -131,7 +161,7 @@ impl Printer {
         let crc = batch.compute_crc();
         let crc_fault = batch.verify_crc_with(|_| crc).err().map(Fault::from);
         self.batches = self.batches.saturating_add(1);
-        let mut row = Row { batch, position: self.position, crc, options, is_begun: false };
+        let mut row = Row { batch, file: self.source.file, position: self.position, crc, options, is_begun: false };
         let (mut offsets, mut printed, mut rest) = (Offsets::default(), Ok(()), 0);
         // If the checksum is wrong, the records are not checked. They are shown only if requested, and marked as
         // unverified.
@@ -144,8 +174,8 @@ impl Printer {
         let mut records_fault = None;
         if reads_records {
             let budget = self.budget.clone();
-            // Records are printed one by one, as a small compressed batch may hold millions.
-            let read = each_record(batch, &budget, |record| {
+            let mask = Some(self.source.mask).filter(|_| (options.records || options.json) && !batch.is_control());
+            let mut show = |record: &Record<'_>| {
                 let stored = if is_verified {
                     self.records = self.records.saturating_add(1);
                     offsets.add(record.offset);
@@ -156,6 +186,11 @@ impl Printer {
                 if printed.is_ok() {
                     printed = row.record(record, stored, text);
                 }
+            };
+            // Records are printed one by one, as a small compressed batch may hold millions.
+            let read = each_record(batch, &budget, |record| match mask {
+                Some(mask) => mask.record(record, options.topic, &mut show),
+                None => show(record),
             });
             match read {
                 Ok(bytes) => rest = bytes,
@@ -197,7 +232,7 @@ impl Printer {
     fn verify_offsets(&mut self, batch: &RecordBatch<'_>, offsets: &Offsets) {
         let (base, last) = (batch.base_offset(), batch.last_offset());
         let first = if batch.magic() < 2 { offsets.first.unwrap_or(base) } else { base };
-        if self.next_offset.is_some_and(|next| first < next) {
+        if self.source.next_offset.is_some_and(|next| first < next) {
             self.batch_fault(&format!("offset {first} is not above the offsets of earlier batches"));
         }
         if first < 0 {
@@ -209,33 +244,68 @@ impl Printer {
         if offsets.descend || !(is_in_range || (batch.magic() < 2 && base == 0)) {
             self.batch_fault(&format!("record offsets do not ascend from {first} to {last}"));
         }
-        self.next_offset = Some(batch.next_offset());
+        *self.source.next_offset = Some(batch.next_offset());
     }
 
     /// Prints an entry in an unknown format.
     fn unreadable(&mut self, error: DecodeError, size: usize, text: &mut Text<'_>) -> Result<(), Error> {
         if self.options.json {
             let error = Fault::from(error).shifted(self.position).to_string();
-            return print_json(text, &json!({ "batches": [{ "size": size, "error": error }], "trailing_bytes": 0 }));
+            return self
+                .print_json(text, json!({ "batches": [{ "size": size, "error": error }], "trailing_bytes": 0 }));
         }
         writeln!(text.out, "{}", table::unreadable(self.position, size, &error.kind.to_string()))?;
         Ok(())
     }
 
-    /// Reports the `rest` bytes after the last whole batch, and prints the summary.
-    fn end(mut self, rest: usize, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
-        if rest > 0 {
-            let what = format!("{} after the last batch, from byte {} on", count(rest, "byte", "bytes"), self.position);
-            if self.options.verify {
-                self.faults.add(|| what);
-            } else if self.faults.count() == 0 {
-                writeln!(notes, "kafka-view: note: {what}: an incomplete batch")?;
+    fn print_json(&self, text: &mut Text<'_>, mut json: Value) -> Result<(), Error> {
+        if let (Some(file), Value::Object(fields)) = (self.source.file, &mut json) {
+            fields.insert("file".to_owned(), file.into());
+        }
+        Ok(writeln!(text.out, "{}", safe(&json.to_string()))?)
+    }
+
+    /// Reports the bytes after the last whole batch.
+    fn tail(&mut self, tail: &Tail, text: &mut Text<'_>, notes: &mut dyn Write) -> io::Result<()> {
+        let file = self.source.file.map_or_else(String::new, |file| format!("{}: ", safe(file)));
+        let mut what =
+            format!("{} after the last batch, from byte {} on", count(tail.len, "byte", "bytes"), self.position);
+        match &tail.kind {
+            TailKind::Zeros => {
+                return writeln!(notes, "kafka-view: note: {file}{what}: all zero, as in a preallocated segment");
             }
+            TailKind::Cut { batch, real_size } => {
+                if !self.options.json {
+                    writeln!(text.out, "{}", table::cut(batch, self.position, tail.len))?;
+                }
+                if let Some(real) = real_size {
+                    self.batch_fault(&format!(
+                        "wrong length: {} bytes are declared, but the checksum matches {real}",
+                        batch.size
+                    ));
+                }
+                what += &format!(": an incomplete batch that declares {} bytes", batch.size);
+            }
+            TailKind::Other if self.options.verify => {}
+            TailKind::Other => what += ": an incomplete batch",
         }
-        if self.options.json && (rest > 0 || self.batches == 0) {
-            print_json(text, &json!({ "batches": [], "trailing_bytes": rest }))?;
+        if self.options.verify {
+            self.faults.add(|| what);
+        } else if self.faults.count() == 0 {
+            writeln!(notes, "kafka-view: note: {file}{what}")?;
         }
-        if self.position == 0 && rest == 0 && !self.options.json {
+        Ok(())
+    }
+
+    /// Reports the tail, and prints the summary.
+    fn end(mut self, tail: &Tail, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+        if tail.len > 0 {
+            self.tail(tail, text, notes)?;
+        }
+        if self.options.json && (tail.len > 0 || self.batches == 0) {
+            self.print_json(text, json!({ "batches": [], "trailing_bytes": tail.len }))?;
+        }
+        if self.position == 0 && tail.len == 0 && !self.options.json && self.source.file.is_none() {
             writeln!(notes, "kafka-view: note: the input is empty")?;
         }
         if self.options.verify && !self.options.json {
@@ -259,6 +329,7 @@ impl Printer {
 /// header.
 struct Row<'b> {
     batch: &'b RecordBatch<'b>,
+    file: Option<&'b str>,
     position: u64,
     /// The correct checksum.
     crc: u32,
@@ -303,14 +374,11 @@ impl Row<'_> {
         }
         if self.options.json {
             let error = fault.map_or_else(String::new, |fault| format!(",\"error\":{}", Value::from(fault)));
-            writeln!(text.out, "]{}}}],\"trailing_bytes\":0}}", safe(&error))?;
+            let file = self.file.map_or_else(String::new, |file| format!(",\"file\":{}", Value::from(file)));
+            writeln!(text.out, "]{}}}],\"trailing_bytes\":0{}}}", safe(&error), safe(&file))?;
         }
         Ok(())
     }
-}
-
-fn print_json(text: &mut Text<'_>, json: &Value) -> Result<(), Error> {
-    Ok(writeln!(text.out, "{}", safe(&json.to_string()))?)
 }
 
 /// The offsets of a batch's records.

@@ -20,7 +20,7 @@ pub struct Diff {
     /// The messages are bodies, without a header
     #[arg(long, requires = "api", conflicts_with = "unframed")]
     pub body: bool,
-    /// The messages are hex; spaces and line breaks are ignored
+    /// The messages are text: hex, a dump, a byte list, an escaped string or base64
     #[arg(long)]
     pub hex: bool,
     /// A file with one message, - for standard input, or an API and a version, such as Fetch:12

@@ -1,17 +1,16 @@
 //! Compares two messages field by field.
 
 use super::args::Diff;
-use crate::commands::explain::{self, Explain};
-use crate::error::{Error, Faults};
+use super::reader::Reader;
+use crate::commands::shared::Shared;
+use crate::error::Error;
 use crate::input;
 use crate::inspect::budget::Budget;
 use crate::inspect::changes::Change;
 use crate::inspect::payload::each_record;
-use crate::inspect::{Decoded, explain};
 use crate::names::{self, camel_case};
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::change::line;
-use crate::output::json::decode;
 use crate::output::text::Line;
 use crate::value::{count, number, safe};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -19,17 +18,23 @@ use kafka_view::Records;
 use kafka_view::messages::Message;
 use kafka_view::schema::FieldType;
 use serde_json::{Map, Value};
-use std::io::BufRead;
+use std::io::{BufRead, Write};
 
 /// The differences between the messages in two files.
-pub(super) fn compare_files(args: &Diff, stdin: &mut dyn BufRead) -> Result<Vec<Line>, Error> {
+pub(super) fn compare_files(
+    args: &Diff,
+    shared: &Shared,
+    stdin: &mut dyn BufRead,
+    notes: &mut dyn Write,
+) -> Result<Vec<Line>, Error> {
     input::check_standard_input([Some(&args.a), Some(&args.b)])?;
     if args.version.len() > 2 {
         return Err(Error::Usage("there are two messages, but more versions".to_owned()));
     }
     let version = |at: usize| args.version.get(at).or(args.version.last()).copied();
-    let a = read(args, &args.a, version(0), stdin)?;
-    let b = read(args, &args.b, version(1), stdin)?;
+    let mut reader = Reader::new(args, shared);
+    let a = reader.read(&args.a, version(0), stdin, notes)?;
+    let b = reader.read(&args.b, version(1), stdin, notes)?;
     let mut lines = Vec::new();
     let place = |message: Message| ComparedField { of: Some((message, 0)), ..ComparedField::new(0, message.name()) };
     for (at, (message, json)) in a.iter().enumerate() {
@@ -42,45 +47,6 @@ pub(super) fn compare_files(args: &Diff, stdin: &mut dyn BufRead) -> Result<Vec<
         }
     }
     Ok(lines)
-}
-
-/// The header and the body of a message.
-type Parts = Vec<(Message, Value)>;
-
-/// Reads the message in a file.
-fn read(args: &Diff, input: &str, version: Option<i16>, stdin: &mut dyn BufRead) -> Result<Parts, Error> {
-    let how = Explain {
-        request: args.request.clone(),
-        response: args.response.clone(),
-        version,
-        unframed: args.unframed,
-        body: args.body,
-        hex: args.hex,
-        strict: false,
-        json: false,
-        html: false,
-        input: input.to_owned(),
-    };
-    let bytes = input::read_bytes(input, args.hex, stdin)?;
-    let explained = explain(&bytes, 0, explain::what(&how)?, explain::starts_with(&how));
-    let input = input::name(input);
-    let mut faults = Faults::default();
-    explained.faults.iter().for_each(|fault| faults.add(|| format!("{input}: {}", fault.report(&bytes))));
-    faults.into_result()?;
-    if explained.end < bytes.len() {
-        let end = explained.end;
-        return Err(Error::input(format_args!("{input} has more than one message: the second begins at byte {end}")));
-    }
-    let part = |part: &Decoded| {
-        let decoded = decode(part.message, part.version, bytes.get(part.start..part.end)?).ok()?;
-        Some((part.message, decoded.json))
-    };
-    let mut parts: Parts = explained.parts.iter().filter_map(part).collect();
-    let trailing = explained.parts.last().and_then(|part| bytes.get(part.end..explained.end)).unwrap_or_default();
-    if let (Some((_, Value::Object(fields))), false) = (parts.last_mut(), trailing.is_empty()) {
-        fields.insert("trailing bytes".to_owned(), hex::encode(trailing).into());
-    }
-    Ok(parts)
 }
 
 /// A place in both messages.

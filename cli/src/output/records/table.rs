@@ -1,6 +1,7 @@
 //! Formats batches and records as lines of a table.
 
 use super::stored::Stored;
+use crate::inspect::cut::CutBatch;
 use crate::output::batch_json::control_type;
 use crate::value::{blob, quoted, time};
 use kafka_view::compression::Codec;
@@ -57,12 +58,33 @@ pub(super) fn unreadable(position: u64, size: usize, error: &str) -> String {
 
 /// A batch. `crc` is the correct checksum, and `first` the first record if it was read.
 pub(super) fn batch(batch: &RecordBatch<'_>, position: u64, crc: u32, first: Option<&Record<'_>>) -> String {
+    columns(batch, position, crc, first).line()
+}
+
+/// A batch of which only `len` bytes are there.
+pub(super) fn cut(batch: &CutBatch, position: u64, len: usize) -> String {
+    let mut columns = match batch.header() {
+        Some(header) => columns(&header, position, header.crc(), None),
+        None => Columns {
+            position: position.to_string(),
+            offsets: format!("{}{}", batch.offset, if batch.magic == 2 { ".." } else { "" }),
+            magic: batch.magic.to_string(),
+            ..Columns::default()
+        },
+    };
+    columns.size = batch.size.to_string();
+    let separator = if columns.notes.is_empty() { "" } else { ", " };
+    columns.notes = format!("TRUNCATED after {len} bytes{separator}{}", columns.notes);
+    columns.line()
+}
+
+fn columns(batch: &RecordBatch<'_>, position: u64, crc: u32, first: Option<&Record<'_>>) -> Columns<String> {
     let first_offset = first.filter(|_| batch.magic() < 2).map_or(batch.base_offset(), |record| record.offset);
     let offsets = match (first_offset, batch.last_offset()) {
         (first, last) if first == last => first.to_string(),
         (first, last) => format!("{first}..{last}"),
     };
-    let columns = Columns {
+    Columns {
         position: position.to_string(),
         offsets,
         records: match (batch.records_count(), batch.codec()) {
@@ -78,8 +100,7 @@ pub(super) fn batch(batch: &RecordBatch<'_>, position: u64, crc: u32, first: Opt
         },
         time: time(batch.max_timestamp()).unwrap_or_default(),
         notes: notes(batch, crc, first).join(", "),
-    };
-    columns.line()
+    }
 }
 
 fn notes(batch: &RecordBatch<'_>, crc: u32, first: Option<&Record<'_>>) -> Vec<String> {

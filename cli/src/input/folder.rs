@@ -1,0 +1,64 @@
+//! Lists and classifies the files in the folder of a partition.
+
+use super::files::cannot_read;
+use crate::error::Error;
+use std::io;
+use std::path::Path;
+
+/// A kind of file that a broker keeps for a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    /// A log segment, or a snapshot of the metadata log.
+    Batches,
+    Index(IndexKind),
+    /// A text file, such as `partition.metadata`.
+    Text,
+}
+
+/// A file that describes a segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum IndexKind {
+    Offsets,
+    Times,
+    Transactions,
+    Producers,
+}
+
+/// Classifies a file by its name, as Kafka does.
+pub(crate) fn kind(path: &str) -> Option<Kind> {
+    let name = Path::new(path).file_name()?.to_str()?;
+    if matches!(name, "leader-epoch-checkpoint" | "partition.metadata" | "quorum-state") {
+        return Some(Kind::Text);
+    }
+    // Retention and compaction add a suffix while they work.
+    let name = [".deleted", ".cleaned", ".swap", ".part"].iter().find_map(|it| name.strip_suffix(it)).unwrap_or(name);
+    Some(match name.rsplit_once('.')?.1 {
+        "log" | "checkpoint" => Kind::Batches,
+        "index" => Kind::Index(IndexKind::Offsets),
+        "timeindex" => Kind::Index(IndexKind::Times),
+        "txnindex" => Kind::Index(IndexKind::Transactions),
+        "snapshot" => Kind::Index(IndexKind::Producers),
+        _ => return None,
+    })
+}
+
+/// The offset that a file's name begins with.
+pub(crate) fn base_offset(path: &str) -> Option<i64> {
+    Path::new(path).file_name()?.to_str()?.split(['.', '-', ' ']).next()?.parse().ok()
+}
+
+/// Returns the segments and indexes in a folder, in the order of their offsets.
+pub(crate) fn list(folder: &str) -> Result<Vec<String>, Error> {
+    let entries = std::fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let paths = entries.map_err(|error| cannot_read(folder, &error))?.into_iter().map(|entry| entry.path());
+    let mut files: Vec<_> =
+        paths.filter(|path| !path.is_dir()).map(|path| path.to_string_lossy().into_owned()).collect();
+    files.retain(|file| kind(file).is_some() && base_offset(file).is_some());
+    files.sort_by_cached_key(|file| (base_offset(file), kind(file), file.clone()));
+    if files.is_empty() {
+        return Err(Error::input(format_args!(
+            "{folder} has no log segments: name the folder of a partition, such as orders-0"
+        )));
+    }
+    Ok(files)
+}

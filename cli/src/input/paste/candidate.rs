@@ -1,0 +1,40 @@
+//! One reading of a text.
+
+use crate::input::reading::Form;
+
+/// The result of a parser: no readings if the text has another form, and an error if it has this form but is damaged.
+pub(super) type Parsed = Result<Vec<Candidate>, String>;
+
+/// The remark for a text that its printer has shortened.
+pub(super) const TRUNCATED: &str = "the text is truncated, so bytes are missing at the end";
+
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    pub(super) form: Form,
+    pub(super) bytes: Vec<u8>,
+    /// The offsets in `bytes` at which a second, third or later dump begins.
+    pub(super) splits: Vec<usize>,
+    /// Whether such a text usually means this. It decides if the content does not.
+    pub(super) is_usual: bool,
+    /// What was assumed or ignored.
+    pub(super) remarks: Vec<String>,
+}
+
+impl Candidate {
+    pub(super) fn new(form: Form, bytes: Vec<u8>) -> Self {
+        Candidate { form, bytes, splits: Vec::new(), is_usual: false, remarks: Vec::new() }
+    }
+
+    pub(super) fn usual(self, is_usual: bool) -> Self {
+        Candidate { is_usual, ..self }
+    }
+
+    pub(super) fn remark(self, remark: impl Into<String>) -> Self {
+        self.remark_if(true, remark)
+    }
+
+    pub(super) fn remark_if(mut self, applies: bool, remark: impl Into<String>) -> Self {
+        self.remarks.extend(applies.then(|| remark.into()));
+        self
+    }
+}

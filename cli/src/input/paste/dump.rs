@@ -1,0 +1,285 @@
+//! Reads dumps: rows with an offset, bytes or words, and perhaps a text column.
+//!
+//! The offsets must agree with the number of bytes, which reveals lost lines. The text column reveals the byte order.
+
+mod row;
+
+use super::candidate::{Candidate, Parsed};
+use super::digits::is_hex;
+use crate::input::reading::Form;
+use crate::value::count;
+use row::{Row, TextColumn};
+
+/// The most bytes that the repeat marks of a text may stand for.
+const MAX_REPEATED: usize = 16 << 20;
+
+enum Line<'a> {
+    Row(Row<'a>),
+    /// `*`: the previous row repeats up to the next offset.
+    Repeat,
+    /// The offset after the last byte.
+    End(&'a str),
+    /// A heading or a line of a log.
+    Text(&'a str),
+    /// Bytes that do not form a row.
+    Damaged,
+}
+
+/// Reads the dumps in a text.
+pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
+    let lines = lines(text);
+    let mut rows = lines.iter().filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None });
+    let is_od = text.trim_start().starts_with("0000000 ");
+    let unsupported = || "this output of od or hexdump is damaged or not in hex or octal: use od -t x1".to_owned();
+    let Some(first) = rows.next() else { return if is_od { Err(unsupported()) } else { Ok(Vec::new()) } };
+    let is_zero = first.offset.bytes().all(|digit| digit == b'0');
+    let has_more = rows.next().is_some();
+    // Hex that is grouped by field may look like a row, too.
+    let is_evident = is_od
+        || forced.is_some()
+        || (first.is_marked && (first.prefix == 0 || is_zero))
+        || (first.offset.ends_with('0')
+            && first.is_set_apart
+            && first.width() == 2
+            && (is_zero || first.digits() == 32))
+        || (first.offset.ends_with('0') && has_more && first.digits() == 32);
+
+    // Wireshark's "Follow TCP Stream" indents what the server sends.
+    if is_evident
+        && ["00000000  ", "    00000000  "].iter().all(|start| text.lines().any(|line| line.starts_with(start)))
+    {
+        return Err("the indented lines of the dump are the other direction: keep one".to_owned());
+    }
+
+    let (mut found, mut errors) = (Vec::new(), Vec::new());
+    for form in forced.map_or_else(|| forms(first), |form| vec![form]) {
+        let read = |radix| Assembly::new(form, radix).read(&lines);
+        // Old versions of librdkafka print decimal offsets.
+        match if form == Form::Od {
+            read(8)
+        } else {
+            read(16).or_else(|error| read(10).map_err(|other| error.or_later(other)))
+        } {
+            Ok(assembly) => found.push(assembly),
+            Err(error) => errors.push(error),
+        }
+    }
+    let Some(fewest) = found.iter().map(|it| it.differing.len()).min() else {
+        let error = errors.into_iter().reduce(Damage::or_later).filter(|_| is_evident);
+        return error.map_or(Ok(Vec::new()), |it| Err(format!("line {} of the dump: {}", it.line, it.cause)));
+    };
+    found.retain(|it| it.differing.len() == fewest);
+    // Only od and hexdump swap pairs of bytes without being asked.
+    if !first.is_from_od() && first.width() <= 4 {
+        found.truncate(1);
+    }
+    let is_certain = is_evident || has_more || found.iter().any(|it| it.has_text == Some(true) || it.has_ended);
+    if !is_certain && !is_zero {
+        return Ok(Vec::new());
+    }
+    let is_usual = is_certain && found.len() == 1;
+    Ok(found.into_iter().map(|it| it.into_candidate().usual(is_usual)).collect())
+}
+
+/// The forms that a dump with this first row may have.
+fn forms(first: &Row<'_>) -> Vec<Form> {
+    let has_words = first.width() > 3;
+    let is_od = first.is_from_od();
+    let forms = [
+        (Form::Dump, !(is_od && has_words)),
+        (Form::Words, has_words && first.width() <= 16),
+        (Form::Od, is_od && first.offset.len() == 7),
+    ];
+    forms.into_iter().filter_map(|(form, is_possible)| is_possible.then_some(form)).collect()
+}
+
+/// Classifies and numbers the lines that are not empty.
+fn lines(text: &str) -> Vec<(usize, Line<'_>)> {
+    let (mut prefix, mut offset_len) = (0, 0);
+    let mut classify = |line| {
+        if let Some(row) = Row::parse(line, prefix) {
+            (prefix, offset_len) = (row.prefix, row.offset.len());
+            return Line::Row(row);
+        }
+        let mut words = line.split_whitespace().skip(prefix);
+        match (words.next(), words.next()) {
+            (Some("*" | "•"), None) => Line::Repeat,
+            (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),
+            (Some(word), Some(_)) if is_offset(word, offset_len) => Line::Damaged,
+            _ if has_bytes(line) => Line::Damaged,
+            _ => Line::Text(line),
+        }
+    };
+    (1..)
+        .zip(text.lines())
+        .filter(|(_, line)| !line.trim().is_empty())
+        .map(|(number, line)| (number, classify(line)))
+        .collect()
+}
+
+fn is_offset(word: &str, len: usize) -> bool {
+    let digits = word.trim_matches([':', '|']).trim_start_matches("0x");
+    is_hex(digits) && (digits.len() == len || (digits.starts_with("0000") && digits != word))
+}
+
+/// Whether a line has bytes in hex, other than the numbers of the columns.
+fn has_bytes(line: &str) -> bool {
+    let words: Vec<_> = line.split_whitespace().collect();
+    let numbers = words.iter().filter_map(|word| u8::from_str_radix(word, 16).ok());
+    let is_cell = |word: &&str| is_hex(word) && matches!(word.len(), 2 | 4);
+    (words.iter().all(|word| is_hex(word)) || words.windows(4).any(|run| run.iter().all(is_cell))) && !numbers.eq(0..16)
+}
+
+struct Damage {
+    line: usize,
+    cause: String,
+}
+
+impl Damage {
+    /// Of two readings that fail, the one that gets further is more likely right.
+    fn or_later(self, other: Damage) -> Damage {
+        if other.line > self.line { other } else { self }
+    }
+}
+
+/// Joins rows under one assumption about offsets and byte order.
+struct Assembly {
+    result: Candidate,
+    radix: u32,
+    /// The offset that the next row should have. `None` before the first.
+    next: Option<u64>,
+    last_row: Vec<u8>,
+    /// The number of digits in a cell of the last row.
+    width: usize,
+    has_text: Option<bool>,
+    is_repeating: bool,
+    has_ended: bool,
+    repeated: usize,
+    ignored: usize,
+    /// The lines whose text column does not show their bytes.
+    differing: Vec<usize>,
+    /// Netty's heading for the dumps so far.
+    direction: Option<&'static str>,
+}
+
+impl Assembly {
+    fn new(form: Form, radix: u32) -> Self {
+        Assembly {
+            result: Candidate::new(form, Vec::new()),
+            radix,
+            next: None,
+            last_row: Vec::new(),
+            width: 0,
+            has_text: None,
+            is_repeating: false,
+            has_ended: false,
+            repeated: 0,
+            ignored: 0,
+            differing: Vec::new(),
+            direction: None,
+        }
+    }
+
+    fn read(mut self, lines: &[(usize, Line<'_>)]) -> Result<Self, Damage> {
+        for (number, line) in lines {
+            let added = match line {
+                Line::Row(row) => self.row(row, *number),
+                Line::End(offset) => self.end(offset),
+                Line::Text(text) => self.text(text),
+                Line::Damaged => Err("expected an offset and bytes".to_owned()),
+                Line::Repeat => {
+                    self.is_repeating = true;
+                    Ok(())
+                }
+            };
+            added.map_err(|cause| Damage { line: *number, cause })?;
+        }
+        match lines.last().filter(|_| self.is_repeating) {
+            Some(&(line, _)) => Err(Damage { line, cause: "no offset follows the repeat mark".to_owned() }),
+            None => Ok(self),
+        }
+    }
+
+    fn row(&mut self, row: &Row<'_>, number: usize) -> Result<(), String> {
+        let offset = self.offset(row.offset)?;
+        match self.next {
+            None if offset > 0 => self.result.remarks.push(format!("the dump begins at offset {}", row.offset)),
+            None => {}
+            Some(_) if offset == 0 && !self.is_repeating => self.result.splits.push(self.result.bytes.len()),
+            Some(_) => self.advance_to(offset)?,
+        }
+        let (bytes, text) = row
+            .bytes(self.result.form != Form::Dump, self.has_text)
+            .ok_or("it has something other than bytes and their text")?;
+        // The text column of a row of spaces is blank.
+        if text != TextColumn::Absent || bytes.iter().any(|&byte| byte != b' ') {
+            self.has_text.get_or_insert(text != TextColumn::Absent);
+        }
+        self.differing.extend((text == TextColumn::Differs).then_some(number));
+        self.result.bytes.extend(&bytes);
+        self.next = Some(offset.saturating_add(bytes.len() as u64));
+        (self.last_row, self.width) = (bytes, row.width());
+        Ok(())
+    }
+
+    fn end(&mut self, offset: &str) -> Result<(), String> {
+        let offset = self.offset(offset)?;
+        self.has_ended = true;
+        // The last word is padded with zeros.
+        let padding = self.next.and_then(|next| usize::try_from(next.checked_sub(offset)?).ok());
+        let zeros = self.last_row.iter().rev().take_while(|&&byte| byte == 0).count();
+        match padding.filter(|&padding| padding < self.width / 2 && padding <= zeros) {
+            Some(padding) => self.result.bytes.truncate(self.result.bytes.len() - padding),
+            None => self.advance_to(offset)?,
+        }
+        self.next = Some(offset);
+        self.last_row.clear();
+        Ok(())
+    }
+
+    fn text(&mut self, text: &str) -> Result<(), String> {
+        self.ignored += 1;
+        match ["READ: ", "WRITE: "].into_iter().find(|heading| text.contains(heading)) {
+            Some(heading) if *self.direction.get_or_insert(heading) != heading => {
+                Err("the other direction begins here: keep READ or WRITE".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn offset(&self, digits: &str) -> Result<u64, String> {
+        u64::from_str_radix(digits, self.radix).map_err(|_| format!("{digits} is not an offset"))
+    }
+
+    /// Checks an offset, and fills the gap before it if there is a repeat mark.
+    fn advance_to(&mut self, offset: u64) -> Result<(), String> {
+        let gap = offset.checked_sub(self.next.unwrap_or(0)).ok_or("its offset lies within the lines before it")?;
+        let gap = usize::try_from(gap).unwrap_or(usize::MAX);
+        if !std::mem::take(&mut self.is_repeating) {
+            return if gap == 0 {
+                Ok(())
+            } else {
+                Err(format!("{} missing before it", count(gap, "byte is", "bytes are")))
+            };
+        }
+        self.repeated = self.repeated.saturating_add(gap);
+        if self.repeated > MAX_REPEATED {
+            return Err(format!("repeat marks stand for more than the limit of {} MiB", MAX_REPEATED >> 20));
+        }
+        if gap.checked_rem(self.last_row.len()) != Some(0) {
+            return Err("the repeat mark before it does not stand for whole rows".to_owned());
+        }
+        self.result.bytes.extend(self.last_row.repeat(gap / self.last_row.len()));
+        Ok(())
+    }
+
+    fn into_candidate(self) -> Candidate {
+        let mut result = self.result;
+        if let Some(line) = self.differing.first() {
+            result = result.remark(format!("the text column in line {line} does not match the bytes"));
+        }
+        result
+            .remark_if(self.repeated > 0, format!("repeat marks stand for {} bytes", self.repeated))
+            .remark_if(self.ignored > 0, format!("ignored {} without bytes", count(self.ignored, "line", "lines")))
+    }
+}

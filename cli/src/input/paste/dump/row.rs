@@ -1,0 +1,144 @@
+//! Splits a line of a dump into its offset, its cells and its text column.
+
+use crate::input::paste::digits::is_hex;
+
+/// The most cells in a row: the limit of `xxd -c`.
+const MAX_CELLS: usize = 256;
+/// The most words that a logger may put before the offset.
+const MAX_PREFIX: usize = 16;
+
+/// A line with an offset and at least one cell. A cell is a byte or a word.
+pub(super) struct Row<'a> {
+    /// The number of words before the offset.
+    pub(super) prefix: usize,
+    pub(super) offset: &'a str,
+    /// Whether punctuation marks the offset, as in `0010:` or `|0010|`.
+    pub(super) is_marked: bool,
+    /// Whether punctuation or more than one space follows the offset.
+    pub(super) is_set_apart: bool,
+    /// The digits of each word that looks like a cell, and the rest of the line. The last ones may be the text column.
+    cells: Vec<(&'a str, &'a str)>,
+}
+
+/// What follows the cells of a row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TextColumn {
+    Absent,
+    Matches,
+    Differs,
+}
+
+impl<'a> Row<'a> {
+    /// `prefix` is that of the previous row. Any other prefix needs a long row as evidence.
+    pub(super) fn parse(line: &'a str, prefix: usize) -> Option<Self> {
+        let mut rest = line;
+        for skipped in 0..=MAX_PREFIX {
+            let is_likely = |row: &Row<'_>| skipped == prefix || (row.cells.len() >= 4 && row.offset.len() >= 4);
+            if let Some(row) = Row::at(rest, skipped).filter(is_likely) {
+                return Some(row);
+            }
+            rest = rest.trim_start().split_once(char::is_whitespace)?.1;
+            // A logger's prefix has more than hex digits.
+            if skipped == 0 && line.split_whitespace().take(2).all(|word| is_hex(word.trim_start_matches("0x"))) {
+                return None;
+            }
+        }
+        None
+    }
+
+    fn at(text: &'a str, prefix: usize) -> Option<Self> {
+        let (offset, after) = digits(text.trim_start_matches([' ', '\t', '|', '[']))?;
+        // gdb names the address: `0x4010 <buffer+8>:`.
+        let symbol = after.strip_prefix(" <").and_then(|symbol| symbol.split_once('>'));
+        let after = symbol.map_or(after, |(_, after)| after);
+        let mut rest = after.trim_start_matches([' ', '\t', ':', '|', ']', '-']);
+        let gap = after.strip_suffix(rest).filter(|gap| gap.ends_with([' ', '\t']))?;
+        let mut cells: Vec<(&str, &str)> = Vec::new();
+        while let Some((cell, after)) = digits(rest).filter(|_| cells.len() < MAX_CELLS) {
+            let width = cells.first().map_or(cell.len(), |(first, _)| first.len());
+            // OpenSSL puts a hyphen in the middle of a row.
+            let ends =
+                after.is_empty() || after.starts_with([' ', '\t', '|']) || (cells.len() == 7 && after.starts_with('-'));
+            if !ends || cell.len() > width || (cell.len() % 2 == 1 && (cell.len(), width) != (3, 3)) {
+                break;
+            }
+            cells.push((cell, after));
+            if cell.len() < width {
+                break;
+            }
+            rest = after.strip_prefix('-').unwrap_or(after).trim_start();
+        }
+        let row = Row { prefix, offset, is_marked: !gap.trim().is_empty(), is_set_apart: gap != " ", cells };
+        let is_offset = gap.contains(':') || (offset.len() >= 4 && (row.is_set_apart || offset.len() > row.width()));
+        (is_offset && offset.len() <= 16 && row.width() > 0).then_some(row)
+    }
+
+    /// The number of digits in a cell.
+    pub(super) fn width(&self) -> usize {
+        self.cells.first().map_or(0, |(cell, _)| cell.len())
+    }
+
+    /// The number of digits in all cells.
+    pub(super) fn digits(&self) -> usize {
+        self.cells.iter().map(|(cell, _)| cell.len()).sum()
+    }
+
+    /// Whether it has the offset of od, or of hexdump without `-C`. Both print words in the machine's byte order.
+    pub(super) fn is_from_od(&self) -> bool {
+        !self.is_marked && matches!(self.offset.len(), 6 | 7)
+    }
+
+    /// Returns the bytes, or `None` if something other than a text column follows them. `has_text` says whether the
+    /// previous row has such a column.
+    pub(super) fn bytes(&self, is_little_endian: bool, has_text: Option<bool>) -> Option<(Vec<u8>, TextColumn)> {
+        let (mut bytes, mut letters, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+        for (cell, after) in &self.cells {
+            let Some(mut cell) = self.decode(cell) else { break };
+            if is_little_endian {
+                cell.reverse();
+            }
+            // Tools differ in how they show other characters, and Markdown drops some.
+            letters.extend(cell.iter().copied().filter(u8::is_ascii_alphanumeric));
+            bytes.extend(cell);
+            ends.push((bytes.len(), letters.len(), after.trim_end()));
+        }
+        let &(_, _, last) = ends.last()?;
+        let is_apart = |text: &str| text.starts_with("  ") || text.starts_with(['\t', '|']) || text.starts_with(" |");
+        // A text column may look like more cells, so find the place where it spells the cells before it.
+        let spelled = ends.iter().rev().find(|&&(len, count, text)| {
+            let may_be_text = has_text.unwrap_or(is_apart(text) || !last.is_empty());
+            let shown = text.bytes().filter(u8::is_ascii_alphanumeric);
+            may_be_text && !text.is_empty() && fits_column(text, len) && shown.eq(letters.iter().copied().take(count))
+        });
+        match spelled {
+            Some(&(len, ..)) => {
+                bytes.truncate(len);
+                Some((bytes, TextColumn::Matches))
+            }
+            None if last.is_empty() => Some((bytes, TextColumn::Absent)),
+            None => {
+                let is_text = has_text != Some(false) && is_apart(last) && fits_column(last, bytes.len());
+                is_text.then_some((bytes, TextColumn::Differs))
+            }
+        }
+    }
+
+    fn decode(&self, cell: &str) -> Option<Vec<u8>> {
+        match cell.len() {
+            3 if self.is_from_od() => Some(vec![u8::from_str_radix(cell, 8).ok()?]),
+            6 if self.is_from_od() => Some(u16::from_str_radix(cell, 8).ok()?.to_be_bytes().to_vec()),
+            _ => hex::decode(cell).ok(),
+        }
+    }
+}
+
+/// Whether a text has room in the column for `len` bytes, with two delimiters.
+fn fits_column(text: &str, len: usize) -> bool {
+    text.len() <= 8 * MAX_CELLS && text.chars().filter(|c| !c.is_whitespace()).count() <= len + 2
+}
+
+/// Splits off a number in hex, with or without `0x`.
+fn digits(text: &str) -> Option<(&str, &str)> {
+    let text = text.strip_prefix("0x").unwrap_or(text);
+    Some(text.split_at(text.bytes().take_while(u8::is_ascii_hexdigit).count())).filter(|(digits, _)| !digits.is_empty())
+}

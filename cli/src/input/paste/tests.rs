@@ -1,0 +1,137 @@
+use super::*;
+
+/// Reads a text without help from its content.
+fn read(text: &str, form: Form) -> Result<Pasted, String> {
+    parse(text.as_bytes(), Reading { form: Some(form), is_response: false, fits: &|_| false })
+}
+
+#[test]
+fn notations() {
+    let texts = [
+        "00001bc861 62",
+        "0000\n1bc\n86162",
+        "00:00:1b:c8:\n  61:62",
+        "00-00-1B-C8-61-62",
+        "%00%00%1b%c8%61%62",
+        "0x00001bc86162",
+        "0x000x000x1b0xc80x610x62",
+        r"\x00001bc86162",
+        "00h 00h 1Bh C8h 61h 62h",
+        "0 0 1b c8 61 62",
+        "00 00 // 12 34\n1b c8 # [1, 2, 3, 4]\n61 /* 7\n8 */ 62 -- add",
+        "00 00 | 1b c8 ; size\n61 62 <- id",
+        "[]byte{0x0, 0, 27, 0xc8, 'a', 'b'}",
+        "new byte[] {0, 0, 27, (byte) 0xc8, 97, 98};",
+        "vec![0u8, 0, 27, 200, 97, 98]",
+        "char packet[6] = { /* 1 */\n0x00, 0x00, 0x1b, 0xc8, /* .... */\n0x61, 0x62 };",
+        "<<0,0,27,200,97,98>>",
+        "[0, 0, 1b, c8, 61, 62]",
+        "Array(0, 0, 27, -56, 97, 98)",
+        r#"{"type":"Buffer","data":[0,0,27,200,97,98]}"#,
+        "[2026-01-02 03:04:05,678] [10.0.0.1] [7] can't read #3 tcp://a [0 0 27 200 97 98] (6 bytes)",
+        "12:30:45 DEBUG sent: 00 00 1b c8 61 62",
+        "data=AAAbyGFi",
+        r#"{"data": "AAAbyGFi"}"#,
+        "'00001bc86162'",
+        r"can't decode 'x': bytearray(b'\x00\x00\x1b\xc8ab')",
+        r#""\x00\x00\e\xC8ab""#,
+        r"\x00\x00\x1b\xc8ab",
+        "(b'\\x00\\x00\\x1b\\xc8'\n b'ab')",
+        r#"{"log": "got b'\\x00\\x00\\x1b\\xc8ab'"}"#,
+        "write(3, \"\\0\\0\\33\\310ab\", 6) = 4\nwrite(3, \"ab\", 2) = 2",
+        "```text\n$ xxd a\n00000000: 0000 1bc8 6162 ....ab\n```",
+        "> 00\u{a0}00 1b\u{200b}\n> c8 61 62",
+        "`00001bc86162`",
+        "b‘\\x00\\x00\\x1b\\xc8ab’",
+        "[0, 0, 27, −56, 97, 98]",
+        "&lt;Buffer 00 00 1b c8 61 62&gt;",
+        "\x1b[1m0000\x1b[0m1bc86162",
+        "0000   00 00 1b c8 61 62",
+        "0000 00 00 1b c8 ....\n0004 61 62 ab",
+        "app | 0000: 00 00 1b c8\napp | 0004: 61 62",
+        "READ: 6B\n+--+\n|  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |\n|00000000| 00 00 1b c8 61 62 |....ab  |\n+--+",
+    ];
+    let results = texts.map(|text| (text, read(text, Form::Text).map(|it| hex::encode(it.bytes))));
+    let wrong: Vec<_> = results.iter().filter(|(_, bytes)| bytes.as_deref() != Ok("00001bc86162")).collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn refusals_name_the_cause() {
+    let cases = [
+        ("0000001g", "'g' at byte 7"),
+        ("00 01 2 03", "odd"),
+        ("12:30:45 00 01", "':' at byte 2"),
+        ("[0, 1, 2, 3, 256]", "element 5"),
+        ("[0, 1, 2, 3, ..., 9]", "element 5"),
+        ("[0, 1, 2, 3] [4, 5, 6, 7]", "several byte lists"),
+        ("0000  00 01\n0004  02 03", "line 2 of the dump: 2 bytes are missing"),
+        ("0000: 00 01\n0002: 0g 03", "line 2"),
+        ("0000: 0g 01\n0002: 02 03", "line 1"),
+        ("0000: 00 01\n0002: 02 0g", "line 2"),
+        ("0000: 00 01\n*", "no offset follows"),
+        ("00000000: 00 01\n*\nfffffff0: 00", "limit of 16 MiB"),
+        ("00 01\n*\n02", "od -v"),
+        ("0000000   0   0  27\n0000003", "od -t x1"),
+        ("READ: 1B\n|0000| 00 |.|\nWRITE: 1B\n|0000| 01 |.|", "other direction"),
+        ("00000000  00 01   ..\n    00000000  02 03   ..", "other direction"),
+        ("write(3, \"\\0\", 1) = 1\nread(3, \"\\1\", 1) = 1", "several escaped strings"),
+        ("read(3, \"\\0\"..., 9) = 9\nread(3, \"\\1\", 1) = 1", "strace -s"),
+        (r"b'\x00\x0'", "invalid escape at byte 1"),
+        (r#""\u0000\ufffd""#, "was lost"),
+        ("\0\0\0\x01", "binary"),
+    ];
+    let results = cases.map(|(text, cause)| (text, cause, read(text, Form::Text)));
+    let wrong: Vec<_> =
+        results.iter().filter(|(_, cause, it)| !it.as_ref().is_err_and(|it| it.contains(cause))).collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn both_readings_are_named_and_can_be_chosen() {
+    for (text, readings) in [
+        ("0 0 27", [(Form::Decimal, "00001b"), (Form::HexList, "000027")]),
+        ("[0, 27]", [(Form::Decimal, "001b"), (Form::HexList, "0027")]),
+        ("000 033", [(Form::Decimal, "0021"), (Form::Octal, "001b")]),
+        ("AAAb", [(Form::Hex, "aaab"), (Form::Base64, "00001b")]),
+        ("0000 00 1b", [(Form::Hex, "0000001b"), (Form::Dump, "001b")]),
+        ("0x4010: 0x1b000000", [(Form::Dump, "1b000000"), (Form::Words, "0000001b")]),
+        (r#"b"\012""#, [(Form::String, "0a"), (Form::RustString, "003132")]),
+        (r#""\u0000\u00c8""#, [(Form::String, "00c388"), (Form::Latin1, "00c8")]),
+    ] {
+        let said = read(text, Form::Text).map_or_else(|error| error, |it| it.notes.concat());
+        for (form, bytes) in readings {
+            assert!(said.contains(&form.describe()), "{text}: {said}");
+            assert_eq!(hex::encode(read(text, form).unwrap().bytes), bytes, "{text}");
+            let reading = Reading { fits: &|found| hex::encode(found) == bytes, ..Reading::frames(None) };
+            assert_eq!(parse(text.as_bytes(), reading).unwrap().form, form, "{text}");
+        }
+    }
+}
+
+#[test]
+fn losses_are_reported() {
+    for (text, note) in [
+        ("<Buffer 00 01 ... 7 more bytes>", "truncated"),
+        ("sent [0, 1, 2, 3,", "truncated"),
+        ("read(3, \"\\0\\1\"..., 9) = 9", "truncated"),
+        ("0010: 00 01", "begins at offset 0010"),
+        ("0000: 61 62  xx", "does not match"),
+    ] {
+        assert!(read(text, Form::Text).unwrap().notes.concat().contains(note), "{text}");
+    }
+}
+
+#[test]
+fn packets_yield_one_direction_without_retransmissions() {
+    let dump = |(from, to, sequence, payload): (u16, u16, u32, &str)| {
+        let mut bytes = Vec::new();
+        let ip = etherparse::PacketBuilder::ethernet2([1; 6], [2; 6]).ipv6([1; 16], [1; 16], 9);
+        ip.tcp(from, to, sequence, 9).write(&mut bytes, payload.as_bytes()).unwrap();
+        format!("0000: {}\n", hex::encode(bytes))
+    };
+    let text = [(9092, 40000, 7, "z"), (40000, 9092, u32::MAX, "ab"), (40000, 9092, 0, "bc")].map(dump).concat();
+    assert_eq!(read(&text, Form::Text).unwrap().bytes, b"abc");
+    assert_eq!(parse(text.as_bytes(), Reading { is_response: true, ..Reading::frames(None) }).unwrap().bytes, b"z");
+    assert!(read(&(text + &dump((40000, 9092, 3, "e"))), Form::Text).unwrap_err().contains("missing"));
+}

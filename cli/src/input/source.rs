@@ -1,0 +1,65 @@
+//! Reads the bytes or the JSON of an input. Every subcommand that takes text comes through here.
+
+use super::files::{name, read};
+use super::reading::{Form, Reading};
+use super::{paste, unicode};
+use crate::error::Error;
+use crate::value::safe;
+use serde_json::Value;
+use std::io::{Read, Write};
+
+/// Reads a file, or standard input for `-`, as binary or as text. `notes` gets the form that was recognized.
+pub(crate) fn read_bytes(
+    input: &str,
+    reading: Reading<'_>,
+    stdin: &mut dyn Read,
+    notes: &mut dyn Write,
+) -> Result<Vec<u8>, Error> {
+    to_bytes(input, read(input, stdin)?, reading, notes)
+}
+
+/// Like [`read_bytes`], for content that has been read.
+pub(crate) fn to_bytes(
+    input: &str,
+    content: Vec<u8>,
+    reading: Reading<'_>,
+    notes: &mut dyn Write,
+) -> Result<Vec<u8>, Error> {
+    let place = if input == "-" { String::new() } else { format!("{}: ", safe(input)) };
+    match reading.form {
+        None if unicode::is_text(&content) && !(reading.fits)(&content) => match paste::parse(&content, reading) {
+            // The byte grid of such a text would show its secrets.
+            Ok(pasted) if pasted.bytes.len() > 1 => Err(Error::input(format_args!(
+                "{} is text that looks like {}: add --hex, or --from binary to read it as it is",
+                name(input),
+                pasted.form.describe()
+            ))),
+            _ => {
+                writeln!(notes, "kafka-view: note: {place}the input looks like text; --hex reads bytes from text")?;
+                Ok(content)
+            }
+        },
+        None | Some(Form::Binary) => Ok(content),
+        Some(_) => {
+            let pasted =
+                paste::parse(&content, reading).map_err(|error| Error::input(format_args!("{place}{error}")))?;
+            pasted.notes.iter().try_for_each(|note| writeln!(notes, "kafka-view: note: {place}{note}"))?;
+            Ok(pasted.bytes)
+        }
+    }
+}
+
+/// Reads JSON. What a web page or a chat has done to it is undone only if it is invalid otherwise.
+pub(crate) fn read_json(input: &str, stdin: &mut dyn Read, notes: &mut dyn Write) -> Result<Value, Error> {
+    let invalid = |error| Error::input(format_args!("invalid JSON: {error}"));
+    let text = unicode::utf8(&read(input, stdin)?);
+    serde_json::from_slice(&text).or_else(|error| {
+        let text = std::str::from_utf8(&text).map_err(|_| invalid(error))?;
+        let json = serde_json::from_str(&unicode::plain_json(&unicode::without_markup(text))).map_err(invalid)?;
+        writeln!(
+            notes,
+            "kafka-view: note: read JSON after removing markup or typographic characters outside its strings"
+        )?;
+        Ok(json)
+    })
+}

@@ -1,0 +1,147 @@
+//! Masks credentials.
+//!
+//! A [`Mask`] overwrites them with `*` in a copy of the bytes, before anything is decoded for output. Trees, byte grids,
+//! web pages, JSON and the excerpts in errors all derive from that copy. Lengths and offsets do not change.
+
+mod rules;
+mod scan;
+
+use super::message::{StartsWith, What};
+use kafka_view::ApiKey;
+use kafka_view::frame::{self, FrameKind};
+use kafka_view::messages::{Message, header::RequestHeaderView};
+use kafka_view::records::Record;
+use kafka_view::storage::Topic;
+use scan::{Found, STAR};
+use std::borrow::Cow;
+use std::cell::Cell;
+use std::io::{self, Write};
+
+/// What the command line says about secrets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Secrets {
+    /// Mask them in output for people, and warn about them in JSON.
+    #[default]
+    Auto,
+    /// `--show-secrets`
+    Show,
+    /// `--redact`
+    Redact,
+}
+
+/// Masks the secrets in one output. The default is for people.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Mask {
+    action: Action,
+    has_found: Cell<bool>,
+    has_reported: Cell<bool>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Action {
+    #[default]
+    Overwrite,
+    Warn,
+    Ignore,
+}
+
+impl Mask {
+    pub(crate) fn new(secrets: Secrets, is_json: bool) -> Self {
+        let action = match secrets {
+            Secrets::Show => Action::Ignore,
+            Secrets::Auto if is_json => Action::Warn,
+            Secrets::Auto | Secrets::Redact => Action::Overwrite,
+        };
+        Mask { action, ..Mask::default() }
+    }
+
+    /// Masks one request or response, which may be damaged or truncated.
+    pub(crate) fn message<'a>(&self, bytes: &'a [u8], what: What, starts_with: StartsWith) -> Cow<'a, [u8]> {
+        self.apply(bytes, |found| found.message(0..bytes.len(), what, starts_with))
+    }
+
+    /// Masks consecutive messages, and the raw SASL tokens among them.
+    pub(crate) fn stream<'a>(&self, bytes: &'a [u8], what: What, starts_with: StartsWith) -> Cow<'a, [u8]> {
+        if starts_with != StartsWith::Frame {
+            return self.message(bytes, what, starts_with);
+        }
+        let has_requests = what.frame_kind() == FrameKind::Request;
+        self.apply(bytes, |found| {
+            let (mut at, mut follows_secret) = (0, false);
+            while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
+                let content = scan::frame_content(rest, what);
+                let end = content.map_or(bytes.len(), |content| at + frame::PREFIX + content.len());
+                let request = RequestHeaderView::preamble(rest.get(frame::PREFIX..).unwrap_or_default()).ok();
+                let request = request.filter(|it| it.api_key.request_header_version(it.api_version).is_some());
+                if follows_secret && content.is_none() && rest.first() != Some(&0) {
+                    // If the last frame's length is too small, this is the rest of its secret.
+                    found.add(at..end);
+                } else if follows_secret && has_requests && request.is_none() {
+                    found.add(at + frame::PREFIX..end);
+                } else {
+                    let before = found.count();
+                    found.message(at..end, what, starts_with);
+                    follows_secret =
+                        found.count() > before || request.is_some_and(|it| it.api_key == ApiKey::SASL_HANDSHAKE);
+                }
+                at = end;
+            }
+        })
+    }
+
+    /// Masks a body that begins at offset `start`.
+    pub(crate) fn body<'a>(&self, bytes: &'a [u8], start: usize, message: Message, version: i16) -> Cow<'a, [u8]> {
+        self.apply(bytes, |found| found.body(start..bytes.len(), message, version))
+    }
+
+    /// Passes a record to `show` with its value masked. Without a `topic`, only intact records of the metadata log are
+    /// recognized.
+    pub(crate) fn record<T>(
+        &self,
+        record: &Record<'_>,
+        topic: Option<Topic>,
+        show: impl FnOnce(&Record<'_>) -> T,
+    ) -> T {
+        let value = record.value.map(|value| self.apply(value, |found| found.value(0..value.len(), record.key, topic)));
+        let mut masked = *record;
+        masked.value = value.as_deref();
+        show(&masked)
+    }
+
+    /// Masks a raw SASL token after its length prefix.
+    pub(crate) fn token<'a>(&self, frame: &'a [u8]) -> Cow<'a, [u8]> {
+        self.apply(frame, |found| found.add(frame::PREFIX..frame.len()))
+    }
+
+    /// Masks bytes of unknown meaning in full, because they may be the end of a secret. They cause no warning.
+    pub(crate) fn unknown<'a>(&self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
+        if self.action == Action::Warn { bytes.into() } else { self.apply(bytes, |found| found.add(0..bytes.len())) }
+    }
+
+    /// Writes a note or a warning if there were secrets, but only once.
+    pub(crate) fn report(&self, notes: &mut dyn Write) -> io::Result<()> {
+        if !self.has_found.get() || self.has_reported.replace(true) {
+            return Ok(());
+        }
+        if self.action == Action::Warn {
+            return writeln!(notes, "kafka-view: warning: the JSON may contain credentials; --redact masks them");
+        }
+        writeln!(
+            notes,
+            "kafka-view: note: possible credentials are masked with * ({STAR:#x}); --show-secrets shows them"
+        )
+    }
+
+    fn apply<'a>(&self, bytes: &'a [u8], search: impl FnOnce(&mut Found<'a>)) -> Cow<'a, [u8]> {
+        if self.action == Action::Ignore || (self.action == Action::Warn && self.has_found.get()) {
+            return bytes.into();
+        }
+        let mut found = Found::new(bytes);
+        search(&mut found);
+        if found.is_empty() {
+            return bytes.into();
+        }
+        self.has_found.set(true);
+        if self.action == Action::Overwrite { found.overwritten().into() } else { bytes.into() }
+    }
+}
