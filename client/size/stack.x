@@ -1,0 +1,1 @@
+SECTIONS { .stack_sizes (INFO) : { KEEP(*(.stack_sizes)); } } INSERT AFTER .text;
