@@ -5,6 +5,8 @@ mod oauth;
 mod plain;
 #[cfg(feature = "scram")]
 mod scram;
+#[cfg(test)]
+mod tests;
 
 use crate::bytes::Writer;
 use crate::error::AuthError;

@@ -68,12 +68,14 @@ const MAX_SLEEP_MS: u64 = 3_600_000;
 /// The network of the async clients on a device.
 ///
 /// It reads from all sockets at once, but connects and writes to one at a time. Dropping a client's future during a
-/// write closes that connection, and the client recovers as from any other broken one.
+/// connect restarts the attempt. During a write it closes the connection, unless the network is
+/// [`unbuffered`](Self::unbuffered). The client recovers as from any other broken connection.
 pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
     links: [Option<Link<C::Stream>>; SOCKETS],
     connector: C,
     clock: K,
     entropy: [u8; 32],
+    is_unbuffered: bool,
 }
 
 struct Link<S> {
@@ -87,7 +89,15 @@ struct Link<S> {
 impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS> {
     /// Creates a network. Take `entropy` from a hardware generator: it must differ between devices and between boots.
     pub const fn new(connector: C, clock: K, entropy: [u8; 32]) -> Self {
-        EmbeddedNetwork { links: [const { None }; SOCKETS], connector, clock, entropy }
+        EmbeddedNetwork { links: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered: false }
+    }
+
+    /// Promises that `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
+    /// Cancellation then keeps the connection.
+    #[must_use]
+    pub const fn unbuffered(mut self) -> Self {
+        self.is_unbuffered = true;
+        self
     }
 
     /// Takes over a connected socket, unless it is in the middle of a read or write.
@@ -120,7 +130,7 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError> {
         let link = usable(&mut self.links, socket)?;
-        in_time(select(link.write(pieces), self.clock.sleep_until(deadline)).await)
+        in_time(select(link.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline)).await)
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
@@ -149,11 +159,14 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
 }
 
 impl<S: Write> Link<S> {
-    async fn write(&mut self, pieces: &[&[u8]]) -> Result<usize, NetworkError> {
-        self.is_torn = true;
+    async fn write(&mut self, pieces: &[&[u8]], is_unbuffered: bool) -> Result<usize, NetworkError> {
+        self.is_torn = !is_unbuffered;
         let mut total = 0;
         for piece in pieces {
             let len = moved(self.stream.write(piece).await)?;
+            if is_unbuffered {
+                return Ok(len); // canceling a second write would lose this count
+            }
             total += len;
             if len < piece.len() {
                 break;

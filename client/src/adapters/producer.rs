@@ -95,7 +95,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.accept(|machine, now| machine.send(&record, now)).await
     }
 
-    /// Queues a record, and waits only while the memory is full. A later call sends it.
+    /// Does the I/O that is due, waits while the memory is full, and queues a record. A later call sends it.
     ///
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///

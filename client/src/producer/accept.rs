@@ -1,7 +1,7 @@
 //! Copies the application's records into batches.
 
 use super::batch::{Batch, ID_LEN, OVERHEAD};
-use super::pool::State;
+use super::pool::{Block, State};
 use super::record::Record;
 use super::state::Producer;
 use crate::bytes::Writer;
@@ -127,7 +127,9 @@ impl Producer<'_> {
     fn allocate(&mut self, to: Destination, len: usize) -> Result<usize, Error> {
         // Sorting unassigned records into partitions needs a free block.
         let result = self.pool.allocate(len, usize::from(to.slot.is_none()));
-        if matches!(result, Err(Error::Full)) {
+        // Lingering must not hold up the caller. While a response is about to make room, batches are better left to grow.
+        let frees_soon = |block: &Block| matches!(block.state, State::InFlight(_) | State::Done(_));
+        if matches!(result, Err(Error::Full)) && !self.pool.blocks.iter().any(frees_soon) {
             self.flush();
         }
         result

@@ -235,3 +235,88 @@ fn read_varint(bytes: &[u8], at: &mut usize) -> i64 {
     *at += len;
     value
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::producer::Record;
+    use kafka_view::records::{BatchSettings, Batches, NewRecord, RecordBatchBuilder, RecordHeader};
+    use std::{vec, vec::Vec};
+
+    /// Records whose lengths, offsets and timestamps cross the sizes of varints.
+    fn records<'a>(headers: &'a [RecordHeader<'a>]) -> Vec<(Record<'a>, NewRecord<'a>)> {
+        static BYTES: [u8; 200] = [7; 200];
+        let pair = |id: usize| {
+            let (timestamp, key, value) = ([1000, -1, 1064, i64::MAX, 999][id % 5], &BYTES[..id % 4], &BYTES[..id]);
+            let (record, key, value) = match id % 3 {
+                0 => (Record::new("t", value), None, Some(value)),
+                1 => (Record::new("t", value).key(key), Some(key), Some(value)),
+                _ => (Record::tombstone("t", key), Some(key), None),
+            };
+            let headers = &headers[..id % 7 % (headers.len() + 1)];
+            (
+                record.headers(headers).id(id as u32),
+                NewRecord { timestamp, key, value, headers: headers.into(), offset: None },
+            )
+        };
+        (0..200).map(pair).collect()
+    }
+
+    fn build(records: &[(Record<'_>, NewRecord<'_>)]) -> (Batch, Vec<u8>) {
+        let (mut batch, mut memory) = (Batch::new(1000), vec![0; 30_000]);
+        for (record, NewRecord { timestamp, .. }) in records {
+            let place = batch.push(&mut memory, usize::MAX, record.id, *timestamp, record.content_len()).unwrap();
+            record.write_content(&mut Writer::new(place));
+        }
+        (batch, memory)
+    }
+
+    fn assert_front(batch: &Batch, memory: &mut [u8], expected: &[(Record<'_>, NewRecord<'_>)]) {
+        batch.seal(memory, &Numbers::NONE);
+        let view = Batches::new(&memory[..batch.front.len]).next().unwrap().unwrap();
+        view.verify_crc().unwrap();
+        assert_eq!(Some(view.max_timestamp()), expected.iter().map(|(_, record)| record.timestamp).max());
+        assert_eq!(view.records().unwrap().count(), expected.len());
+        for (index, (read, (sent, record))) in view.records().unwrap().zip(expected).enumerate() {
+            assert_eq!(NewRecord::from(read.unwrap()), NewRecord { offset: Some(index as i64), ..*record });
+            assert_eq!(id(memory, index), sent.id);
+        }
+    }
+
+    #[test]
+    fn the_bytes_are_those_of_the_librarys_builder() {
+        let headers = [RecordHeader::new("a", Some(b"b")), RecordHeader::new("", None)];
+        let records = records(&headers);
+        let (batch, mut memory) = build(&records);
+        batch.seal(&mut memory, &Numbers { producer_id: 1, epoch: 2, sequence: 3 });
+        let mut buffer = vec![0; memory.len()];
+        let settings = BatchSettings { producer_id: 1, producer_epoch: 2, base_sequence: 3, ..Default::default() };
+        let mut builder = RecordBatchBuilder::new(&mut buffer, settings).unwrap();
+        records.iter().for_each(|(_, record)| builder.push(record).unwrap());
+        assert_eq!(&memory[..batch.front.len], builder.finish().unwrap().as_bytes());
+    }
+
+    #[test]
+    fn splitting_and_filtering_keep_records_and_ids() {
+        for limit in (0..14_000).step_by(777) {
+            let mut records = records(&[]);
+            let (mut batch, mut memory) = build(&records);
+            batch.shorten(&memory, limit);
+            let Extent { len, count, .. } = batch.front;
+            assert!(len <= limit || count == 1);
+            assert_front(&batch, &mut memory, &records[..count]);
+
+            let keep = |id: u32| id as usize >= count && id % 4 != 0;
+            batch.retain(&mut memory, &mut |entry| keep(entry.id));
+            records.retain(|(record, _)| keep(record.id));
+            assert_front(&batch, &mut memory, &records);
+        }
+    }
+
+    #[test]
+    fn the_overhead_covers_any_single_record() {
+        for len in [0, 60, 61, 8188, 8189, 1 << 20, 1 << 27] {
+            assert!(Batch::new(5).push(&mut vec![0; len + OVERHEAD], usize::MAX, 0, 5, len).is_some());
+        }
+    }
+}

@@ -239,3 +239,34 @@ fn precedes_append(code: ErrorCode) -> bool {
             | ErrorCode::THROTTLING_QUOTA_EXCEEDED
     )
 }
+
+/// The limits that a simulation would need billions of records, or thousands of failures, to reach.
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sequence_wraps_to_zero_also_inside_a_batch() {
+        let clock = Clock::new(&ProducerConfig::new(""), Time::new(0, None));
+        for (sequence, expected) in [(i32::MAX - 3, i32::MAX), (i32::MAX - 2, 0), (i32::MAX, 2)] {
+            let mut sequencer = Sequencer { next: Numbers { producer_id: 1, epoch: 0, sequence }, ..Sequencer::NEW };
+            let [mut first, mut second] = [Block::FREE; 2];
+            first.batch.front.count = 3;
+            assert_eq!(sequencer.number(&mut first, &[], &clock).sequence, sequence);
+            assert_eq!(sequencer.number(&mut second, &[], &clock).sequence, expected);
+        }
+    }
+
+    #[test]
+    fn the_last_epoch_is_followed_by_a_new_producer_id() {
+        let mut blocks = [Block::FREE];
+        let mut pool = Pool::new(&mut blocks, &mut [], 0);
+        let mut sequencer =
+            Sequencer { next: Numbers { producer_id: 1, epoch: i16::MAX, sequence: 9 }, ..Sequencer::NEW };
+        let mut identity = Some((1, 0));
+        sequencer.renew(&mut pool, 0, &mut identity);
+        assert!(identity.is_none() && sequencer.needs_epoch);
+        sequencer.renew(&mut pool, 0, &mut Some((2, 0)));
+        assert!(matches!(sequencer.next, Numbers { producer_id: 2, epoch: 0, sequence: 0 }));
+    }
+}

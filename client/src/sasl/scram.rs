@@ -139,3 +139,71 @@ fn sign_parts<M: Mac>(key: &[u8], message: Parts<'_>) -> Result<Output<M>, AuthE
 fn encode<'t>(bytes: &[u8], text: &'t mut [u8; MAX_TEXT_LEN]) -> Result<&'t [u8], AuthError> {
     BASE64.encode_slice(bytes, text).ok().and_then(|len| text.get(..len)).ok_or(AuthError::Challenge)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sasl::{Sasl, tests::converse};
+
+    const NONCE: &[u8] = b"rOprNGfwEbeRWgbNEkqO";
+    const CHALLENGE: &str = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
+
+    fn with_fixed_nonce<H: Digest, M: Mac>(user: &'static str, password: &'static str) -> Sasl<'static> {
+        let respond: Respond =
+            |login, exchange, challenge, out| respond_with_nonce::<H, M>(login, NONCE, exchange, challenge, out);
+        Sasl::with_password("SCRAM", respond, user, password)
+    }
+
+    #[test]
+    fn sha_256_matches_rfc_7677() {
+        let sasl = with_fixed_nonce::<Sha256, Hmac<Sha256>>("user", "pencil");
+        let sent = converse(sasl, &[CHALLENGE, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="]).unwrap();
+        assert_eq!(sent[0], "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
+        assert_eq!(
+            sent[1],
+            "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
+        );
+    }
+
+    /// The expected values were computed with Python's `hashlib` and `hmac`.
+    #[test]
+    fn sha_512_matches_another_implementation() {
+        let signature = "v=Vc1HQVf7vQ6SmibvGnWY/9hAxYZnl26bU1NLfVh6qkRkAIKoHsKHfr5UA8F3i1cau5pbEFPeMGcNgbpfVyzPWw==";
+        let proof = ",p=PsfWYkeYlNM2rtG5nnCzyl1KA2bhevX6VrxkpMrCBCeh4E7HLZ06GBr7nUwVaDZFRIoq//ARPHxR4/724SlrWA==";
+        let sent =
+            converse(with_fixed_nonce::<Sha512, Hmac<Sha512>>("a=b,c", "pässword"), &[CHALLENGE, signature]).unwrap();
+        assert_eq!(sent[0], "n,,n=a=3Db=2Cc,r=rOprNGfwEbeRWgbNEkqO");
+        assert!(sent[1].ends_with(proof));
+    }
+
+    #[test]
+    fn a_false_server_is_refused() {
+        let sasl = with_fixed_nonce::<Sha256, Hmac<Sha256>>("user", "pencil");
+        for (from, to, error) in [
+            ("r=rOpr", "r=xOpr", AuthError::Challenge),
+            ("r=", "m=extension,r=", AuthError::Challenge),
+            ("s=W", "s=!", AuthError::Challenge),
+            (",i=4096", "", AuthError::Challenge),
+            ("4096", "4095", AuthError::Iterations(4095)),
+            ("4096", "1048577", AuthError::Iterations(1_048_577)),
+        ] {
+            assert_eq!(converse(sasl, &[&CHALLENGE.replace(from, to)]), Err(error));
+        }
+        for last in ["", "v=", "v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="] {
+            assert_eq!(converse(sasl, &[CHALLENGE, last]), Err(AuthError::ServerSignature));
+        }
+    }
+
+    #[test]
+    fn each_login_has_another_nonce() {
+        let mut messages = std::collections::BTreeSet::new();
+        for mut exchange in [Exchange::new([0; 16]), Exchange::new([1; 16])] {
+            for _ in 0..3 {
+                let mut message = [0; 64];
+                exchange.restart();
+                Sasl::scram_sha_256("u", "p").respond(&mut exchange, &[], &mut Writer::new(&mut message)).unwrap();
+                assert!(messages.insert(message));
+            }
+        }
+    }
+}
