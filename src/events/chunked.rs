@@ -268,6 +268,33 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.left() == 0
     }
 
+    /// Same as [`next`](Self::next), but leaves the content of bytes and records fields to you, and links no code for it.
+    /// Use only one of the two on a message.
+    ///
+    /// With each event, it returns the length of the content that follows. Consume that many bytes from the window before the
+    /// next call, for example with a [`ChunkedPayload`](crate::records::ChunkedPayload). Each call reads a truncated event again.
+    ///
+    /// # Errors
+    /// Same as [`next`](Self::next).
+    pub fn next_part<'x>(
+        &mut self,
+        window: &'x mut Window<'_>,
+    ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
+        let (mut input, unread) = window.input(self.at, self.end);
+        self.is_raw = true;
+        let result = if self.has_ended { Ok(Next::End) } else { self.part(&mut input) };
+        *unread += input.at() - self.at;
+        self.at = match core::mem::replace(&mut self.content, Content::None) {
+            Content::Bytes { end } => end.max(input.at()),
+            _ => input.at(),
+        };
+        match result {
+            Ok(next) => Ok((next, self.at - input.at())),
+            Err(Halt::NeedsInput(_)) => Ok((Next::More, 0)),
+            Err(Halt::Error(error)) => Err(error),
+        }
+    }
+
     /// Returns the next event, [`More`](Next::More), or [`End`](Next::End).
     ///
     /// # Errors

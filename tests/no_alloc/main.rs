@@ -836,6 +836,27 @@ fn skipping_does_not_allocate() {
     });
 }
 
+#[test]
+fn payloads_in_chunks_do_not_allocate() {
+    use kafka_view::messages::share_fetch::ShareFetchResponseView;
+    use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
+    let body = &include_bytes!("../../examples/data/share-fetch-response.bin")[9..];
+    let (mut memory, mut output) = (body.to_vec(), [0; 512]);
+    armed(|| {
+        let (mut window, mut decompressor) = (Window::new(&mut memory), Decompressor::new(&mut output, 512));
+        window.filled(body.len());
+        let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(body.len(), 1).unwrap();
+        assert_eq!([(); 3].map(|()| events.next_part(&mut window).unwrap().1), [0, 0, 282]);
+        let (header, _) = BatchHeader::decode_prefix(&body[events.position() - 282..]).unwrap();
+        window.consume(HEADER_LEN);
+        let mut payload = ChunkedPayload::new(&header);
+        assert!(payload.verify_crc().is_err());
+        let records = payload.decompress(&mut window, &mut decompressor).unwrap().unwrap();
+        assert_eq!(header.decode_record(records).unwrap().0.timestamp, header.base_timestamp());
+        assert_eq!((payload.take(&mut window).len(), payload.left(), payload.verify_crc()), (0, 0, Ok(())));
+    });
+}
+
 #[cfg(feature = "embedded-io")]
 #[test]
 fn sockets_do_not_allocate() {

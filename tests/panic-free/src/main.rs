@@ -187,6 +187,14 @@ fn codecs(batch: &RecordBatch<'_>) {
         output(decompressor.take(usize::from(number().unsigned_abs())));
         show(&decompressor);
     }
+    if let Ok((header, rest)) = kafka_view::records::BatchHeader::decode_prefix(input()) {
+        let mut memory = [0; 64];
+        let mut window = black_box(Window::new(&mut memory));
+        let mut payload = black_box(kafka_view::records::ChunkedPayload::new(&header));
+        output(payload.decompress(&mut window, &mut decompressor));
+        output((payload.take(&mut window), payload.left(), payload.verify_crc(), header.decode_record(rest)));
+        show(payload);
+    }
     let mut records = match RecordReader::new(batch, &mut decompressor) {
         Ok(records) => records,
         Err(error) => return output(write!(Text, "{error} {error:?}")),
@@ -447,6 +455,7 @@ fn in_chunks<M: WithLifetime>() {
         show(&decompressor);
         while black_box(true) {
             show(stream.next_with(&mut window, &mut decompressor));
+            show(stream.next_part(&mut window));
             let next = stream.next(&mut window);
             if let Ok(Next::Event(event)) = &next {
                 output((event, stream.field()));
