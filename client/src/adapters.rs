@@ -14,6 +14,7 @@
 
 mod cluster;
 mod connection;
+mod consumer;
 mod driver;
 #[cfg(feature = "embedded")]
 mod embedded;
@@ -21,6 +22,7 @@ mod embedded;
 mod host;
 mod network;
 mod producer;
+mod share;
 #[cfg(feature = "std")]
 mod std_network;
 #[cfg(feature = "tokio")]
@@ -28,11 +30,13 @@ mod tokio_network;
 
 pub use cluster::Cluster;
 pub use connection::Connection;
+pub use consumer::Consumer;
 pub use driver::{block_on, drive};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
 pub use network::Network;
 pub use producer::Producer;
+pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};
 #[cfg(feature = "tokio")]

@@ -6,8 +6,12 @@
 
 mod cluster;
 mod connection;
+mod consumer;
 mod producer;
+mod share;
 
 pub use cluster::Cluster;
 pub use connection::Connection;
+pub use consumer::Consumer;
 pub use producer::Producer;
+pub use share::ShareConsumer;

@@ -22,3 +22,4 @@ pub(crate) use nodes::Lane;
 pub use routing::{Route, Target};
 pub use state::Cluster;
 pub(crate) use state::Ticket;
+pub(crate) use topics::{Partition, Topics};

@@ -198,6 +198,20 @@ pub enum Invalid {
     Timestamp,
     /// A finished batch is damaged, empty, transactional, of an old format, or has gaps in its offsets.
     Batch,
+    /// The group is missing or empty.
+    Group,
+    /// The offset or timestamp to start at is negative.
+    Start,
+    /// The consumer does not read the partition.
+    Unassigned,
+    /// A share consumer has no topics, or too many.
+    Subscription,
+    /// `max_records` is 0.
+    MaxRecords,
+    /// An application cannot acknowledge with this type.
+    AcknowledgeType,
+    /// The consumer has been closed.
+    Closed,
     /// A request cannot be encoded in the chosen version.
     Request(ApiKey),
 }
@@ -213,6 +227,13 @@ impl fmt::Display for Invalid {
             Invalid::Partition => "a partition must not be negative",
             Invalid::Timestamp => "a timestamp must not be below -1",
             Invalid::Batch => "a batch needs magic 2, a valid checksum, records without gaps, and no transaction",
+            Invalid::Group => "this needs a group with a name",
+            Invalid::Start => "the offset or timestamp to start at must not be negative",
+            Invalid::Unassigned => "the partition is not assigned",
+            Invalid::Subscription => "topics must have 1 to 128 names, or 8 on a microcontroller",
+            Invalid::MaxRecords => "max_records must not be 0",
+            Invalid::AcknowledgeType => "a record can be accepted, released, rejected or renewed",
+            Invalid::Closed => "the consumer is closed",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })
     }
@@ -247,6 +268,8 @@ pub enum Resource {
     Brokers,
     /// The room for a broker's host name: 127 bytes on microcontrollers, and 255 on hosts.
     HostName,
+    /// A share consumer's `max_records`, which sizes its table of acquired ranges.
+    MaxRecords,
 }
 
 impl fmt::Display for Resource {
@@ -260,6 +283,7 @@ impl fmt::Display for Resource {
             Resource::Partitions => "PARTITIONS",
             Resource::Topics => "TOPICS",
             Resource::Brokers => "BROKERS",
+            Resource::MaxRecords => "max_records",
             Resource::HostName => "the room for a host name",
         })
     }

@@ -26,6 +26,7 @@
 //! | `std` | `StdNetwork` |
 //! | `tokio` | `TokioNetwork` |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
+//! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `alloc` | `Memory::on_heap`, and compression with gzip |
 //! | `defmt` | `defmt::Format` for configurations, errors and outcomes |
 
@@ -56,10 +57,13 @@ mod bytes;
 pub mod cluster;
 mod config;
 mod connection;
+pub mod consumer;
 mod error;
+mod fetched;
 mod machine;
 pub mod producer;
 mod sasl;
+pub mod share;
 mod time;
 
 pub use address::Address;

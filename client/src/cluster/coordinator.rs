@@ -47,6 +47,11 @@ impl Coordinator {
         self.node
     }
 
+    /// Whether a response is due, which blocks its socket until [`node`](Self::node) reads it.
+    pub fn is_asking(&self) -> bool {
+        self.request.is_some()
+    }
+
     /// Looks for the coordinator again, for example after `NOT_COORDINATOR`.
     pub fn forget(&mut self, cluster: &mut Cluster<'_>) {
         if self.node.take().is_some() {

@@ -15,8 +15,8 @@ impl<'m> Cluster<'m> {
     }
 
     /// Like `connection`, for a request that borrows topic names.
-    pub(crate) fn connection_and_topics(&mut self, socket: usize) -> Option<(&mut Connection<'m>, &Topics<'m>)> {
-        Some((&mut self.slots.get_mut(socket)?.connection, &self.topics))
+    pub(crate) fn connection_and_topics(&mut self, socket: usize) -> Option<(&mut Connection<'m>, &mut Topics<'m>)> {
+        Some((&mut self.slots.get_mut(socket)?.connection, &mut self.topics))
     }
 
     #[inline(never)]

@@ -66,6 +66,18 @@ impl Cluster<'_> {
         None
     }
 
+    /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, it is one without long polls.
+    pub(crate) fn control_socket(&mut self, node: i32) -> Option<usize> {
+        let leads = |node: &&Node| self.topics.partitions().iter().any(|partition| partition.leader == node.id);
+        let has_spare = self.nodes.iter().filter(leads).count().max(1) < self.slots.len();
+        self.socket_to(node, if has_spare { Lane::Control } else { Lane::Data })
+    }
+
+    /// Whether another broker is waiting for the socket.
+    pub(crate) fn is_draining(&self, socket: usize) -> bool {
+        self.slots.get(socket).is_some_and(|slot| slot.usage.is_draining)
+    }
+
     /// The least busy socket that can take a request. Ask in every round until there is one.
     #[inline(never)]
     pub(crate) fn any_socket(&mut self) -> Option<usize> {
@@ -96,7 +108,7 @@ impl Cluster<'_> {
     }
 
     #[inline(never)]
-    pub(super) fn find_socket(&self, node: i32, lane: Lane) -> Option<usize> {
+    pub(crate) fn find_socket(&self, node: i32, lane: Lane) -> Option<usize> {
         self.slots.iter().position(|slot| slot.connection.is_open() && slot.usage.peer == Peer::Node(node, lane))
     }
 

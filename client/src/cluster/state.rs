@@ -129,6 +129,11 @@ impl Cluster<'_> {
         }
     }
 
+    /// Remembers an error that the caller retries, or reports in another way.
+    pub(crate) fn note(&mut self, error: Error) {
+        self.last_error = Some(error);
+    }
+
     /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off.
     #[inline(never)]
     pub fn refresh(&mut self) {

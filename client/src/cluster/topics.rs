@@ -3,7 +3,7 @@
 use super::table::Table;
 use crate::bytes::Name;
 use crate::error::{Error, Invalid, Resource};
-use kafka_view::Uuid;
+use kafka_view::{Str, Uuid};
 
 const MAX_NAME_LEN: usize = 249;
 
@@ -65,6 +65,11 @@ impl<'m> Topics<'m> {
 
     pub fn get(&self, slot: usize) -> Option<&Topic> {
         self.topics.get(slot)
+    }
+
+    #[inline]
+    pub fn name(&self, slot: usize) -> Str<'_> {
+        self.get(slot).map(|topic| topic.name.as_bytes()).unwrap_or_default().into()
     }
 
     pub fn get_mut(&mut self, slot: usize) -> Option<&mut Topic> {

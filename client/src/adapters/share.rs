@@ -1,0 +1,190 @@
+//! The async share consumer.
+
+use super::driver::drive;
+use super::network::Network;
+use crate::error::{Error, Invalid, Resource};
+use crate::share::{self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Receipt, ShareConfig};
+use crate::time::NEVER;
+use core::fmt;
+use core::ops::{Deref, DerefMut};
+
+/// How often the sockets are served while records come from the buffer.
+const SERVICE_INTERVAL_MS: u64 = 10;
+
+/// An async member of a share group.
+///
+/// It sends heartbeats and acknowledgements only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping,
+/// and [`close`](Self::close) it before you drop it. To see each result, add a handler `H` with
+/// [`on_acknowledged`](Self::on_acknowledged).
+///
+/// It dereferences to the [sans-IO consumer](share::ShareConsumer) for what needs no I/O, such as `set_decompressor`.
+pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
+    machine: share::ShareConsumer<'m>,
+    network: N,
+    handler: H,
+    /// The first failed acknowledgement since the last flush.
+    failure: Option<Error>,
+}
+
+/// What a call waits for.
+type Goal<'m> = fn(&mut share::ShareConsumer<'m>) -> bool;
+
+impl<'m, N: Network> ShareConsumer<'m, N> {
+    /// Creates a member, which joins its group during the first call.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, the memory is too small, or the network has too few sockets.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
+        mut network: N,
+        config: &'m ShareConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
+    ) -> Result<Self, Error> {
+        Resource::Sockets.check(N::SOCKETS, S)?;
+        let machine = share::ShareConsumer::new(config, memory, network.entropy())?;
+        Ok(ShareConsumer { machine, network, handler: |_| (), failure: None })
+    }
+
+    /// Passes the result of every acknowledgement to `handler`.
+    pub fn on_acknowledged<H: FnMut(&Acknowledged<'_>)>(self, handler: H) -> ShareConsumer<'m, N, H> {
+        ShareConsumer { machine: self.machine, network: self.network, handler, failure: self.failure }
+    }
+}
+
+impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
+    /// Waits for the next record, through any outage. A canceled call takes none.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`poll`](share::ShareConsumer::poll), or the consumer is closed.
+    pub async fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
+        if self.wait(NEVER).await { self.machine.take() } else { Err(Error::from(Invalid::Closed).into()) }
+    }
+
+    /// Same as [`recv`](Self::recv), but returns `None` after a time.
+    ///
+    /// # Errors
+    ///
+    /// Those of `poll`.
+    pub async fn recv_timeout(&mut self, timeout_ms: u64) -> Result<Option<Acquired<'_>>, ConsumeError> {
+        if self.wait(timeout_ms).await { self.machine.take().map(Some) } else { Ok(None) }
+    }
+
+    /// Marks a record as processed. See [`acknowledge`](Self::acknowledge).
+    pub fn accept(&mut self, receipt: Receipt) -> impl Future<Output = Result<(), Error>> {
+        self.acknowledge(receipt, AcknowledgeType::ACCEPT)
+    }
+
+    /// Gives a record back for another delivery, up to the group's limit. See [`acknowledge`](Self::acknowledge).
+    pub fn release(&mut self, receipt: Receipt) -> impl Future<Output = Result<(), Error>> {
+        self.acknowledge(receipt, AcknowledgeType::RELEASE)
+    }
+
+    /// Marks a record as impossible to process. See [`acknowledge`](Self::acknowledge).
+    pub fn reject(&mut self, receipt: Receipt) -> impl Future<Output = Result<(), Error>> {
+        self.acknowledge(receipt, AcknowledgeType::REJECT)
+    }
+
+    /// Starts the lock of a record again (KIP-1222), and [flushes](Self::flush).
+    ///
+    /// # Errors
+    ///
+    /// The broker cannot renew, or those of `flush`.
+    pub async fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
+        self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
+        self.flush().await
+    }
+
+    /// Queues an acknowledgement, and waits only while the queue is full. A later call sends it.
+    ///
+    /// It is queued if and only if this returns `Ok`, so a canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// `kind` is invalid, or the broker does not support it.
+    pub async fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
+        loop {
+            match self.machine.acknowledge(receipt, kind) {
+                Err(Error::Full) => self.machine.flush(),
+                result => return result,
+            }
+            self.run(NEVER, |machine| machine.is_flushed()).await;
+        }
+    }
+
+    /// Waits until every acknowledgement has its result. Canceling it loses none.
+    ///
+    /// # Errors
+    ///
+    /// An acknowledgement has failed since the last flush, so its records may be delivered again.
+    pub async fn flush(&mut self) -> Result<(), Error> {
+        self.machine.flush();
+        self.run(NEVER, |machine| machine.is_flushed()).await;
+        self.failure.take().map_or(Ok(()), Err)
+    }
+
+    /// Sends heartbeats and acknowledgements for a time, and asks for no records. Canceling it loses nothing.
+    pub async fn run_for(&mut self, duration_ms: u64) {
+        self.machine.flush();
+        self.run(duration_ms, |_| false).await;
+    }
+
+    /// Flushes, releases all other records, and leaves the group. A canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`flush`](Self::flush), or it takes longer than twice `request_timeout_ms`.
+    pub async fn close(&mut self) -> Result<(), Error> {
+        self.machine.close();
+        let timeout_ms = 2 * u64::from(self.machine.fetcher.cluster.config.request_timeout_ms);
+        self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.fetcher.cluster.cause())?;
+        self.failure.take().map_or(Ok(()), Err)
+    }
+
+    /// The network.
+    pub fn network(&self) -> &N {
+        &self.network
+    }
+
+    /// Returns whether there is something to take.
+    async fn wait(&mut self, timeout_ms: u64) -> bool {
+        if self.machine.is_closing {
+            return false;
+        }
+        let is_served = self.network.now().uptime() < self.machine.fetcher.cluster.now() + SERVICE_INTERVAL_MS;
+        self.machine.is_ready() && is_served || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+    }
+
+    fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
+        let ShareConsumer { machine, network, handler, failure } = self;
+        let deadline = network.now().uptime_ms.saturating_add(timeout_ms);
+        drive(network, machine, deadline, move |machine| {
+            while let Some(acknowledged) = machine.acknowledged() {
+                *failure = failure.or(acknowledged.result.err());
+                handler(&acknowledged);
+            }
+            goal(machine).then_some(())
+        })
+    }
+}
+
+impl<'m, N, H> Deref for ShareConsumer<'m, N, H> {
+    type Target = share::ShareConsumer<'m>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.machine
+    }
+}
+
+impl<N, H> DerefMut for ShareConsumer<'_, N, H> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.machine
+    }
+}
+
+impl<N, H> fmt::Debug for ShareConsumer<'_, N, H> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.machine.fmt(f)
+    }
+}

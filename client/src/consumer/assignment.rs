@@ -1,0 +1,144 @@
+//! Which partitions are read, and where they stand.
+
+use super::config::Start;
+use super::state::{Assigned, Consumer, WholeTopic};
+use crate::error::{Error, Invalid};
+use crate::fetched::signed;
+use kafka_view::Str;
+
+/// The offsets of an assigned partition, as far as the consumer knows them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct PartitionStatus<'a> {
+    /// The name of the topic.
+    pub topic: Str<'a>,
+    /// The index of the partition.
+    pub partition: i32,
+    /// Where reading continues.
+    pub position: Option<i64>,
+    /// The group's offset.
+    pub committed: Option<i64>,
+    /// The high watermark, or with `read_committed` the last stable offset.
+    pub end: Option<i64>,
+}
+
+impl PartitionStatus<'_> {
+    /// How many offsets the group is behind the end.
+    #[must_use]
+    pub fn lag(&self) -> Option<i64> {
+        Some(self.end?.saturating_sub(self.committed?).max(0))
+    }
+}
+
+impl Consumer<'_> {
+    /// Adds a partition, or seeks in one that is assigned.
+    ///
+    /// # Errors
+    ///
+    /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
+    pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
+        self.check(start)?;
+        let topic = self.fetcher.cluster.topics.add(topic, false)?;
+        let slot = self.fetcher.cluster.topics.add_partition(topic, partition)?;
+        self.restart(slot, start);
+        if let Some(partition) = self.partitions.get_mut(slot) {
+            partition.is_explicit = true;
+        }
+        Ok(())
+    }
+
+    /// Assigns all partitions of a topic. Those that it gains later start at their oldest record, unless `start` is
+    /// [`Committed`](Start::Committed).
+    ///
+    /// # Errors
+    ///
+    /// Same as [`assign`](Self::assign). Polling reports a topic that has too many partitions for the memory.
+    pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
+        self.check(start)?;
+        let topic = self.fetcher.cluster.topics.add(topic, true)?;
+        for (partition, found) in self.partitions.iter_mut().zip(self.fetcher.cluster.topics.partitions()) {
+            partition.is_explicit &= found.topic != topic;
+        }
+        if let Some(whole) = self.topics.get_mut(topic) {
+            *whole = WholeTopic { start: Some(start), count: 0 };
+        }
+        self.assign_new_partitions();
+        Ok(())
+    }
+
+    /// Stops or resumes reading a partition. It keeps its position.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not assigned.
+    pub fn pause(&mut self, topic: &str, partition: i32, is_paused: bool) -> Result<(), Error> {
+        let topics = &self.fetcher.cluster.topics;
+        let slot = topics.find(topic.as_bytes()).and_then(|topic| topics.find_partition(topic, partition));
+        let slot = slot.ok_or(Invalid::Unassigned)?;
+        let partition = self.partitions.get_mut(slot).ok_or(Invalid::Unassigned)?;
+        partition.is_paused = is_paused;
+        if let Assigned { is_paused: true, start: None, position: (offset, leader_epoch), .. } = *partition {
+            self.move_to(slot, offset, leader_epoch);
+        }
+        Ok(())
+    }
+
+    /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
+    pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
+        let (topics, known) = (&self.fetcher.cluster.topics, |offset| (offset >= 0).then_some(offset));
+        let rows = topics.partitions().iter().zip(self.partitions.iter().zip(self.fetcher.cursors.iter()));
+        rows.map(move |(found, (partition, cursor))| PartitionStatus {
+            topic: topics.name(found.topic),
+            partition: found.index,
+            position: partition.start.is_none().then_some(partition.position.0),
+            committed: known(partition.committed),
+            end: known(cursor.end),
+        })
+    }
+
+    /// Starts to look up the committed offset and the end of each partition. It fetches no records.
+    pub fn query_offsets(&mut self) {
+        (self.query, self.wants_records) = (Some(Ok(())), false);
+        for partition in self.partitions.iter_mut() {
+            (partition.needs_committed, partition.needs_end) = (self.config.group.is_some(), true);
+        }
+    }
+
+    /// Takes the result of [`query_offsets`](Self::query_offsets), once it has one. Outages are retried without limit.
+    pub fn query_result(&mut self) -> Option<Result<(), Error>> {
+        let is_pending = self.topics.iter().any(|whole| whole.start.is_some() && whole.count == 0)
+            || self
+                .partitions
+                .iter()
+                .take(self.len())
+                .any(|partition| partition.needs_committed || partition.needs_end);
+        self.query.take_if(|result| !is_pending || result.is_err())
+    }
+
+    pub(super) fn assign_new_partitions(&mut self) -> Option<()> {
+        for topic in 0..self.fetcher.cluster.topics.len() {
+            let count = self.fetcher.cluster.topics.get(topic)?.partition_count;
+            let whole = self.topics.get_mut(topic)?;
+            let Some(start) = whole.start.filter(|_| whole.count < count) else { continue };
+            let later = if start == Start::Committed { start } else { Start::Earliest };
+            for index in core::mem::replace(whole, WholeTopic { start: Some(later), count }).count..count {
+                let cluster = &mut self.fetcher.cluster;
+                let slot =
+                    cluster.topics.add_partition(topic, signed(index)).map_err(|error| cluster.report(error)).ok()?;
+                if !self.partitions.get(slot)?.is_explicit {
+                    self.restart(slot, start);
+                }
+            }
+        }
+        Some(())
+    }
+
+    fn check(&self, start: Start) -> Result<(), Invalid> {
+        match start {
+            Start::Committed if self.config.group.is_none() => Err(Invalid::Group),
+            Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! The settings of a partition consumer.
+
+use crate::config::Config;
+use crate::fetched::DEFAULT_WINDOW_LEN;
+
+/// The settings of a [`Consumer`](super::Consumer). Start with [`new`](Self::new), and assign to the fields.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct ConsumerConfig<'a> {
+    /// How to reach the cluster.
+    pub client: Config<'a>,
+    /// The group that stores offsets. The broker refuses commits while it has members. Default: none.
+    pub group: Option<&'a str>,
+    /// Where to continue without a committed offset, or when the position is out of range. Default: the earliest offset.
+    pub reset: Reset,
+    /// Whether to return an error once when retention or truncation moves the position. Default: `true`.
+    pub report_resets: bool,
+    /// Whether to leave out open and aborted transactions. Default: `false`.
+    pub read_committed: bool,
+    /// How long a broker waits for `min_bytes`. Default: 500 ms.
+    pub max_wait_ms: u32,
+    /// The bytes of records that a broker waits for. Default: 1.
+    pub min_bytes: u32,
+    /// A soft limit for a response, which needs no memory. Default: 50 MiB.
+    pub max_bytes: u32,
+    /// The same for each partition in it. Default: `None`, the size of the record buffer.
+    pub max_partition_bytes: Option<u32>,
+    /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
+    /// Default: 512 on microcontrollers, and 256 KiB on hosts.
+    pub window_len: usize,
+}
+
+impl<'a> ConsumerConfig<'a> {
+    /// The default settings, with a bootstrap list.
+    #[must_use]
+    pub const fn new(bootstrap: &'a str) -> Self {
+        ConsumerConfig {
+            client: Config::new(bootstrap),
+            group: None,
+            reset: Reset::Earliest,
+            report_resets: true,
+            read_committed: false,
+            max_wait_ms: 500,
+            min_bytes: 1,
+            max_bytes: 50 << 20,
+            max_partition_bytes: None,
+            window_len: DEFAULT_WINDOW_LEN,
+        }
+    }
+}
+
+/// Where to start reading a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Start {
+    /// At the group's committed offset, or else as [`ConsumerConfig::reset`] says.
+    Committed,
+    /// At the oldest record.
+    Earliest,
+    /// After the newest record.
+    Latest,
+    /// At this offset.
+    Offset(i64),
+    /// At the first record with at least this timestamp, in milliseconds since the Unix epoch, or else after the newest.
+    Timestamp(i64),
+}
+
+/// What to do without a valid position, like Kafka's `auto.offset.reset`.
+///
+/// After truncation, both `Earliest` and `Latest` continue where the logs diverge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Reset {
+    /// Continue at the oldest record.
+    Earliest,
+    /// Continue after the newest record.
+    Latest,
+    /// Keep the position, and repeat the error until the application assigns another.
+    Fail,
+}
+
+impl Reset {
+    pub(super) const fn start(self) -> Option<Start> {
+        match self {
+            Reset::Earliest => Some(Start::Earliest),
+            Reset::Latest => Some(Start::Latest),
+            Reset::Fail => None,
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! The decompressor as a trait object, so that a consumer without one links no codec.
+
+use kafka_view::compression::Decompressor;
+use kafka_view::records::ChunkedPayload;
+#[cfg(feature = "legacy")]
+use kafka_view::records::RecordBatch;
+use kafka_view::{ReadError, Window};
+
+pub(crate) trait Codecs: Send {
+    /// See [`ChunkedPayload::decompress`].
+    fn decompress(&mut self, payload: &mut ChunkedPayload, window: &mut Window<'_>)
+    -> Result<Option<&[u8]>, ReadError>;
+
+    /// Decompresses a message of magic 0 or 1 as a whole, because its offsets count back from its end.
+    #[cfg(feature = "legacy")]
+    fn decompress_message(&mut self, message: &RecordBatch<'_>) -> Result<&[u8], ReadError>;
+}
+
+impl Codecs for Decompressor<'_> {
+    fn decompress(
+        &mut self,
+        payload: &mut ChunkedPayload,
+        window: &mut Window<'_>,
+    ) -> Result<Option<&[u8]>, ReadError> {
+        payload.decompress(window, self)
+    }
+
+    #[cfg(feature = "legacy")]
+    fn decompress_message(&mut self, message: &RecordBatch<'_>) -> Result<&[u8], ReadError> {
+        self.start_with_magic(message.magic(), message.codec())?;
+        let mut input = message.payload();
+        while self.fill(&mut input)? {}
+        Ok(self.unread())
+    }
+}

@@ -1,0 +1,25 @@
+//! How far a partition has been read into the record buffer.
+
+use super::unreadable::Unreadable;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Progress {
+    /// Every wanted record below this offset is verified, and has entered the buffer.
+    pub(crate) offset: i64,
+    /// The leader epoch of the batch that led there, or -1.
+    pub(crate) leader_epoch: i32,
+    /// Why nothing can be read at that offset, and the last offset that is affected.
+    pub(crate) failure: Option<(Unreadable, i64)>,
+}
+
+impl Progress {
+    pub(crate) const fn new(offset: i64, leader_epoch: i32) -> Self {
+        Progress { offset, leader_epoch, failure: None }
+    }
+
+    /// Notes that a batch is unreadable from the current offset on. A record that is too large affects no other.
+    pub(crate) fn fail(&mut self, cause: Unreadable, last_offset: i64) {
+        let is_single = matches!(cause, Unreadable::TooLarge { .. });
+        self.failure = Some((cause, if is_single { self.offset } else { last_offset.max(self.offset) }));
+    }
+}

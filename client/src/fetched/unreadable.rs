@@ -1,0 +1,58 @@
+//! Why records cannot be handed over.
+
+use core::fmt;
+use kafka_view::compression::Codec;
+use kafka_view::compression::DecompressErrorKind::{MemoryTooSmall, TooLarge, Unavailable};
+use kafka_view::{DecodeError, DecodeErrorKind, ReadError};
+
+/// Why a consumer cannot read a record or a batch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum Unreadable {
+    /// The record does not fit into the record buffer.
+    TooLarge {
+        /// The size of a record buffer that holds it, in bytes.
+        needed: usize,
+    },
+    /// The batch is compressed, and the consumer has no decompressor.
+    Compressed(Codec),
+    /// The batch is corrupt, or needs another codec, a larger window or a larger decompressor.
+    Batch(ReadError),
+    /// An offset or a length contradicts the batch or its neighbors.
+    Inconsistent,
+}
+
+impl Unreadable {
+    /// Whether this consumer lacks the memory or the codec, as opposed to the data being corrupt.
+    #[must_use]
+    pub const fn is_configuration(&self) -> bool {
+        match self {
+            Self::TooLarge { .. } | Self::Compressed(_) | Self::Batch(ReadError::WindowTooSmall { .. }) => true,
+            Self::Batch(ReadError::Decompress(error)) => {
+                matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
+            }
+            Self::Batch(ReadError::Decode(error)) => matches!(error.kind, DecodeErrorKind::UnsupportedMagic(0 | 1)),
+            Self::Batch(_) | Self::Inconsistent => false,
+        }
+    }
+}
+
+impl From<DecodeError> for Unreadable {
+    fn from(error: DecodeError) -> Self {
+        Self::Batch(error.into())
+    }
+}
+
+impl fmt::Display for Unreadable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::TooLarge { needed } => write!(f, "the record needs a record buffer of {needed} bytes"),
+            Self::Compressed(codec) => write!(f, "the batch needs a decompressor for {codec}"),
+            Self::Batch(error) => error.fmt(f),
+            Self::Inconsistent => f.write_str("the batch has inconsistent offsets or lengths"),
+        }
+    }
+}
+
+impl core::error::Error for Unreadable {}

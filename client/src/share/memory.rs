@@ -1,0 +1,100 @@
+//! The memory of a share consumer.
+
+use super::config::ShareConfig;
+use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
+use crate::cluster::Tables;
+use crate::error::{Error, Invalid};
+use crate::fetched::{Cursor, Fetcher, MAX_PARTITIONS};
+use kafka_view::Uuid;
+use zerocopy::FromBytes;
+
+/// The bytes and tables of one [`ShareConsumer`]. `PARTITIONS` counts those that are assigned at one time.
+///
+/// Each socket takes `request_buffer_len + window_len + 18 * max(max_records, 16)` bytes. The rest is the record buffer,
+/// which needs 69 bytes more than the largest record.
+///
+/// It works best with a socket for each leader and one for heartbeats. With fewer, brokers take turns between deliveries.
+pub struct Memory<
+    'm,
+    B,
+    const SOCKETS: usize = 2,
+    const PARTITIONS: usize = 4,
+    const TOPICS: usize = 1,
+    const BROKERS: usize = 4,
+> {
+    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    cursors: [Cursor; PARTITIONS],
+    partitions: [SharePartition; PARTITIONS],
+    sessions: [Session; SOCKETS],
+    bytes: B,
+}
+
+impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
+    /// Memory with the bytes of an array, a slice or a `Vec`.
+    pub fn new(bytes: B) -> Self {
+        Memory {
+            tables: Tables::new(),
+            cursors: [Cursor::NEW; P],
+            partitions: [const { SharePartition::new() }; P],
+            sessions: [Session::default(); S],
+            bytes,
+        }
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
+    /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    #[must_use]
+    pub fn on_heap(len: usize) -> Self {
+        Self::new(alloc::vec![0; len])
+    }
+}
+
+impl<'m> ShareConsumer<'m> {
+    /// Creates a member that joins its group. `entropy` must be unpredictable: it seeds the member ID, jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m ShareConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        if config.group.is_empty() {
+            return Err(Invalid::Group.into());
+        }
+        if !(1..=MAX_PARTITIONS).contains(&config.topics.len()) {
+            return Err(Invalid::Subscription.into());
+        }
+        if config.max_records == 0 {
+            return Err(Invalid::MaxRecords.into());
+        }
+        let Memory { tables, cursors, partitions, sessions, bytes } = memory;
+        let reserved = config.ranges_per_session().saturating_mul(S * size_of::<AcquiredRange>());
+        let [for_sockets, ranges, for_records] =
+            Fetcher::split(&config.client, config.window_len, S, reserved, bytes.as_mut())?;
+        let mut fetcher =
+            Fetcher::new(&config.client, config.group, tables, cursors, [for_sockets, for_records], entropy)?;
+        for topic in config.topics {
+            fetcher.cluster.topics.add(topic, false)?;
+        }
+        Ok(ShareConsumer {
+            wants_records: false,
+            is_flushing: false,
+            is_closing: false,
+            config,
+            partitions,
+            sessions,
+            ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
+            record_limit: config.max_records,
+            member: Member::new(&mut fetcher.cluster),
+            fetcher,
+            unreadable: None,
+            next_unreadable: None,
+            unsent: None,
+            response: Response { topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
+        })
+    }
+}

@@ -1,0 +1,224 @@
+//! Matches the buffered records with the acquired offsets, and hands them over.
+
+use super::state::{ACK_RANGES, AcquiredRange, Receipt, ShareConsumer};
+use crate::error::Error;
+use crate::fetched::{ConsumeError, Problem, Unreadable};
+use core::ops::Deref;
+use kafka_view::records::Record;
+use kafka_view::share::AcknowledgeType;
+use kafka_view::{ApiKey, ErrorCode, Str};
+
+/// What the broker says about a record whose lock has expired.
+const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
+
+/// A record that this member has acquired. It dereferences to the [`Record`], and borrows from the consumer.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Acquired<'a> {
+    /// The name of the topic.
+    pub topic: Str<'a>,
+    /// The index of the partition.
+    pub partition: i32,
+    /// The number of deliveries so far, including this one.
+    pub delivery_count: i16,
+    /// What to acknowledge it with.
+    pub receipt: Receipt,
+    /// The offset, timestamp, key, value and headers.
+    pub record: Record<'a>,
+}
+
+impl<'a> Deref for Acquired<'a> {
+    type Target = Record<'a>;
+
+    #[inline]
+    fn deref(&self) -> &Record<'a> {
+        &self.record
+    }
+}
+
+/// What a look at the next acquired offset of a partition has led to, unless it has to wait.
+#[derive(PartialEq)]
+enum Step {
+    /// Its record is next in the buffer.
+    Ready,
+    Again,
+}
+
+impl ShareConsumer<'_> {
+    /// Takes the next record. Unless you acknowledge it before its lock expires, it is delivered again.
+    /// After `None`, advance the consumer.
+    ///
+    /// # Errors
+    ///
+    /// After [`ConsumeError::Unreadable`], you hold the records: see [`unreadable`](Self::unreadable). After other errors, the
+    /// consumer tries again with a backoff.
+    pub fn poll(&mut self) -> Result<Option<Acquired<'_>>, ConsumeError> {
+        if self.is_ready() { self.take().map(Some) } else { Ok(None) }
+    }
+
+    /// Whether [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
+    pub fn is_ready(&mut self) -> bool {
+        self.wants_records = !(self.prepare() || self.fetcher.has_error());
+        !self.wants_records
+    }
+
+    /// Takes the receipt for the latest [`ConsumeError::Unreadable`]. Reject it, or release it to a member that can read it.
+    pub fn unreadable(&mut self) -> Option<Receipt> {
+        self.unreadable.take()
+    }
+
+    /// Takes what [`is_ready`](Self::is_ready) found.
+    pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
+        let slot = self.fetcher.field.buffer.front().filter(|_| self.fetcher.error.is_none()).unwrap_or(usize::MAX);
+        let range = self.next_range(slot).copied();
+        let Some((range, receipt)) = range.and_then(|range| Some((range, self.hand_over(slot, range.first.get())?)))
+        else {
+            self.unreadable = self.next_unreadable.take().or(self.unreadable);
+            return Err(self.fetcher.error.take().unwrap_or(self.fetcher.cluster.cause().into()));
+        };
+        let (topics, offset) = (&self.fetcher.cluster.topics, receipt.first_offset);
+        match self.fetcher.field.buffer.pop(offset) {
+            Ok((record, _)) => {
+                let (partition, delivery_count) = (receipt.partition, range.delivery_count.get());
+                Ok(Acquired { topic: topics.name(receipt.topic), partition, delivery_count, receipt, record })
+            }
+            Err((cause, _)) => {
+                if let Some(cursor) = self.fetcher.cursors.get_mut(slot) {
+                    cursor.restart(offset, -1);
+                }
+                self.unreadable = Some(receipt);
+                Err(Problem::Unreadable(cause, offset).at(topics, slot, offset))
+            }
+        }
+    }
+
+    #[inline(never)]
+    pub(super) fn next_range(&self, slot: usize) -> Option<&AcquiredRange> {
+        self.ranges.get(self.partitions.get(slot)?.unread.clone())?.first()
+    }
+
+    /// Passes other members' records and offsets without a record. Returns whether an acquired record is next in the buffer.
+    #[inline(never)]
+    pub(super) fn prepare(&mut self) -> bool {
+        if self.is_closing {
+            return false;
+        }
+        while let Some(slot) = self.fetcher.field.buffer.front() {
+            match self.step(slot, true) {
+                Some(Step::Again) => {}
+                step => return step.is_some(),
+            }
+        }
+        for slot in 0..self.len() {
+            while self.step(slot, false).is_some() {}
+        }
+        false
+    }
+
+    /// Deals with the next acquired offset of a partition. Either the next record is the partition's, or the buffer is empty.
+    #[inline(never)]
+    fn step(&mut self, slot: usize, is_buffered: bool) -> Option<Step> {
+        let (range, is_at_leader) = (self.next_range(slot).copied(), is_buffered || self.is_at_leader(slot));
+        let (partition, fetcher) = (self.partitions.get(slot)?, &mut self.fetcher);
+        // While a response has the partition, its ranges or records are incomplete.
+        let cursor =
+            fetcher.cursors.get_mut(slot).filter(|cursor| cursor.socket.is_none() && fetcher.error.is_none())?;
+        if let Some(problem) = cursor.problem.take_if(|problem| matches!(problem, Problem::Refused(_))) {
+            fetcher.error = Some(problem.at(&fetcher.cluster.topics, slot, -1));
+            return None;
+        }
+        let Some(first) = range.map(|range| range.first.get()) else {
+            fetcher.field.buffer.discard(slot);
+            return is_buffered.then_some(Step::Again);
+        };
+        if fetcher.cluster.is_due(self.sessions.get(partition.socket?)?.unread_until) {
+            return self.expire(slot);
+        }
+        partition.queued.has_room().then_some(())?;
+        let next = if is_buffered { fetcher.field.buffer.peek_offset() } else { Some(cursor.progress.offset) };
+        match (next, cursor.progress.failure) {
+            // No checksum covers a base offset. If batches contradict each other, a gap could hide records for good.
+            (Some(next), Some((cause @ Unreadable::Inconsistent, _))) if next > first => {
+                self.fail(slot, cause, next - 1)
+            }
+            (Some(next), _) if next > first => self.pass(slot, next - 1, AcknowledgeType::GAP),
+            (Some(next), _) if is_buffered && next == first => Some(Step::Ready),
+            (Some(_), _) if is_buffered && fetcher.field.buffer.skip().is_some() => Some(Step::Again),
+            _ if is_buffered => {
+                cursor.restart(first, -1);
+                fetcher.field.buffer.discard(slot);
+                self.fail(slot, Unreadable::Inconsistent, first)
+            }
+            (_, Some((cause, last))) if last >= first => self.fail(slot, cause, last),
+            // The records have left this broker.
+            _ if cursor.problem.take().is_some() || !is_at_leader => {
+                self.pass(slot, i64::MAX, AcknowledgeType::RELEASE)
+            }
+            _ => {
+                cursor.restart(first, -1); // for a Fetch
+                None
+            }
+        }
+    }
+
+    /// Takes the offsets of the next range, through `last` at most.
+    #[inline(never)]
+    fn take_offsets(&mut self, slot: usize, last: i64) -> Option<Receipt> {
+        let (partition, found) = (self.partitions.get_mut(slot)?, self.fetcher.cluster.topics.partitions().get(slot)?);
+        let range = self.ranges.get_mut(partition.unread.start)?;
+        let (first_offset, last_offset) = (range.first.get(), range.last.get().min(last));
+        range.first.set(last_offset + 1);
+        partition.unread.start += usize::from(last_offset == range.last.get());
+        Some(Receipt {
+            slot,
+            lease: partition.lease,
+            topic: found.topic,
+            partition: found.index,
+            first_offset,
+            last_offset,
+        })
+    }
+
+    /// Takes offsets that the application has to acknowledge.
+    fn hand_over(&mut self, slot: usize, last: i64) -> Option<Receipt> {
+        let partition = self.partitions.get_mut(slot)?;
+        let session = self.sessions.get_mut(partition.socket?)?;
+        (partition.held, session.held_until) =
+            (partition.held.saturating_add(1), session.held_until.max(session.unread_until));
+        self.take_offsets(slot, last)
+    }
+
+    /// Acknowledges offsets that the application does not see.
+    fn pass(&mut self, slot: usize, last: i64, mut kind: AcknowledgeType) -> Option<Step> {
+        let Receipt { first_offset, last_offset, .. } = self.take_offsets(slot, last)?;
+        let queued = &mut self.partitions.get_mut(slot)?.queued;
+        // There can be a gap after every record. Accepting one affects no record, and lets its neighbors merge.
+        if kind == AcknowledgeType::GAP && queued.len() > ACK_RANGES / 2 {
+            kind = AcknowledgeType::ACCEPT;
+        }
+        queued.add(first_offset..=last_offset, kind).ok().map(|()| Step::Again)
+    }
+
+    #[inline(never)]
+    fn fail(&mut self, slot: usize, cause: Unreadable, last: i64) -> Option<Step> {
+        let receipt = self.hand_over(slot, last)?;
+        let error = Problem::Unreadable(cause, receipt.last_offset).at(
+            &self.fetcher.cluster.topics,
+            slot,
+            receipt.first_offset,
+        );
+        (self.fetcher.error, self.next_unreadable) = (Some(error), Some(receipt));
+        None
+    }
+
+    /// Reports a range whose locks have expired, and which another member may have by now.
+    fn expire(&mut self, slot: usize) -> Option<Step> {
+        self.unsent.is_none().then_some(())?;
+        self.unsent = Some((self.take_offsets(slot, i64::MAX)?, AcknowledgeType::RELEASE, EXPIRED));
+        if self.next_range(slot).is_none() {
+            self.record_limit = self.record_limit.div_ceil(2);
+        }
+        Some(Step::Again)
+    }
+}
