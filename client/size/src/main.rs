@@ -13,13 +13,19 @@ macro_rules! place {
     }};
 }
 
+mod consumer;
 mod platform;
 mod producer;
+mod share;
 
 #[unsafe(no_mangle)]
 extern "C" fn main() {
     #[cfg(feature = "producer")]
     producer::main();
+    #[cfg(feature = "consumer")]
+    consumer::main();
+    #[cfg(feature = "share")]
+    share::main();
 }
 
 #[panic_handler]
