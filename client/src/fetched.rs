@@ -18,9 +18,13 @@ mod field;
 mod legacy;
 mod progress;
 mod selection;
+#[cfg(test)]
+mod tests;
 mod unreadable;
 
 pub(crate) use aborted::Aborted;
+#[cfg(feature = "std")]
+pub(crate) use codecs::HeapCodecs;
 pub(crate) use consume_error::Problem;
 pub use consume_error::{ConsumeError, TopicName};
 pub(crate) use fetch::{FETCH_PARTITION_LEN, Limits, read_error};

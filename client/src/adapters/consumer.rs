@@ -76,7 +76,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// A broker refuses, or it takes longer than twice `request_timeout_ms`.
+    /// A topic does not exist, a broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn offsets(&mut self) -> Result<impl Iterator<Item = PartitionStatus<'_>>, Error> {
         self.machine.query_offsets();
         self.complete(|machine| machine.query_result().or_else(|| machine.fetcher.cluster.take_error().map(Err)))

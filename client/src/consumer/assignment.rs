@@ -100,6 +100,11 @@ impl Consumer<'_> {
     /// Starts to look up the committed offset and the end of each partition. It fetches no records.
     pub fn query_offsets(&mut self) {
         (self.query, self.wants_records) = (Some(Ok(())), false);
+        for slot in 0..self.topics.len() {
+            if let Some(topic) = self.fetcher.cluster.topics.get_mut(slot) {
+                topic.error = None; // it may have been created since
+            }
+        }
         for partition in self.partitions.iter_mut() {
             (partition.needs_committed, partition.needs_end) = (self.config.group.is_some(), true);
         }
@@ -107,6 +112,10 @@ impl Consumer<'_> {
 
     /// Takes the result of [`query_offsets`](Self::query_offsets), once it has one. Outages are retried without limit.
     pub fn query_result(&mut self) -> Option<Result<(), Error>> {
+        let topics = &self.fetcher.cluster.topics;
+        let missing =
+            (0..topics.len()).find_map(|slot| topics.get(slot).filter(|topic| topic.partition_count == 0)?.error);
+        self.query = self.query.map(|result| missing.map_or(result, Err));
         let is_pending = self.topics.iter().any(|whole| whole.start.is_some() && whole.count == 0)
             || self
                 .partitions

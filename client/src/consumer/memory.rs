@@ -25,6 +25,8 @@ pub struct Memory<
     topics: [WholeTopic; TOPICS],
     requests: [Option<(Ticket, ApiKey)>; SOCKETS],
     bytes: B,
+    #[cfg(feature = "std")]
+    codecs: crate::fetched::HeapCodecs<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -37,6 +39,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             topics: [WholeTopic { start: None, count: 0 }; T],
             requests: [None; S],
             bytes,
+            #[cfg(feature = "std")]
+            codecs: Default::default(),
         }
     }
 }
@@ -44,9 +48,15 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    ///
+    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]
     pub fn on_heap(len: usize) -> Self {
-        Self::new(alloc::vec![0; len])
+        Memory {
+            #[cfg(feature = "std")]
+            codecs: crate::fetched::HeapCodecs::new(len),
+            ..Self::new(alloc::vec![0; len])
+        }
     }
 }
 
@@ -64,7 +74,11 @@ impl<'m> Consumer<'m> {
         if config.group.is_some_and(str::is_empty) {
             return Err(Invalid::Group.into());
         }
-        let Memory { tables, cursors, partitions, topics, requests, bytes } = memory;
+        #[cfg(feature = "std")]
+        let codecs = memory.codecs.lend();
+        #[cfg(not(feature = "std"))]
+        let codecs = None;
+        let Memory { tables, cursors, partitions, topics, requests, bytes, .. } = memory;
         let [for_sockets, _, for_records] = Fetcher::split(&config.client, config.window_len, S, 0, bytes.as_mut())?;
         let group = config.group.unwrap_or_default();
         Ok(Consumer {
@@ -79,7 +93,7 @@ impl<'m> Consumer<'m> {
             commit: None,
             query: None,
             coordinator: Coordinator::new(),
-            fetcher: Fetcher::new(&config.client, group, tables, cursors, [for_sockets, for_records], entropy)?,
+            fetcher: Fetcher::new(&config.client, group, tables, cursors, [for_sockets, for_records], codecs, entropy)?,
             aborted: Aborted::new(-1),
         })
     }

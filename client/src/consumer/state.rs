@@ -87,7 +87,7 @@ pub(super) struct WholeTopic {
 }
 
 impl<'m> Consumer<'m> {
-    /// Lets the consumer read compressed batches. Without this, a program links no codec.
+    /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
         self.fetcher.field.codecs = Some(decompressor);
     }

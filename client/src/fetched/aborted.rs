@@ -4,7 +4,7 @@ use super::field::Verdict;
 use crate::config::IS_HOST;
 use kafka_view::records::BatchHeader;
 
-const CAPACITY: usize = if IS_HOST { 256 } else { 8 };
+const CAPACITY: usize = if IS_HOST && !cfg!(test) { 256 } else { 8 };
 
 /// The earliest aborted transactions of one partition in one response.
 ///

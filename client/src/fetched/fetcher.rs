@@ -1,6 +1,7 @@
 //! The cluster, the record buffer, and how far each partition has been fetched.
 
 use super::buffer::RecordBuffer;
+use super::codecs::Codecs;
 use super::consume_error::{ConsumeError, Problem};
 use super::field::FieldReader;
 use super::progress::Progress;
@@ -121,6 +122,7 @@ impl<'m> Fetcher<'m> {
         tables: &'m mut Tables<'m, S, P, T, N>,
         cursors: &'m mut [Cursor; P],
         [for_sockets, for_records]: [&'m mut [u8]; 2],
+        codecs: Option<&'m mut dyn Codecs>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
         let shortest = (for_sockets.len() / S - config.request_buffer_len).min(config.request_buffer_len);
@@ -132,7 +134,7 @@ impl<'m> Fetcher<'m> {
             budget: shortest.saturating_sub(REQUEST_LEN + config.client_id.len() + group.len()),
             missing_at: NEVER,
             cluster: Cluster::with_tables(config, tables, for_sockets, entropy)?,
-            field: FieldReader::new(for_records),
+            field: FieldReader::new(for_records, codecs),
             error: None,
             events: None,
         })

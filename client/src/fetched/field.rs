@@ -62,9 +62,9 @@ pub(crate) struct Destination<'a> {
 }
 
 impl<'m> FieldReader<'m> {
-    pub(crate) fn new(memory: &'m mut [u8]) -> Self {
+    pub(crate) fn new(memory: &'m mut [u8], codecs: Option<&'m mut dyn Codecs>) -> Self {
         let buffer = RecordBuffer::new(memory);
-        FieldReader { buffer, codecs: None, left: 0, previous_last: -1, batch: None, is_skipping: false }
+        FieldReader { buffer, codecs, left: 0, previous_last: -1, batch: None, is_skipping: false }
     }
 
     /// Starts a field of `len` bytes, and forgets the previous one.

@@ -27,6 +27,8 @@ pub struct Memory<
     partitions: [SharePartition; PARTITIONS],
     sessions: [Session; SOCKETS],
     bytes: B,
+    #[cfg(feature = "std")]
+    codecs: crate::fetched::HeapCodecs<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -38,6 +40,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: [const { SharePartition::new() }; P],
             sessions: [Session::default(); S],
             bytes,
+            #[cfg(feature = "std")]
+            codecs: Default::default(),
         }
     }
 }
@@ -45,9 +49,15 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    ///
+    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]
     pub fn on_heap(len: usize) -> Self {
-        Self::new(alloc::vec![0; len])
+        Memory {
+            #[cfg(feature = "std")]
+            codecs: crate::fetched::HeapCodecs::new(len),
+            ..Self::new(alloc::vec![0; len])
+        }
     }
 }
 
@@ -71,12 +81,16 @@ impl<'m> ShareConsumer<'m> {
         if config.max_records == 0 {
             return Err(Invalid::MaxRecords.into());
         }
-        let Memory { tables, cursors, partitions, sessions, bytes } = memory;
+        #[cfg(feature = "std")]
+        let codecs = memory.codecs.lend();
+        #[cfg(not(feature = "std"))]
+        let codecs = None;
+        let Memory { tables, cursors, partitions, sessions, bytes, .. } = memory;
         let reserved = config.ranges_per_session().saturating_mul(S * size_of::<AcquiredRange>());
         let [for_sockets, ranges, for_records] =
             Fetcher::split(&config.client, config.window_len, S, reserved, bytes.as_mut())?;
         let mut fetcher =
-            Fetcher::new(&config.client, config.group, tables, cursors, [for_sockets, for_records], entropy)?;
+            Fetcher::new(&config.client, config.group, tables, cursors, [for_sockets, for_records], codecs, entropy)?;
         for topic in config.topics {
             fetcher.cluster.topics.add(topic, false)?;
         }
@@ -89,6 +103,7 @@ impl<'m> ShareConsumer<'m> {
             sessions,
             ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
             record_limit: config.max_records,
+            lock_ms: 0,
             member: Member::new(&mut fetcher.cluster),
             fetcher,
             unreadable: None,

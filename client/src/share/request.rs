@@ -149,7 +149,7 @@ impl ShareConsumer<'_> {
             ..Default::default()
         };
         if is_renew_ack {
-            session.held_until = self.fetcher.cluster.now() + u64::from(session.lock_ms);
+            session.held_until = self.fetcher.cluster.now() + u64::from(self.lock_ms);
         }
         // After the largest epoch comes 1, because 0 opens a session.
         (session.epoch, session.version, session.sent_at) =

@@ -97,10 +97,10 @@ impl ShareConsumer<'_> {
 
     fn start_locks(&mut self, socket: usize, lock_ms: i32) -> Option<()> {
         let (session, cluster) = (self.sessions.get_mut(socket)?, &self.fetcher.cluster);
-        session.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { cluster.config.request_timeout_ms };
+        self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { cluster.config.request_timeout_ms };
         // The response may have waited in the socket while the application was busy.
         let acquired_at = cluster.now().min(session.sent_at + u64::from(self.config.max_wait_ms));
-        session.unread_until = acquired_at + u64::from(session.lock_ms);
+        session.unread_until = acquired_at + u64::from(self.lock_ms);
         session.must_yield = cluster.is_draining(socket);
         Some(())
     }

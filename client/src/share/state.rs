@@ -39,6 +39,7 @@ pub struct ShareConsumer<'m> {
     pub(super) ranges: &'m mut [AcquiredRange],
     /// How many records to acquire. It is halved when locks expire before their records were handed over.
     pub(super) record_limit: u32,
+    pub(super) lock_ms: u32,
     pub(super) member: Member,
     pub(crate) fetcher: Fetcher<'m>,
     /// The receipts for the latest error that was returned, and for the one that the next poll returns.
@@ -86,7 +87,6 @@ pub(super) struct Session {
     pub must_yield: bool,
     /// When the latest ShareFetch was sent.
     pub sent_at: u64,
-    pub lock_ms: u32,
     /// When the locks of the unread records expire, and the last one of those that the application holds.
     pub unread_until: u64,
     pub held_until: u64,
@@ -189,7 +189,7 @@ pub struct Receipt {
 }
 
 impl<'m> ShareConsumer<'m> {
-    /// Lets the consumer read compressed batches. Without this, a program links no codec.
+    /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
         self.fetcher.field.codecs = Some(decompressor);
     }
@@ -198,6 +198,12 @@ impl<'m> ShareConsumer<'m> {
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
         self.fetcher.cluster.last_error()
+    }
+
+    /// How long a lock lasts from its acquisition or renewal, once a broker has said so.
+    #[must_use]
+    pub fn lock_timeout_ms(&self) -> Option<u32> {
+        (self.lock_ms > 0).then_some(self.lock_ms)
     }
 
     /// The whole name of the topic in an error.

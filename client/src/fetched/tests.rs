@@ -1,0 +1,291 @@
+//! Reads generated logs through small windows and buffers, and compares the result with what was written.
+
+use super::aborted::Aborted;
+use super::buffer::{OVERHEAD, RecordBuffer};
+use super::field::{Destination, FieldReader, Halt};
+use super::progress::Progress;
+use super::unreadable::Unreadable;
+use kafka_view::compression::{Codec, Decompressor, compress};
+use kafka_view::records::{BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder, crc32, crc32c};
+use kafka_view::{ReadError, Window};
+use std::ops::RangeInclusive;
+use std::vec;
+use std::vec::Vec;
+
+const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
+
+/// The offset of a record, and the length of its value.
+type Entry = (i64, usize);
+
+fn value((offset, len): Entry) -> Vec<u8> {
+    offset.to_le_bytes().into_iter().cycle().take(len).collect()
+}
+
+#[derive(Default)]
+struct Log {
+    /// Each with its last offset.
+    batches: Vec<(i64, Vec<u8>)>,
+    /// Each with its producer.
+    aborted: Vec<(i64, RangeInclusive<i64>)>,
+}
+
+#[derive(Clone, Copy)]
+struct Setup {
+    window: usize,
+    buffer: usize,
+    chunk: usize,
+    can_wait: bool,
+    has_codecs: bool,
+}
+
+const SMALL: Setup = Setup { window: 512, buffer: 256, chunk: 7, can_wait: true, has_codecs: true };
+
+#[derive(Debug, Default)]
+struct Outcome {
+    records: Vec<Entry>,
+    failures: Vec<(RangeInclusive<i64>, Unreadable)>,
+    fetches: usize,
+}
+
+impl Log {
+    fn push(&mut self, codec: Codec, entries: &[Entry]) -> &mut Vec<u8> {
+        self.push_with(BatchSettings::default(), codec, entries)
+    }
+
+    fn push_with(&mut self, settings: BatchSettings, codec: Codec, entries: &[Entry]) -> &mut Vec<u8> {
+        let (mut plain, mut compressed) = (vec![0; 8192], vec![0; 8192]);
+        let mut builder = RecordBatchBuilder::new(&mut plain, BatchSettings { base_offset: None, ..settings }).unwrap();
+        for &entry in entries {
+            let (offset, timestamp) = (Some(entry.0), entry.0 << 20);
+            builder.push(&NewRecord { offset, timestamp, value: Some(&value(entry)), ..Default::default() }).unwrap();
+        }
+        let batch = builder.finish().unwrap().compress(codec, &mut compressed).unwrap();
+        self.batches.push((batch.last_offset(), batch.as_bytes().to_vec()));
+        &mut self.batches.last_mut().unwrap().1
+    }
+
+    fn push_transactional(&mut self, producer_id: i64, is_marker: bool) -> i64 {
+        let offset = self.batches.len() as i64;
+        let settings = BatchSettings {
+            producer_id,
+            producer_epoch: 0,
+            base_sequence: 0,
+            is_transactional: true,
+            ..Default::default()
+        };
+        let batch = self.push_with(settings, Codec::None, &[(offset, 1)]);
+        batch[22] |= u8::from(is_marker) << 5;
+        seal(batch);
+        offset
+    }
+
+    /// Fetches up to the end of the log, and skips what fails.
+    fn consume(&self, from: i64, setup: Setup) -> Outcome {
+        let (mut window, mut buffer, mut history) = (vec![0; setup.window], vec![0; setup.buffer], vec![0; 1 << 17]);
+        let (mut window, mut decompressor) = (Window::new(&mut window), Decompressor::new(&mut history, 1 << 20));
+        let mut reader = FieldReader::new(&mut buffer, if setup.has_codecs { Some(&mut decompressor) } else { None });
+        let (mut progress, mut focus, mut outcome) = (Progress::new(from, -1), -1, Outcome::default());
+        while let Some(first) = self.batches.iter().position(|(last, _)| *last >= progress.offset) {
+            outcome.fetches += 1;
+            assert!(outcome.fetches < 1000, "stuck at {progress:?}");
+            let mut aborted = Aborted::new(focus);
+            for (producer_id, offsets) in self.aborted.iter().filter(|(_, offsets)| *offsets.end() >= progress.offset) {
+                aborted.add(*producer_id, *offsets.start());
+            }
+            // The limit of a response truncates its last batch.
+            let limit = self.batches[first].1.len() + 1500;
+            let field: Vec<u8> =
+                self.batches[first..].iter().flat_map(|(_, bytes)| bytes).copied().take(limit).collect();
+            let mut rest = &field[..];
+            reader.start(field.len());
+            loop {
+                let judge = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
+                    focus = batch.producer_id();
+                    aborted.judge(batch)
+                };
+                let to = Destination { slot: 3, progress: &mut progress, can_wait: setup.can_wait, judge };
+                let result = reader.read(&mut window, Some(to));
+                if setup.can_wait || result.is_ok() {
+                    outcome.drain(&mut reader.buffer);
+                }
+                let n = std::io::Read::read(&mut &rest[..rest.len().min(setup.chunk)], window.space()).unwrap();
+                window.filled(n);
+                rest = &rest[n..];
+                match result {
+                    Ok(()) => break,
+                    Err(Halt::Input) => assert!(n > 0, "it waits for bytes that cannot come"),
+                    Err(Halt::Full) => assert!(setup.can_wait),
+                }
+            }
+            assert!(rest.is_empty() && window.unread().is_empty());
+            if let Some((cause, last)) = progress.failure {
+                outcome.failures.push((progress.offset..=last, cause));
+                progress = Progress::new(last + 1, -1);
+            }
+        }
+        outcome
+    }
+}
+
+impl Outcome {
+    fn drain(&mut self, buffer: &mut RecordBuffer<'_>) {
+        while let Some(slot) = buffer.front() {
+            let offset = buffer.peek_offset().unwrap();
+            let (record, _) = buffer.pop(offset).unwrap();
+            let entry = (offset, record.value.unwrap().len());
+            assert_eq!((slot, record.offset, record.timestamp), (3, offset, offset << 20));
+            assert_eq!(record.value.unwrap(), value(entry));
+            self.records.push(entry);
+        }
+    }
+}
+
+/// Corrects the checksum of a changed batch.
+fn seal(batch: &mut [u8]) {
+    let crc = crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+}
+
+#[test]
+fn each_record_arrives_once_or_is_reported() {
+    let mut state = 1u64;
+    let mut below = |n: usize| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 33) as usize % n
+    };
+    for _ in 0..150 {
+        let (mut log, mut written, mut offset) = (Log::default(), Vec::new(), 0);
+        for _ in 0..4 {
+            let start = written.len();
+            for _ in 0..=below(10) {
+                offset += 1 + below(2) as i64;
+                written.push((offset, if below(10) == 0 { 700 } else { below(60) }));
+            }
+            log.push(CODECS[below(8) % 5], &written[start..]);
+        }
+        let setup = Setup { buffer: 145 + below(500), chunk: 1 + below(200), can_wait: below(2) == 0, ..SMALL };
+        let from = below(12) as i64;
+        let outcome = log.consume(from, setup);
+        let (large, small): (Vec<Entry>, _) =
+            written.iter().filter(|(offset, _)| *offset >= from).partition(|(_, len)| *len == 700);
+        assert_eq!(outcome.records, small);
+        assert!(outcome.failures.iter().map(|(offsets, _)| offsets.clone()).eq(large.iter().map(|(at, _)| *at..=*at)));
+    }
+}
+
+#[test]
+fn the_memory_that_an_error_names_is_exact() {
+    for codec in CODECS {
+        let (mut log, entries) = (Log::default(), [(0, 10), (1, 900), (2, 10)]);
+        log.push(codec, &entries);
+        let [(_, Unreadable::TooLarge { needed })] = log.consume(0, SMALL).failures[..] else { panic!("{codec}") };
+        assert_eq!(log.consume(0, Setup { buffer: needed, ..SMALL }).records, entries);
+        for buffer in [RecordBuffer::MIN_LEN, needed - 1] {
+            assert_eq!(log.consume(0, Setup { buffer, ..SMALL }).records, [(0, 10), (2, 10)]);
+        }
+    }
+}
+
+#[test]
+fn batches_that_fit_are_fetched_once() {
+    let mut log = Log::default();
+    for (offset, codec) in (0..).zip(CODECS) {
+        log.push(codec, &[(offset, 150)]);
+    }
+    let outcome = log.consume(0, Setup { chunk: 512, ..SMALL });
+    assert_eq!((outcome.records.len(), outcome.fetches), (5, 1));
+}
+
+#[test]
+fn no_record_of_a_corrupt_batch_is_handed_over() {
+    for codec in CODECS {
+        let mut log = Log::default();
+        log.push(Codec::None, &[(0, 5)]);
+        let len = log.push(codec, &[(1, 80), (2, 80), (3, 80)]).len();
+        log.push(Codec::None, &[(4, 5)]);
+        // No checksum covers the base offset and the leader epoch.
+        for at in (8..12).chain(16..len) {
+            log.batches[1].1[at] ^= 0x14;
+            let Outcome { records, failures, .. } = log.consume(0, SMALL);
+            assert_eq!(records, [(0, 5), (4, 5)], "{codec}, byte {at}");
+            assert!(failures.iter().all(|(_, cause)| !cause.is_configuration()), "{failures:?}");
+            assert!(failures.into_iter().flat_map(|(offsets, _)| offsets).eq(1..=3));
+            log.batches[1].1[at] ^= 0x14;
+        }
+    }
+}
+
+#[test]
+fn a_missing_codec_or_a_small_window_is_named() {
+    let (mut log, entries) = (Log::default(), Vec::from_iter((0..20).map(|offset| (offset, 100))));
+    log.push(Codec::Lz4, &entries);
+    assert_eq!(
+        log.consume(5, Setup { has_codecs: false, ..SMALL }).failures,
+        [(5..=19, Unreadable::Compressed(Codec::Lz4))]
+    );
+    let failures = log.consume(0, Setup { window: 64, ..SMALL }).failures;
+    let [(_, Unreadable::Batch(ReadError::WindowTooSmall { needed }))] = failures[..] else { panic!("{failures:?}") };
+    assert_eq!(log.consume(0, Setup { window: needed, ..SMALL }).records, entries);
+}
+
+#[test]
+fn an_invalid_record_hides_the_later_ones_of_its_partition_only() {
+    let (mut log, mut memory) = (Log::default(), [0; 4 * OVERHEAD]);
+    let mut buffer = RecordBuffer::new(&mut memory);
+    for (offset, slot) in (0..).zip([1, 1, 2]) {
+        let batch = log.push(Codec::None, &[(offset, 1)]);
+        batch[HEADER_LEN + 3] = if offset == 0 { 2 } else { 0 }; // an offset delta beyond the batch
+        let mut draft = buffer.begin(batch, 0).unwrap();
+        buffer.extend(&mut draft, &batch[HEADER_LEN..]);
+        buffer.commit(&mut draft, slot).unwrap();
+    }
+    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(1), None));
+    assert_eq!(buffer.pop(0), Err((Unreadable::Inconsistent, 0)));
+    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(2), Some(2)));
+}
+
+#[test]
+fn more_aborted_transactions_than_the_table_holds_are_left_out() {
+    let (mut log, mut committed) = (Log::default(), Vec::new());
+    // Many producers at once, and then one with many transactions.
+    for (round, producers) in (0..).zip([30, 30].into_iter().chain([1; 30])) {
+        let firsts = Vec::from_iter((0..producers).map(|producer| log.push_transactional(producer, false)));
+        for (producer, first) in (0..).zip(firsts) {
+            let marker = log.push_transactional(producer, true);
+            if (producer + round) % 4 == 0 {
+                committed.push((first, 1));
+            } else {
+                log.aborted.push((producer, first..=marker));
+            }
+        }
+    }
+    assert_eq!(log.consume(0, SMALL).records, committed);
+}
+
+fn message(offset: i64, timestamp: i64, codec: Codec, value: &[u8]) -> Vec<u8> {
+    let length = |len: usize| u32::try_from(len).unwrap().to_be_bytes();
+    let body = [&[1, codec.id()][..], &timestamp.to_be_bytes(), &[0xff; 4], &length(value.len()), value].concat();
+    [&offset.to_be_bytes()[..], &length(body.len() + 4), &crc32(&body).to_be_bytes(), &body].concat()
+}
+
+#[test]
+fn old_formats_mix_with_batches() {
+    let plain = |offset, entry: Entry| message(offset, entry.0 << 20, Codec::None, &value(entry));
+    let (inner, mut packed) =
+        ([plain(0, (2, 90)), plain(1, (3, 300)), plain(2, (4, 90)), plain(3, (5, 90))].concat(), [0; 512]);
+    let len = compress(Codec::Snappy, &inner, &mut packed).unwrap();
+    let batches = vec![(0, plain(0, (0, 3))), (1, plain(1, (1, 3))), (5, message(5, 0, Codec::Snappy, &packed[..len]))];
+    let mut log = Log { batches, ..Log::default() };
+    log.batches[1].1[35] ^= 1;
+    log.push(Codec::None, &[(6, 3)]);
+    for can_wait in [false, true] {
+        let Outcome { records, failures, .. } = log.consume(0, Setup { can_wait, ..SMALL });
+        assert_eq!(records, [(0, 3), (2, 90), (4, 90), (5, 90), (6, 3)]);
+        assert!(
+            failures
+                .into_iter()
+                .map(|(offsets, cause)| (offsets, cause.is_configuration()))
+                .eq([(1..=1, false), (3..=3, true)])
+        );
+    }
+}
