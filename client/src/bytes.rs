@@ -79,6 +79,7 @@ impl<const N: usize> Name<N> {
     }
 
     /// The name, or an empty text if it is not UTF-8.
+    #[inline(never)]
     pub fn as_str(&self) -> &str {
         core::str::from_utf8(self.as_bytes()).unwrap_or_default()
     }

@@ -1,4 +1,6 @@
 //! What can go wrong.
+//!
+//! The inner enums are `repr(u32)`, so that Thumb code copies an error in words instead of bytes.
 
 use core::fmt;
 use kafka_view::{ApiKey, ErrorCode};
@@ -68,6 +70,7 @@ impl core::error::Error for Error {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
+#[repr(u32)]
 pub enum NetworkError {
     /// DNS has no address for the host.
     Resolve,
@@ -106,6 +109,7 @@ impl From<NetworkError> for Error {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
+#[repr(u32)]
 pub enum ProtocolError {
     /// It answered plaintext with a TLS alert.
     Tls,
@@ -138,6 +142,7 @@ impl From<ProtocolError> for Error {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
+#[repr(u32)]
 pub enum AuthError {
     /// The broker rejected the user, password or token.
     Rejected,
@@ -181,6 +186,7 @@ impl From<AuthError> for Error {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
+#[repr(u32)]
 pub enum Invalid {
     /// The bootstrap list is empty, or has an invalid entry.
     Bootstrap,
@@ -249,6 +255,7 @@ impl From<Invalid> for Error {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
+#[repr(u32)]
 pub enum Resource {
     /// The bytes given to the client.
     Memory,

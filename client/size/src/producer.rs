@@ -36,7 +36,7 @@ fn create() -> Option<&'static mut Producer<'static, Net>> {
     let memory = place!(Memory<'static, &mut [u8]>, Memory::new(bytes));
     Some(place!(
         Producer<'static, Net>,
-        black_box(Producer::new(platform::network(), black_box(&CONFIG), memory)).ok()?
+        Producer::new(platform::network(), black_box(&CONFIG), memory).map_err(black_box).ok()?
     ))
 }
 

@@ -134,6 +134,7 @@ impl Cluster<'_> {
     }
 
     /// Brings the sockets in line with the result of [`FoundNode::store`].
+    #[inline(never)]
     pub(super) fn node_stored(&mut self, id: i32, stored: Result<Option<Stored>, Error>) {
         let Ok(Some(Stored { index, has_moved })) = stored.map_err(|error| self.report(error)) else { return };
         let mut is_connected = self.find_socket(id, Lane::Data).is_some();
@@ -158,6 +159,7 @@ impl Cluster<'_> {
 }
 
 /// Updates a topic, and returns its slot.
+#[inline(never)]
 fn read_topic(part: &Part<MetadataResponseTopicView<'_>>, topics: &mut Topics<'_>) -> Option<usize> {
     let slot = topics.find(part.name()??.as_bytes())?;
     let count = part.partitions()?;
@@ -192,6 +194,7 @@ impl FoundNode<'_> {
     /// Stores the broker if there is room, or if it is needed and another is not.
     ///
     /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
+    #[inline(never)]
     pub fn store(&self, nodes: &mut Table<'_, Node>, topics: &Topics<'_>, kept: i32) -> Result<Option<Stored>, Error> {
         let (0.., Ok(port)) = (self.id, u16::try_from(self.port)) else { return Ok(None) };
         Resource::HostName.check(MAX_HOST_LEN, self.host.len())?;

@@ -30,12 +30,13 @@ impl<T> Deref for Table<'_, T> {
     type Target = [T];
 
     fn deref(&self) -> &[T] {
-        self.entries.get(..self.len).unwrap_or_default()
+        self.entries.get(..self.len.min(self.capacity())).unwrap_or_default()
     }
 }
 
 impl<T> DerefMut for Table<'_, T> {
     fn deref_mut(&mut self) -> &mut [T] {
-        self.entries.get_mut(..self.len).unwrap_or_default()
+        let len = self.len();
+        self.entries.get_mut(..len).unwrap_or_default()
     }
 }

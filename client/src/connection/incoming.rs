@@ -35,6 +35,7 @@ impl<'m> Incoming<'m> {
     }
 
     /// The number of unread bytes of the latest response, including those that have not arrived.
+    #[inline(never)]
     pub fn left(&self) -> usize {
         self.end.wrapping_sub(self.received).wrapping_add(self.available())
     }

@@ -43,6 +43,7 @@ impl Connection<'_> {
     }
 
     /// Continues the login, and checks the timers.
+    #[inline(never)]
     pub(crate) fn update(&mut self, now: u64) {
         self.now = now;
         self.find_response();
@@ -63,6 +64,7 @@ impl Connection<'_> {
         }
     }
 
+    #[inline(never)]
     fn negotiate(&mut self) -> Result<(), Error> {
         const API: ApiKey = ApiKey::API_VERSIONS;
         if self.in_flight() == 0 {
@@ -106,6 +108,7 @@ impl Connection<'_> {
     }
 
     /// Reads the response to the handshake or to a SASL message, and sends the next message.
+    #[inline(never)]
     fn authenticate(&mut self, sasl: &Sasl<'_>) -> Result<(), Error> {
         const API: ApiKey = ApiKey::SASL_AUTHENTICATE;
         let version = self.version(API, 0..=1)?;

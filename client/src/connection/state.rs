@@ -21,17 +21,15 @@ pub(crate) const MAX_IN_FLIGHT: usize = 5;
 /// after a timeout or when idle. Drive it as a [`Machine`](crate::Machine).
 ///
 /// When it has become [ready](Self::is_ready), no request is in flight. A proxy can then drop it and keep the socket.
+#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub struct Connection<'m> {
     pub(crate) config: &'m Config<'m>,
     pub(crate) phase: Phase,
-    pub(crate) outgoing: Outgoing<'m>,
-    pub(super) incoming: Incoming<'m>,
     /// The number of requests in flight.
-    in_flight: usize,
+    in_flight: u8,
     /// The correlation ID of the oldest. IDs continue across reconnections, so that a lost request stays lost.
     oldest_id: i32,
     generation: u32,
-    error: Option<Error>,
     /// Whether bytes have moved since the timers were last checked.
     has_progressed: bool,
     /// Whether a request has ended since then, so that other work may be possible.
@@ -40,6 +38,9 @@ pub struct Connection<'m> {
     had_grace: bool,
     /// Whether the broker has answered a request after the login.
     pub(crate) has_answered: bool,
+    error: Option<Error>,
+    pub(crate) outgoing: Outgoing<'m>,
+    pub(super) incoming: Incoming<'m>,
     pub(super) now: u64,
     timeout_at: u64,
     pub(super) idle_at: u64,
@@ -197,7 +198,7 @@ impl<'m> Connection<'m> {
     #[inline(never)]
     pub fn is_ready(&self) -> bool {
         self.phase == Phase::Ready
-            && self.in_flight < MAX_IN_FLIGHT
+            && self.in_flight() < MAX_IN_FLIGHT
             && self.outgoing.is_empty()
             && (self.throttled_until..self.reauthenticate_at.min(self.idle_at)).contains(&self.now)
     }
@@ -218,7 +219,7 @@ impl<'m> Connection<'m> {
     }
 
     pub(crate) fn in_flight(&self) -> usize {
-        self.in_flight
+        self.in_flight.into()
     }
 
     /// The broker's versions of an API, for [`Request::best_version`]. The range is empty if it has none.
@@ -313,7 +314,7 @@ impl<'m> Connection<'m> {
     }
 
     fn next_id(&self) -> i32 {
-        self.oldest_id.wrapping_add(i32::try_from(self.in_flight).unwrap_or(0))
+        self.oldest_id.wrapping_add(self.in_flight.into())
     }
 
     pub(super) fn oldest(&self) -> &Sent {
@@ -327,9 +328,10 @@ impl<'m> Connection<'m> {
 
     /// What has become of the request with a correlation ID.
     #[must_use]
+    #[inline(never)]
     pub fn status(&self, id: i32) -> Status {
         match self.incoming.body_len {
-            _ if id.wrapping_sub(self.oldest_id) as usize >= self.in_flight => Status::Lost,
+            _ if id.wrapping_sub(self.oldest_id) as usize >= self.in_flight() => Status::Lost,
             Some(len) if id == self.oldest_id && !self.oldest().is_finished => {
                 Status::Arriving { version: self.oldest().version, len }
             }

@@ -111,7 +111,7 @@ impl<'m> Pool<'m> {
         self.used == 0
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn get(&mut self, index: usize) -> Option<(&mut Block, &mut [u8])> {
         let block = self.blocks.get_mut(index)?;
         let memory = self.bytes.get_mut(index * self.block_len..(index + block.span) * self.block_len)?;
