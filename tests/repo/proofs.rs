@@ -1,4 +1,5 @@
 //! Checks that every public function is called in both proofs: `tests/panic-free` and `tests/no_alloc`.
+//! For the client, `tests/panic-free/client` is both in one.
 //!
 //! Only the compiler knows which `next` a call means, so this test asks it. In a copy of the project, each function of
 //! the library loses its documentation and is deprecated, with its file and line as the note. Then `missing_docs` lists
@@ -14,7 +15,10 @@ use std::path::Path;
 use std::process::Command;
 
 /// Traits that users implement and the library calls.
-const CALLBACKS: [&str; 3] = ["pub trait Editor", "pub trait Tree", "pub trait Visitor"];
+const CALLBACKS: [&str; 4] = ["pub trait Editor", "pub trait Tree", "pub trait Visitor", "pub trait TokenSource"];
+
+/// `compat` only forwards old names to functions that the proofs call. The client's proof says why it has no adapters.
+const EXEMPT: [&str; 3] = ["src/compat", "client/src/adapters", "client/src/blocking"];
 
 #[test]
 #[ignore = "needs two builds of the library: .ci/run runs it"]
@@ -25,16 +29,21 @@ fn both_proofs_call_every_public_function() {
         let mut cargo = Command::new(env!("CARGO"));
         warnings(cargo.current_dir(&copy).args(["check", "--message-format=short", "--target-dir=target"]).args(args))
     };
-    let panic_free = check(&["--manifest-path=tests/panic-free/Cargo.toml"]);
+    let panic_free = check(&["--manifest-path=tests/panic-free/Cargo.toml", "--package=panic-free*"]);
     let no_alloc = check(&["--package=kafka-view", "--test=no_alloc"]);
 
     // The panic proof is a workspace of its own: its paths are relative, and the library's are absolute.
     let public = public_functions(&panic_free, &format!("{}/", copy.canonicalize().unwrap().display()));
     assert!(public.len() > 200, "only {} functions were found:\n{panic_free}", public.len());
+    let (client, library): (BTreeSet<_>, BTreeSet<_>) =
+        public.iter().copied().partition(|place| place.starts_with("client/"));
+    assert!(client.len() > 50, "only {} functions of the client were found", client.len());
     let mut missing = String::new();
-    for (proof, called) in
-        [("panic-free", calls(&panic_free, "src/")), ("no_alloc", calls(&no_alloc, "tests/no_alloc/"))]
-    {
+    for (proof, public, called) in [
+        ("panic-free", &library, calls(&panic_free, "src/")),
+        ("no_alloc", &library, calls(&no_alloc, "tests/no_alloc/")),
+        ("panic-free/client", &client, calls(&panic_free, "client/src/")),
+    ] {
         for place in public.difference(&called) {
             let (file, line) = place.split_once(':').unwrap();
             let source = fs::read_to_string(root.join(file)).unwrap();
@@ -74,18 +83,18 @@ pub mod proof;";
     assert_eq!(calls(&warnings, "proof.rs"), ["lib.rs:4"].into());
 }
 
-/// Copies the files that git does not ignore, and marks the functions of the library.
+/// Copies the files that git does not ignore, and marks the functions of the library and the client.
 fn copy_project(root: &Path, copy: &Path) {
     let args = ["ls-files", "--cached", "--others", "--exclude-standard"];
     let files = Command::new("git").current_dir(root).args(args).output().unwrap();
     assert!(files.status.success(), "{files:?}");
     for file in String::from_utf8(files.stdout).unwrap().lines().filter(|file| root.join(file).is_file()) {
         let mut content = fs::read(root.join(file)).unwrap();
-        // `compat` only forwards old names to functions that the proofs call.
-        if file.starts_with("src/") && file.ends_with(".rs") && !file.starts_with("src/compat") {
+        let is_in = |folders: &[&str]| folders.iter().any(|folder| file.starts_with(folder));
+        if file.ends_with(".rs") && is_in(&["src/", "client/src/"]) && !is_in(&EXEMPT) {
             content = mark_functions(file, &String::from_utf8(content).unwrap()).into_bytes();
         }
-        if file == "src/lib.rs" {
+        if file == "src/lib.rs" || file == "client/src/lib.rs" {
             content.splice(..0, *b"#![allow(deprecated)] ");
         }
         update(&copy.join(file), &content);
