@@ -80,7 +80,7 @@ impl Cluster<'_> {
             let (Some(slot), Some(events)) = (self.slots.get_mut(socket), &mut self.refresh.events) else {
                 return Err(MALFORMED);
             };
-            match events.next(slot.connection.window()) {
+            match events.next_part(slot.connection.window()).map(|(next, _)| next) {
                 Ok(Next::Event(Event::MetadataResponse(part))) => {
                     let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
                     slot.connection.throttle(throttle_time_ms.unwrap_or(0));

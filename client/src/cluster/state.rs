@@ -82,12 +82,6 @@ pub(crate) struct Ticket {
     pub id: i32,
 }
 
-impl Ticket {
-    pub fn socket(self) -> usize {
-        self.socket
-    }
-}
-
 /// The progress of a metadata refresh, which takes several requests if there are many topics.
 #[repr(C)]
 pub(super) struct Refresh {

@@ -13,6 +13,7 @@
 #![cfg_attr(feature = "bad", allow(dead_code))]
 
 mod connection;
+mod consumers;
 mod producer;
 
 use core::fmt::{self, Write};
@@ -28,6 +29,8 @@ extern "C" fn main() -> i32 {
         connection::connection();
         connection::cluster();
         producer::producer();
+        consumers::partitions();
+        consumers::share();
     }
     0
 }

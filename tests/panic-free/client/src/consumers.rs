@@ -1,0 +1,53 @@
+//! `Consumer` and `ShareConsumer`, with the codecs that need no heap.
+
+use crate::{display, drive, unknown};
+use core::hint::black_box;
+use kafka_view::compression::Decompressor;
+use kafka_view_client::consumer::{self, ConsumeError, Consumer, ConsumerConfig, Start, TopicName, Unreadable};
+use kafka_view_client::share::{self, AcknowledgeType, ShareConfig, ShareConsumer};
+
+pub fn partitions() {
+    let config = black_box(ConsumerConfig::new(unknown()));
+    let mut decompressor = Decompressor::new(unknown(), unknown());
+    let mut memory = consumer::Memory::<&mut [u8], 3>::new(unknown());
+    let Ok(mut consumer) = Consumer::new(&config, &mut memory, unknown()) else { return };
+    consumer.set_decompressor(&mut decompressor);
+    drive(&mut consumer);
+    black_box(&consumer.assign(unknown(), unknown(), black_box(Start::Earliest)));
+    black_box(&consumer.assign_all(unknown(), black_box(Start::Earliest)));
+    black_box(&consumer.pause(unknown(), unknown(), unknown()));
+    black_box(consumer.is_ready());
+    black_box(&consumer.poll());
+    black_box(&consumer.commit());
+    consumer.query_offsets();
+    black_box((black_box(&mut consumer).commit_result(), consumer.query_result(), consumer.last_error()));
+    consumer.partitions().for_each(|partition| _ = black_box(black_box(partition).lag()));
+    if let Some((error, name, cause)) = unknown::<Option<(ConsumeError, TopicName, Unreadable)>>() {
+        consumer.skip(&error);
+        black_box((consumer.topic(&name), name.as_str(), cause.is_configuration()));
+        display(error);
+    }
+}
+
+pub fn share() {
+    let config = black_box(ShareConfig::new(unknown(), unknown(), unknown()));
+    let mut decompressor = Decompressor::new(unknown(), unknown());
+    let mut memory = share::Memory::<&mut [u8], 3>::new(unknown());
+    let Ok(mut consumer) = ShareConsumer::new(&config, &mut memory, unknown()) else { return };
+    consumer.set_decompressor(&mut decompressor);
+    drive(&mut consumer);
+    black_box(consumer.is_ready());
+    black_box(&consumer.poll());
+    if let Some(receipt) = black_box(consumer.unreadable()) {
+        black_box(&consumer.acknowledge(receipt, black_box(AcknowledgeType::ACCEPT)));
+    }
+    black_box(consumer.acknowledged());
+    black_box((consumer.member_id(), consumer.assignment().last(), consumer.last_error()));
+    black_box((
+        unknown::<Option<TopicName>>().map(|name| consumer.topic(&name)),
+        consumer.is_flushed(),
+        consumer.is_closed(),
+    ));
+    black_box(&mut consumer).flush();
+    black_box(&mut consumer).close();
+}
