@@ -1,11 +1,20 @@
 //! `pcap`: recorded connections as packets, whole and damaged, compared with what Kafka's own classes read.
 
+mod cuts;
+mod failures;
+mod files;
+mod networks;
+pub mod secrets;
+
 use crate::common::cases::{is_thorough, one_of};
 use crate::common::rng::Rng;
 use crate::common::{CAPTURES, Output, Temporary, captures, golden, in_kafkas_form, kafka_view, lines, project};
+use clap::Parser;
+use kafka_view_cli::{args::CommandLine, error::Error, text::Text};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
+use test_support::any_capture::{self, assert_balanced};
 use test_support::capture::{Link, Recording, Segment, pcap_header, pcap_packet, pcapng};
 
 /// All connections of a recording, in the order of their packets. Connection 001 has port 40001.
@@ -29,6 +38,29 @@ fn pcap(segments: &[Segment]) -> Vec<u8> {
 fn show(more: &[&str], file: &[u8]) -> Output {
     let file = Temporary::new(file);
     kafka_view(&[&["pcap", file.path()], more].concat(), b"")
+}
+
+/// The summary of a capture. Checks that it accounts for all payload.
+fn summary(file: &[u8]) -> Value {
+    let summary = lines(&show(&["--summary", "--json"], file)).remove(0);
+    assert_balanced(&summary);
+    summary
+}
+
+/// A capture in `tests/data`.
+fn recorded(name: &str) -> Vec<u8> {
+    let file = std::fs::read(project("cli/tests/data").join(name)).unwrap();
+    if name.ends_with(".zst") { zstd::decode_all(file.as_slice()).unwrap() } else { file }
+}
+
+/// Runs the command in this process, which is quicker for many small captures. Returns its output.
+fn execute(more: &[&str], mut file: &[u8]) -> Vec<u8> {
+    let command = CommandLine::parse_from([&["kafka-view", "pcap", "-"], more].concat()).command;
+    let mut out = Vec::new();
+    let mut text = Text { out: &mut out, colour: false, width: None };
+    let result = kafka_view_cli::execute(&command, &mut file, &mut text, &mut std::io::sink());
+    assert!(matches!(result, Ok(()) | Err(Error::Input(_))));
+    out
 }
 
 /// The messages of each connection, by its number, without what only the command knows.
@@ -417,10 +449,7 @@ fn other_files() {
     damaged[2000..3000].fill(0);
     let cases: [(&[u8], &str); 9] = [
         (b"", " is empty"),
-        (
-            b"\x1f\x8b\x08 and so on, long enough for a header",
-            " is not a pcap or pcapng file, but compressed with gzip",
-        ),
+        (b"\xfd7zXZ\0 and so on, long enough for a header", " is compressed with xz: decompress it first"),
         (b"not a capture, but long enough for its header", " is not a pcap or pcapng file"),
         (&good[..24], "it has no TCP connections with data"),
         (&unknown_link, "its link type, 147, is not supported"),
@@ -458,4 +487,13 @@ fn changed_bytes() {
         let output = show(&["-v"], &file);
         assert!(output.status < 2 && !output.stderr.contains("panicked"), "{}", output.stderr);
     }
+}
+
+/// The body of the fuzz target, with random scripts.
+#[test]
+fn generated_captures() {
+    let (mut random, cases) = (Rng::new(4), 150 / one_of::<usize>(2));
+    let with_messages = (0..cases).filter(|_| any_capture::check(&random.bytes(200), execute)).count();
+    assert!(with_messages > cases / 2, "only {with_messages} have messages");
+    assert!(any_capture::check(&recorded("failures.pcap"), execute));
 }

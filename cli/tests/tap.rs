@@ -2,6 +2,7 @@
 
 use crate::common::cases::one_of;
 use crate::common::{Output, Temporary, captures, file, kafka_view, lines, project};
+use crate::pcap::secrets::{assert_masked, authenticate, raw_tokens};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
@@ -404,6 +405,33 @@ fn errors() {
         "{}",
         output.stderr
     );
+}
+
+#[test]
+fn secrets_pass_but_are_not_shown() {
+    assert_masked(true, |flags| {
+        let listener = broker();
+        let tap = Tap::start(&listener, flags);
+        let ends = tap.connect(&listener);
+        for (dir, bytes) in raw_tokens().into_iter().chain([(0, authenticate())]) {
+            assert_eq!(pass(&ends[dir], &ends[1 - dir], &bytes), bytes);
+        }
+        tap.end()
+    });
+}
+
+#[test]
+fn a_broker_closes_without_answering() {
+    let listener = broker();
+    let tap = Tap::start(&listener, &["--errors", "--json"]);
+    for closer in [0, 1] {
+        let ends = tap.connect(&listener);
+        pass(&ends[0], &ends[1], &request(&HeartbeatRequest::default(), 4));
+        ends[closer].shutdown(Shutdown::Both).unwrap();
+        assert_eq!((&ends[1 - closer]).read(&mut [0; 9]).unwrap(), 0);
+    }
+    let rows = lines(&tap.end());
+    assert_eq!(rows.iter().map(|row| &row["failure"]["cause"]).collect::<Vec<_>>(), ["sasl_required"]);
 }
 
 /// A view with the messages of recorded connections.

@@ -22,7 +22,7 @@ examples! {
         "explain --html request.bin > request.html";
     CONVERSATION: "conversation client.bin broker.bin" "conversation client.bin broker.bin --timing chunks.json -v";
     PCAP: "pcap capture.pcap"
-        "pcap capture.pcap --summary"
+        "pcap rotated.pcap0.gz rotated.pcap1 --summary"
         "pcap capture.pcap --api Fetch,Produce --slower-than 100ms"
         "pcap capture.pcap --topic orders --errors -v"
         "pcap capture.pcap --json | jq 'select(.api == \"JoinGroup\")'";

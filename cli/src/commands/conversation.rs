@@ -8,7 +8,9 @@ pub use crate::traffic::{
 use super::shared::Shared;
 use crate::error::Error;
 use crate::input::{self, Reading};
+use crate::inspect::secrets::Mask;
 use crate::output::text::Text;
+use crate::traffic::{json_masked, print_masked};
 use clap::{ArgAction, Args};
 use std::io::{BufRead, Write};
 
@@ -51,11 +53,14 @@ pub(crate) fn run(
     let bar = input::progress_bar((c2s.len() as u64).saturating_add(s2c.len() as u64), text.width.is_some());
     let mut conversation = Conversation::new(&c2s, &s2c, timing)?;
     let mut progress = |done| bar.set_position(done as u64);
+    let mask = Mask::new(shared.secrets, args.json);
     let errors = if args.json {
-        json(&mut conversation, text.out, &mut progress)?
+        json_masked(&mut conversation, &mask, text.out, &mut progress)?
     } else {
-        print(&mut conversation, args.verbose, text, &mut progress)?
+        print_masked(&mut conversation, args.verbose, &mask, text, &mut progress)?
     };
     bar.finish_and_clear();
+    text.out.flush()?;
+    mask.report(notes)?;
     Error::result_of(errors)
 }

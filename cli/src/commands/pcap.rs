@@ -3,14 +3,25 @@
 use super::shared::Shared;
 use crate::error::Error;
 use crate::input;
+use crate::output::progress::{self, AboveBar};
 use crate::output::text::Text;
-use crate::traffic::capture::flows::{Flows, Seen};
-use crate::traffic::capture::packets::{Packet, Packets};
-use crate::traffic::capture::segment::Content;
-use crate::traffic::{Detail, Entry, Peers, Selection, Traffic};
-use crate::value::count;
+use crate::traffic::capture::{Census, Flows, Next, Packets};
+use crate::traffic::{Detail, Selection, Traffic, interrupt};
 use clap::Args;
-use std::io::{BufRead, Write};
+use indicatif::ProgressBar;
+use std::io::{self, BufRead, BufWriter, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// The time between updates of the output and the progress bar.
+const TICK: Duration = Duration::from_millis(100);
+
+/// The time for which a pipe is still read after Ctrl-C. tcpdump gets the same signal, and writes its last packets.
+const GRACE: Duration = Duration::from_millis(300);
+
+/// The size of the buffer for lines.
+const BUFFER: usize = 1 << 16;
 
 /// Arguments of `pcap`.
 #[derive(Debug, Args)]
@@ -21,82 +32,86 @@ pub struct Pcap {
     /// How to show them.
     #[command(flatten)]
     pub detail: Detail,
-    /// A capture file, or - for standard input
+    /// A pcap or pcapng file, optionally compressed with gzip or zstd, or - for standard input
     pub input: String,
 }
 
 /// Runs the command.
 pub(crate) fn run(
     args: &Pcap,
-    _shared: &Shared,
+    shared: &Shared,
     stdin: &mut dyn BufRead,
     text: &mut Text<'_>,
-    _notes: &mut dyn Write,
+    notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let mut traffic = Traffic::new(&args.selection, args.detail)?;
-    let (file, size) = input::open(&args.input, stdin)?;
-    let mut packets = Packets::open(input::name(&args.input), file)?;
-    let bar = input::progress_bar(size, text.width.is_some());
-    let mut flows = Flows::new();
-    let mut unknown_link = None;
-    let mut packet = Packet::default();
-    // An error ends the capture, but what was read before it is shown.
-    let end = loop {
-        packet = match packets.next(packet) {
-            Ok(Some(packet)) => packet,
-            Ok(None) => break Ok(()),
-            Err(error) => break Err(error),
-        };
-        match Content::of(&packet) {
-            Content::Tcp(segment) => {
-                let mut show = |peers: &Peers, entry: Entry<'_>| traffic.show(peers, &entry, text);
-                flows.add(&segment, packet.time, &mut show)?;
-            }
-            Content::Other => {}
-            Content::UnknownLink => unknown_link = Some(packet.link),
-        }
-        if packet.place.is_multiple_of(1024) {
-            bar.set_position(packets.position());
-        }
+    let mut traffic = Traffic::new(&args.selection, args.detail)?.with_secrets(shared.secrets);
+    let paths: Vec<_> = [&args.input].into_iter().chain(&shared.more_inputs).collect();
+    input::check_standard_input(paths.iter().copied().map(Some))?;
+    let must_end = if shared.owns_process { interrupt::watch()? } else { Arc::default() };
+    let mut packets = Packets::open(&paths, if shared.owns_process { None } else { Some(stdin) })?;
+    let bar = match packets.size {
+        Some(size) => input::progress_bar(size, false),
+        None if args.detail.summary => progress::counter(),
+        None => ProgressBar::hidden(),
     };
-    flows.finish(&mut |peers: &Peers, entry: Entry<'_>| traffic.show(peers, &entry, text))?;
+    let census = {
+        let in_the_way = if text.width.is_some() { bar.clone() } else { ProgressBar::hidden() };
+        let mut out = BufWriter::with_capacity(BUFFER, AboveBar::new(&mut *text.out, in_the_way));
+        let mut text = Text { out: &mut out, colour: text.colour, width: text.width };
+        read(&mut packets, &mut traffic, &must_end, &bar, &mut text, notes)?
+    };
     bar.finish_and_clear();
-    if flows.seen.kafka > 0 {
-        print_end(&traffic, args.detail, flows.seen, text)?;
-    }
-    end?;
-    if flows.seen.kafka == 0 {
-        return Err(nothing(input::name(&args.input), flows.seen, unknown_link));
-    }
-    Error::result_of(traffic.into_errors())
-}
 
-/// Prints the summary.
-fn print_end(traffic: &Traffic, detail: Detail, seen: Seen, text: &mut Text<'_>) -> Result<(), Error> {
-    traffic.print_summary(text)?;
-    if detail.json {
-        return Ok(());
+    let mut errors = packets.errors;
+    errors.extend(census.refusal());
+    if packets.size.is_some() && must_end.load(Ordering::Relaxed) {
+        errors.push("interrupted before the end of the capture".to_owned());
     }
-    let others = match (seen.all.saturating_sub(seen.kafka), seen.tls) {
-        (0, _) => String::new(),
-        (others, 0) => format!(", and {others} without"),
-        (others, tls) => format!(", and {others} without, of which {tls} with TLS"),
-    };
-    text.note(&format!("connections with Kafka messages: {}{others}", seen.kafka))?;
-    Ok(())
-}
-
-/// The error for a capture without Kafka messages.
-fn nothing(name: &str, seen: Seen, unknown_link: Option<i32>) -> Error {
-    let why = match (seen, unknown_link) {
-        (Seen { all: 0, .. }, Some(link)) => format!("its link type, {link}, is not supported"),
-        (Seen { all: 0, .. }, None) => "it has no TCP connections with data".to_owned(),
-        (Seen { all, tls, .. }, _) if all == tls => "all connections are encrypted with TLS".to_owned(),
-        (Seen { all, tls, .. }, _) => {
-            let connections = count(all, "TCP connection", "TCP connections");
-            let encrypted = if tls > 0 { format!(", {tls} of them encrypted with TLS") } else { String::new() };
-            format!("it has {connections} with other protocols{encrypted}")
+    if census.kafka > 0 {
+        traffic.add_payload(census.account, census.payload);
+        traffic.print_summary(text)?;
+        if !args.detail.json {
+            census.notes().iter().try_for_each(|note| text.note(note))?;
         }
-    };
-    Error::input(format_args!("no Kafka messages in {name}: {why}"))
+        text.out.flush()?;
+        traffic.report_secrets(notes)?;
+        traffic.report_unnamed(notes)?;
+    } else if errors.is_empty() {
+        let name = if paths.len() > 1 { "the capture" } else { input::name(&args.input) };
+        errors.push(format!("no Kafka messages in {name}: {}", census.why_nothing()));
+    }
+    errors.extend(traffic.into_errors());
+    Error::result_of(errors)
+}
+
+/// Shows messages until the capture ends, or the user ends the command.
+fn read(
+    packets: &mut Packets<'_>,
+    traffic: &mut Traffic,
+    must_end: &AtomicBool,
+    bar: &ProgressBar,
+    text: &mut Text<'_>,
+    notes: &mut dyn Write,
+) -> io::Result<Census> {
+    let (mut flows, mut updated, mut interrupted) = (Flows::new(), Instant::now(), None);
+    let grace = if packets.size.is_some() { Duration::ZERO } else { GRACE };
+    loop {
+        match packets.next() {
+            Next::Packet(packet) => flows.add(&packet, &mut |peers, seen| traffic.observe(peers, seen, text))?,
+            Next::Idle => {}
+            Next::End => break,
+        }
+        if must_end.load(Ordering::Relaxed) && interrupted.get_or_insert_with(Instant::now).elapsed() >= grace {
+            packets.stop();
+        }
+        if updated.elapsed() >= TICK {
+            text.out.flush()?;
+            bar.suspend(|| traffic.report_secrets(notes))?;
+            bar.set_position(packets.position());
+            updated = Instant::now();
+        }
+    }
+    let census = flows.finish(&mut |peers, seen| traffic.observe(peers, seen, text))?;
+    text.out.flush()?;
+    Ok(census)
 }

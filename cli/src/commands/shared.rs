@@ -14,6 +14,8 @@ pub(crate) struct Shared {
     pub(crate) from: Option<Form>,
     /// The files after the first.
     pub(crate) more_inputs: Vec<String>,
+    /// Whether the command may handle signals, and read the standard input of the process on a thread.
+    pub(crate) owns_process: bool,
 }
 
 impl Shared {
@@ -53,6 +55,7 @@ impl Shared {
             },
             from: matches.try_get_one("from").ok().flatten().copied().or(has("hex").then_some(Form::Text)),
             more_inputs: matches.try_get_many("more").ok().flatten().into_iter().flatten().cloned().collect(),
+            owns_process: true,
         }
     }
 

@@ -9,12 +9,9 @@ use crate::traffic::tap::event::{Event, TICK};
 use crate::traffic::tap::nodes::{self, Nodes};
 use crate::traffic::tap::observer::Observer;
 use crate::traffic::tap::screen;
-use crate::traffic::{Detail, Entry, Peers, Selection, Traffic};
-use signal_hook::consts::{SIGINT, SIGTERM};
-use signal_hook::flag;
+use crate::traffic::{Detail, Selection, Traffic, interrupt};
 use std::io::{self, Write};
 use std::net::{SocketAddr, TcpListener};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 
@@ -51,8 +48,8 @@ fn address(text: &str) -> Result<(String, u16), &'static str> {
 }
 
 /// Runs the command until the user ends it.
-pub(crate) fn run(args: &Tap, _shared: &Shared, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
-    let mut traffic = Traffic::new(&args.selection, args.detail)?;
+pub(crate) fn run(args: &Tap, shared: &Shared, text: &mut Text<'_>, notes: &mut dyn Write) -> Result<(), Error> {
+    let mut traffic = Traffic::new(&args.selection, args.detail)?.with_secrets(shared.secrets);
     nodes::connect(&args.upstream).map_err(Error::input)?;
     let cannot_listen = |error| Error::input(format_args!("cannot listen on {}: {error}", args.listen));
     let listener = TcpListener::bind(args.listen).map_err(cannot_listen)?;
@@ -60,35 +57,36 @@ pub(crate) fn run(args: &Tap, _shared: &Shared, text: &mut Text<'_>, notes: &mut
     let title = format!("{} forwards to {host}:{port}", listener.local_addr().map_err(cannot_listen)?);
     let (sender, events) = mpsc::sync_channel(MAX_EVENTS);
     Nodes::start(listener, args.upstream.clone(), sender).map_err(cannot_listen)?;
-    let must_end = Arc::new(AtomicBool::new(false));
-    for signal in [SIGINT, SIGTERM] {
-        // The second signal ends the command even if its output is blocked.
-        flag::register_conditional_default(signal, Arc::clone(&must_end))?;
-        flag::register(signal, Arc::clone(&must_end))?;
-    }
+    let (must_end, mut observer) = (interrupt::watch()?, Observer::default());
     let is_live = text.width.is_some() && !args.lines && !args.detail.json && !args.detail.summary;
     if is_live && args.detail.verbose == 0 {
-        screen::run(&title, &mut traffic, &events, &must_end, text)?;
+        screen::run(&title, &mut traffic, &mut observer, &events, &must_end, text)?;
     } else {
         writeln!(notes, "kafka-view: {title}")?;
-        print_lines(&mut traffic, &events, &must_end, text, notes)?;
+        print_lines(&mut traffic, &mut observer, &events, &must_end, text, notes)?;
     }
+    observer.finish(&mut |peers, observation| traffic.observe(peers, observation, text))?;
     traffic.print_summary(text)?;
+    text.out.flush()?;
+    traffic.report_unnamed(notes)?;
     Error::result_of(traffic.into_errors())
 }
 
 /// Prints the messages until the user ends the command.
 fn print_lines(
     traffic: &mut Traffic,
+    observer: &mut Observer,
     events: &Receiver<Event>,
     must_end: &AtomicBool,
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> io::Result<()> {
-    let mut observer = Observer::default();
     let mut take = |event, text: &mut Text<'_>| match event {
         Event::Note(note) => writeln!(notes, "kafka-view: {note}"),
-        event => observer.take(event, &mut |peers: &Peers, entry: &Entry<'_>| traffic.show(peers, entry, text)),
+        event => observer.take(event, &mut |peers, observation| {
+            traffic.observe(peers, observation, text)?;
+            traffic.report_secrets(notes)
+        }),
     };
     while !must_end.load(Ordering::Relaxed) {
         match events.recv_timeout(TICK) {

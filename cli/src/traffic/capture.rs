@@ -1,5 +1,21 @@
-//! Reads the TCP connections in a capture file.
+//! Reads the TCP connections in a capture.
+//!
+//! Files become packets (`compressed`, `pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `segment`), and
+//! segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`).
 
-pub(crate) mod flows;
-pub(crate) mod packets;
-pub(crate) mod segment;
+mod census;
+mod compressed;
+mod file;
+mod flow;
+mod flows;
+mod nat;
+mod packets;
+mod pipe;
+mod reassembly;
+mod segment;
+mod tunnel;
+
+pub(crate) use census::Census;
+pub(crate) use file::Next;
+pub(crate) use flows::Flows;
+pub(crate) use packets::Packets;

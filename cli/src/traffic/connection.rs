@@ -1,16 +1,17 @@
 //! Reads the two streams of a connection while they arrive, in bounded memory.
 
+use super::account::Account;
 use super::entry::{Entry, What, Why};
 use super::exchange::Exchange;
-use super::stream::{self, Dir, Judge, most_effort};
+use super::failure::{Cause, Ending, Failure, Protocol};
+use super::judge::{Judge, MAX_LENGTH};
+use super::observation::Outcome;
+use super::search::{self, End, Found, Place, Search};
+use super::stream::Dir;
 use kafka_view::DecodeErrorKind;
 use kafka_view::frame::{self, FrameKind};
 use std::cell::Cell;
 use std::{io, mem};
-
-/// The longest message that is believed. Kafka refuses requests above 100 MiB by default, and no response comes near
-/// this size, so a larger length means that the bytes are no message.
-pub const MAX_LENGTH: usize = 1 << 30;
 
 /// Maximum number of bytes to decode of one message.
 pub const MAX_OF_MESSAGE: usize = 64 << 20;
@@ -18,14 +19,16 @@ pub const MAX_OF_MESSAGE: usize = 64 << 20;
 /// Maximum number of bytes to hold of all connections. If there are more, messages are cut.
 pub const MAX_OF_ALL: usize = 256 << 20;
 
-/// A search believes the beginning of a message if this many bytes of it are valid.
-const BELIEVED: usize = 1 << 12;
-
 /// Each direction may hold this many bytes of a message, however little room there is.
-const MIN_ROOM: usize = BELIEVED;
+const MIN_ROOM: usize = 1 << 12;
 
-/// A buffer above this capacity is freed when it is empty.
+/// A buffer above this capacity shrinks when it is nearly empty.
 const KEPT: usize = 1 << 18;
+
+/// The number of bytes of a message that a connection may hold while the others hold this many.
+pub fn room(others: usize) -> usize {
+    MAX_OF_ALL.saturating_sub(others).min(MAX_OF_MESSAGE)
+}
 
 /// Receives the messages of a connection.
 pub type Each<'e> = dyn FnMut(Entry<'_>) -> io::Result<()> + 'e;
@@ -38,6 +41,12 @@ pub struct Connection {
     exchange: Exchange,
     c2s: Side,
     s2c: Side,
+    /// Whether it is seen from its first byte.
+    is_new: bool,
+    /// Whether it is known to speak Kafka's protocol. Until then, it returns no entries.
+    is_identified: bool,
+    /// The bytes that are not in the span of any entry.
+    account: Account,
 }
 
 /// One direction of a connection.
@@ -45,25 +54,30 @@ pub struct Connection {
 struct Side {
     /// The offset in the stream of the first byte in `buffer`.
     at: usize,
-    /// The bytes that were received but not returned yet. Without a search, they begin with a frame.
+    /// The bytes that were received but not returned yet. Outside of a gap, they begin with a frame.
     buffer: Vec<u8>,
     /// The number of bytes after `buffer` that belong to the same frame and are not available, and why.
     absent: usize,
     why: Why,
-    /// The search for the next frame, if its place is unknown.
-    search: Option<Search>,
+    /// The bytes since the last frame, while the place of the next one is unknown.
+    gap: Option<Gap>,
+    /// Whether the place of the frames is the result of a search, which may be wrong.
+    is_guessed: bool,
+    /// The number of bytes before the first frame.
+    preface: usize,
+    /// The protocol of the first bytes, unless it is Kafka's.
+    foreign: Option<Protocol>,
 }
 
-/// A search for the next frame.
-struct Search {
+/// Bytes that are being searched for the next frame.
+struct Gap {
     /// The offset in the stream at which it began.
     from: usize,
     /// The number of lost bytes since then.
     lost: usize,
     /// The error, if it began with an invalid frame length.
     reason: Option<DecodeErrorKind>,
-    /// The number of bytes decoded so far.
-    effort: Cell<usize>,
+    search: Search,
 }
 
 impl Connection {
@@ -72,23 +86,65 @@ impl Connection {
     #[must_use]
     pub fn new(c2s: usize, s2c: usize, is_new: bool) -> Self {
         let side = |at| Side { at, ..Side::default() };
-        let search = (!is_new).then(|| Search::new(s2c, None));
-        Connection { exchange: Exchange::default(), c2s: side(c2s), s2c: Side { search, ..side(s2c) } }
+        let gap = (!is_new).then(|| Gap::new(s2c, Place::Boundary));
+        Connection {
+            exchange: Exchange::default(),
+            c2s: side(c2s),
+            s2c: Side { gap, ..side(s2c) },
+            is_new,
+            is_identified: true,
+            account: Account::default(),
+        }
+    }
+
+    /// Creates a connection that may speak another protocol, and may begin inside a message unless it `is_new`.
+    pub(super) fn unidentified(is_new: bool) -> Self {
+        let gap = Some(Gap::new(0, if is_new { Place::Opening } else { Place::Boundary }));
+        Connection {
+            c2s: Side { gap, ..Side::default() },
+            is_new,
+            is_identified: false,
+            ..Connection::new(0, 0, false)
+        }
+    }
+
+    /// Passes over the first bytes of a stream, which belong to another protocol.
+    pub(super) fn skip_preface(&mut self, dir: Dir, count: usize) {
+        self.account.other += count as u64;
+        let side = self.side(dir);
+        (side.at, side.preface) = (count, count);
+        if let Some(gap) = &mut side.gap {
+            gap.from = count;
+        }
+    }
+
+    /// The outcome of a connection that is still open when its observation ends.
+    pub(super) fn abandon(self) -> Outcome {
+        Outcome { account: self.account, ..Outcome::default() }
+    }
+
+    pub(super) const fn is_identified(&self) -> bool {
+        self.is_identified
+    }
+
+    pub(super) const fn has_responses(&self) -> bool {
+        self.exchange.has_responses
+    }
+
+    /// Whether the client began in another protocol.
+    pub(super) const fn is_foreign(&self) -> bool {
+        self.c2s.foreign.is_some()
     }
 
     /// Whether the bytes of a packet begin with a request, or `None` if it takes more bytes to tell. `is_cut` means that the
     /// capture has no more.
     #[must_use]
+    #[deprecated = "a request may begin anywhere in a packet"]
     pub fn begins_with(bytes: &[u8], is_cut: bool) -> Option<bool> {
-        let (judge, effort) = (Judge::Request, Cell::default());
-        if judge.begins_likely(bytes, &effort) || stream::begins_newer(bytes) {
-            return Some(true);
+        match Search::new(Place::Boundary).find(Judge::Request, bytes, if is_cut { End::Cut(0) } else { End::Open }) {
+            Found::NotBefore(0) if !is_cut => None,
+            found => Some(matches!(found, Found::Message(0) | Found::Front(0))),
         }
-        if !judge.may_begin(bytes, MAX_LENGTH, &effort) {
-            return Some(false);
-        }
-        let least = frame::PREFIX.saturating_add(FrameKind::Request.min_len());
-        (is_cut || bytes.len() >= BELIEVED).then_some(bytes.len() > least)
     }
 
     /// Whether bytes begin with the header of a TLS record: type, version 3.0 to 3.4, and a length.
@@ -113,15 +169,23 @@ impl Connection {
         room: usize,
         each: &mut Each<'_>,
     ) -> io::Result<()> {
+        if room < MAX_OF_MESSAGE {
+            self.exchange.forget_stale(0, None);
+        }
         while !bytes.is_empty() {
             let left = self.left(dir);
             let side = self.side(dir);
             let is_full = side.buffer.len() >= room.max(MIN_ROOM);
+            if is_full && side.gap.is_some() {
+                self.settle(dir, time, 0, each)?;
+                continue;
+            }
             if let Some(left) = left.filter(|_| side.absent > 0 || is_full) {
                 // The rest of this message is only counted.
                 let (passed, rest) = bytes.split_at(left.min(bytes.len()));
                 (side.absent, bytes) = (side.absent.saturating_add(passed.len()), rest);
                 side.why = if side.why == Why::Lost { Why::Lost } else { Why::Limit };
+                self.account.skipped += passed.len() as u64;
                 if passed.len() == left {
                     self.finish(dir, time, each)?;
                 }
@@ -132,16 +196,17 @@ impl Connection {
             let mut buffer = mem::take(&mut side.buffer);
             // Whole messages need not be copied.
             if buffer.is_empty() {
-                let used = self.read(dir, time, now, each)?;
+                let used = self.read(dir, time, now, End::Open, each)?;
                 buffer.extend_from_slice(now.get(used..).unwrap_or(&[]));
             } else {
                 buffer.extend_from_slice(now);
-                let used = self.read(dir, time, &buffer, each)?;
+                let used = self.read(dir, time, &buffer, End::Open, each)?;
                 buffer.drain(..used.min(buffer.len()));
             }
-            if !buffer.is_empty() || buffer.capacity() <= KEPT {
-                self.side(dir).buffer = buffer;
+            if buffer.len() < MIN_ROOM && buffer.capacity() > KEPT {
+                buffer.shrink_to_fit();
             }
+            self.side(dir).buffer = buffer;
             bytes = rest;
         }
         Ok(())
@@ -152,16 +217,17 @@ impl Connection {
     /// # Errors
     /// Fails if `each` fails.
     pub fn lose(&mut self, dir: Dir, time: u64, mut count: usize, each: &mut Each<'_>) -> io::Result<()> {
-        // The search may have found the beginning of a message, with its end still to come.
-        let is_front = self.side(dir).search.is_some() && self.has_front(dir);
-        if is_front {
-            self.end_search(dir, time, each)?;
+        if count == 0 {
+            return Ok(());
         }
+        self.settle(dir, time, count, each)?;
+        self.excuse(dir);
         if let Some(left) = self.left(dir) {
             let side = self.side(dir);
             let lost = left.min(count);
             (side.absent, side.why) = (side.absent.saturating_add(lost), Why::Lost);
             count = count.saturating_sub(lost);
+            self.account.lost += lost as u64;
             if lost == left {
                 self.finish(dir, time, each)?;
             }
@@ -169,8 +235,8 @@ impl Connection {
         if count > 0 {
             let side = self.side(dir);
             let at = side.at;
-            let search = side.search.get_or_insert_with(|| Search::new(at, None));
-            search.lost = search.lost.saturating_add(count);
+            let gap = side.gap.get_or_insert_with(|| Gap::new(at, Place::Boundary));
+            (gap.lost, gap.search) = (gap.lost.saturating_add(count), Search::new(Place::Boundary));
             side.at = at.saturating_add(side.buffer.len()).saturating_add(count);
             side.buffer.clear();
         }
@@ -181,25 +247,59 @@ impl Connection {
     ///
     /// # Errors
     /// Fails if `each` fails.
-    pub fn close(mut self, time: u64, each: &mut Each<'_>) -> io::Result<()> {
-        for dir in [Dir::C2s, Dir::S2c] {
-            let left = self.left(dir);
-            let side = self.side(dir);
-            if side.search.is_some() {
-                side.at = side.at.saturating_add(side.buffer.len());
-                self.end_search(dir, time, each)?;
-            } else if !side.buffer.is_empty() {
-                side.absent = side.absent.saturating_add(left.unwrap_or(0));
-                self.finish(dir, time, each)?;
-            }
+    pub fn close(self, time: u64, each: &mut Each<'_>) -> io::Result<()> {
+        self.end(time, None, each).map(drop)
+    }
+
+    /// Like `close`, but also returns the outcome. `closed` is the direction that was closed first, and the time.
+    pub(super) fn end(mut self, time: u64, closed: Option<(Dir, u64)>, each: &mut Each<'_>) -> io::Result<Outcome> {
+        self.settle(Dir::C2s, time, 0, each)?;
+        let unfinished = self.left(Dir::C2s).map_or(0, |left| self.c2s.buffer.len() + self.c2s.absent + left);
+        self.flush(Dir::C2s, time, each)?;
+        self.settle(Dir::S2c, time, 0, each)?;
+        // A response that is cut off does not count as an answer.
+        let ending = Ending { closed, is_new: self.is_new, foreign: (self.c2s.foreign, self.s2c.foreign), unfinished };
+        let failure = Failure::of(&self.exchange, &ending);
+        let received = self.s2c.at + self.s2c.buffer.len() + self.s2c.absent;
+        if failure.as_ref().is_some_and(|failure| matches!(failure.cause, Cause::BrokerProtocol(_))) {
+            self.account.other += self.s2c.gap.take().map_or(0, |gap| self.s2c.at - gap.from) as u64;
+        }
+        self.flush(Dir::S2c, time, each)?;
+        Ok(Outcome { time, received, account: self.account, failure })
+    }
+
+    /// Makes a search decide on the bytes that it has, because the next ones are lost, do not fit, or do not exist.
+    pub(super) fn settle(&mut self, dir: Dir, time: u64, lost: usize, each: &mut Each<'_>) -> io::Result<()> {
+        if self.side(dir).gap.is_some() {
+            let mut buffer = mem::take(&mut self.side(dir).buffer);
+            let used = self.read(dir, time, &buffer, End::Cut(lost), each)?;
+            self.side(dir).buffer = buffer.split_off(used);
         }
         Ok(())
+    }
+
+    /// Returns what is left at the end of a stream.
+    fn flush(&mut self, dir: Dir, time: u64, each: &mut Each<'_>) -> io::Result<()> {
+        let left = self.left(dir);
+        let side = self.side(dir);
+        if side.buffer.is_empty() {
+            return self.end_gap(dir, time, each);
+        }
+        side.absent = side.absent.saturating_add(left.unwrap_or(0));
+        self.finish(dir, time, each)
+    }
+
+    /// Notes that unreadable bytes from the broker may have answered any request so far.
+    fn excuse(&mut self, dir: Dir) {
+        if dir == Dir::S2c {
+            self.exchange.excused = self.c2s.at;
+        }
     }
 
     /// The number of bytes in memory.
     #[must_use]
     pub fn held(&self) -> usize {
-        self.c2s.buffer.capacity().saturating_add(self.s2c.buffer.capacity())
+        self.c2s.buffer.capacity() + self.s2c.buffer.capacity() + self.exchange.held()
     }
 
     fn side(&mut self, dir: Dir) -> &mut Side {
@@ -220,7 +320,7 @@ impl Connection {
     fn left(&mut self, dir: Dir) -> Option<usize> {
         let kind = self.kind(dir);
         let side = self.side(dir);
-        let length = frame::length(&side.buffer, kind, MAX_LENGTH).ok().filter(|_| side.search.is_none())?;
+        let length = frame::length(&side.buffer, kind, MAX_LENGTH).ok().filter(|_| side.gap.is_none())?;
         let here = side.buffer.len().saturating_add(side.absent);
         Some(frame::PREFIX.saturating_add(length).saturating_sub(here))
     }
@@ -233,18 +333,20 @@ impl Connection {
     }
 
     /// Returns the messages at the start of `bytes`, and the number of bytes that are done.
-    fn read(&mut self, dir: Dir, time: u64, bytes: &[u8], each: &mut Each<'_>) -> io::Result<usize> {
+    fn read(&mut self, dir: Dir, time: u64, bytes: &[u8], end: End, each: &mut Each<'_>) -> io::Result<usize> {
         let mut used = 0_usize;
-        while let Some(rest) = bytes.get(used..).filter(|rest| !rest.is_empty()) {
-            if self.side(dir).search.is_some() {
-                let (skipped, is_found) = self.search(dir, rest);
-                let side = self.side(dir);
-                (side.at, used) = (side.at.saturating_add(skipped), used.saturating_add(skipped));
-                if !is_found {
+        while let Some(mut rest) = bytes.get(used..).filter(|rest| !rest.is_empty()) {
+            self.check_place(dir, rest);
+            if let Some(found) = self.search(dir, rest, end) {
+                let (Found::Message(skipped) | Found::Front(skipped) | Found::NotBefore(skipped)) = found;
+                self.side(dir).at += skipped;
+                used += skipped;
+                if matches!(found, Found::NotBefore(_)) {
+                    self.excuse(dir);
                     break;
                 }
-                self.end_search(dir, time, each)?;
-                continue;
+                self.resume(dir, time, each)?;
+                rest = rest.get(skipped..).unwrap_or_default();
             }
             match frame::split(rest, self.kind(dir), MAX_LENGTH) {
                 Ok((_, next)) => {
@@ -255,62 +357,71 @@ impl Connection {
                 Err(error) if error.is_incomplete() => break,
                 Err(error) => {
                     let side = self.side(dir);
-                    side.search = Some(Search::new(side.at, Some(error.kind)));
+                    side.gap = Some(Gap { reason: Some(error.kind), ..Gap::new(side.at, Place::Inside) });
                 }
             }
         }
         Ok(used)
     }
 
-    /// Searches for the beginning of a message. Returns its offset, or the number of bytes that are not part of one.
-    fn search(&mut self, dir: Dir, bytes: &[u8]) -> (usize, bool) {
-        let ids = if dir == Dir::S2c { self.exchange.ids() } else { Default::default() };
-        let judge = if dir == Dir::S2c { Judge::Response(&ids) } else { Judge::Request };
-        let side = self.side(dir);
-        let Some(search) = &side.search else { return (0, true) };
-        let searched = side.at.saturating_add(bytes.len()).saturating_sub(search.from);
+    /// Opens a gap if the next bytes are unlikely to be a frame.
+    fn check_place(&mut self, dir: Dir, bytes: &[u8]) {
+        let (is_new, is_raw) = (self.is_new, self.kind(dir) == FrameKind::Raw);
+        let (side, judge) = self.side_and_judge(dir);
+        let is_doubtful = if is_new && side.at == side.preface {
+            side.foreign = Protocol::of(bytes);
+            // An invalid length opens a gap by itself, with its own error.
+            side.foreign.is_some() && frame::length(bytes, judge.kind(), MAX_LENGTH).is_ok()
+        } else {
+            side.is_guessed && !is_raw && search::is_doubtful(judge, bytes)
+        };
+        if is_doubtful && side.gap.is_none() {
+            side.gap = Some(Gap::new(side.at, Place::Boundary));
+        }
+    }
+
+    /// Searches for the end of a gap, if there is one.
+    fn search(&mut self, dir: Dir, bytes: &[u8], end: End) -> Option<Found> {
         // Each response has its request before it.
-        if dir == Dir::S2c && ids.is_empty() {
-            return (bytes.len(), false);
+        if dir == Dir::S2c && self.s2c.gap.is_some() && self.exchange.unanswered().next().is_none() {
+            self.s2c.gap.as_mut()?.search = Search::new(Place::Boundary);
+            return Some(Found::NotBefore(bytes.len()));
         }
-        // After a loss, the next packet usually begins with a message.
-        if side.at == search.from.saturating_add(search.lost) && judge.begins_likely(bytes, &search.effort) {
-            return (0, true);
-        }
-        for at in 0..bytes.len() {
-            let rest = bytes.get(at..).unwrap_or(&[]);
-            if judge.begins_whole(rest, &search.effort) {
-                return (at, true);
-            }
-            if judge.may_begin(rest, MAX_LENGTH, &search.effort) {
-                return (at, rest.len() >= BELIEVED);
-            }
-            if search.effort.get() > most_effort(searched) {
-                break;
-            }
-        }
-        (bytes.len(), false)
+        let (side, judge) = self.side_and_judge(dir);
+        Some(side.gap.as_mut()?.search.find(judge, bytes, end))
     }
 
-    /// Whether the buffer begins with a message whose end is missing, according to a search.
-    fn has_front(&mut self, dir: Dir) -> bool {
-        let least = frame::PREFIX.saturating_add(self.kind(dir).min_len());
-        // What a search left in the buffer may begin a message.
-        self.side(dir).buffer.len() >= least
+    fn side_and_judge(&mut self, dir: Dir) -> (&mut Side, Judge<'_>) {
+        match dir {
+            Dir::C2s => (&mut self.c2s, Judge::Request),
+            Dir::S2c => (&mut self.s2c, Judge::Response(&self.exchange)),
+        }
     }
 
-    /// Ends a search, and reports the skipped bytes.
-    fn end_search(&mut self, dir: Dir, time: u64, each: &mut Each<'_>) -> io::Result<()> {
+    /// Continues at the message that a search has found.
+    fn resume(&mut self, dir: Dir, time: u64, each: &mut Each<'_>) -> io::Result<()> {
+        let is_new = self.is_new;
+        if !mem::replace(&mut self.is_identified, true) && is_new && self.s2c.at == 0 {
+            // The broker's first byte is still to come.
+            self.s2c.gap = None;
+        }
         let side = self.side(dir);
-        let Some(search) = side.search.take().filter(|search| search.from < side.at) else { return Ok(()) };
+        side.is_guessed = !is_new || side.at > side.preface;
+        self.end_gap(dir, time, each)
+    }
+
+    /// Ends a gap, and reports its bytes.
+    fn end_gap(&mut self, dir: Dir, time: u64, each: &mut Each<'_>) -> io::Result<()> {
+        let side = self.side(dir);
+        let Some(gap) = side.gap.take().filter(|gap| gap.from < side.at) else { return Ok(()) };
         each(Entry {
             dir,
-            span: search.from..side.at,
+            span: gap.from..side.at,
             bytes: &[],
-            missing: search.lost,
+            missing: gap.lost,
             why: Why::Lost,
             time: Some(time),
-            what: What::Skipped { reason: search.reason },
+            what: What::Skipped { reason: gap.reason },
         })
     }
 
@@ -329,15 +440,22 @@ impl Connection {
             Dir::C2s => self.exchange.request(content, at, Some(time)),
             Dir::S2c => self.exchange.response(content),
         };
+        if let (What::Request { preamble, .. }, 0) = (&what, missing) {
+            if preamble.api_key.has_version(preamble.api_version)
+                && !Judge::Request.is_readable(content, &Cell::default())
+            {
+                self.exchange.mark_invalid(at);
+            }
+        }
         let end = at.saturating_add(bytes.len());
         self.side(dir).at = end.saturating_add(missing);
         each(Entry { dir, span: at..end, bytes, missing, why, time: Some(time), what })
     }
 }
 
-impl Search {
-    fn new(from: usize, reason: Option<DecodeErrorKind>) -> Self {
-        Search { from, lost: 0, reason, effort: Cell::default() }
+impl Gap {
+    fn new(from: usize, place: Place) -> Self {
+        Gap { from, lost: 0, reason: None, search: Search::new(place) }
     }
 }
 

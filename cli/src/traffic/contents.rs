@@ -9,9 +9,9 @@ use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode_with_path};
 use crate::value::{count, quoted};
 use kafka_view::messages::Message;
-use kafka_view::messages::header::RequestPreamble;
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
 use kafka_view::schema::{Entity, Event, FieldType, MessageKind, Value, Walk};
-use kafka_view::{ErrorCode, Records, Str, Uuid};
+use kafka_view::{Decode, ErrorCode, Records, Str, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The decoded content of an entry.
@@ -46,6 +46,8 @@ pub(super) struct Facts {
     pub(super) topic_ids: BTreeMap<Uuid, String>,
     /// Whether the body mentions a topic that the caller looks for.
     pub(super) has_wanted_topic: bool,
+    /// The first topic ID whose name is not known.
+    pub(super) unnamed_topic: Option<Uuid>,
     pub(super) batches: usize,
     pub(super) records: usize,
     pub(super) codecs: BTreeSet<String>,
@@ -116,23 +118,23 @@ impl<'a> Contents<'a> {
         topics: &mut Topics,
     ) {
         let RequestPreamble { api_key: api, api_version, .. } = preamble;
-        let (header_name, header_version) = match kind {
-            MessageKind::Response => ("ResponseHeader", api.response_header_version(api_version)),
-            _ => ("RequestHeader", api.request_header_version(api_version)),
+        let header_version = match kind {
+            MessageKind::Response => api.response_header_version(api_version),
+            _ => api.request_header_version(api_version),
         };
         (self.preamble, self.header_version) = (Some(preamble), header_version);
-        let (Some(header), Some(header_version)) = (Message::from_name(header_name), header_version) else {
+        let Some(header_version) = header_version else {
             let unknown = if api.name().is_some() { "version" } else { "API" };
             self.notes.push(format!("unknown {unknown}, not decoded"));
             return;
         };
         let content = entry.content();
         let at = entry.span.end.saturating_sub(content.len());
-        match decode_with_path(header, header_version, content) {
-            Ok(decoded) => {
-                let size = content.len().saturating_sub(decoded.rest);
+        match read_header(kind, header_version, content) {
+            Ok((rest, unknown)) => {
+                let size = content.len().saturating_sub(rest);
                 (self.header, self.body) = content.split_at_checked(size).unwrap_or((content, &[]));
-                self.header_unknown = decoded.unknown;
+                self.header_unknown = unknown;
                 if let Some(unknown) = self.header_unknown.first() {
                     let more = and_more(self.header_unknown.len());
                     self.notes.push(format!("unknown tag {} in the header{more}", unknown.tag));
@@ -274,7 +276,10 @@ impl Facts {
                 self.count_name("topic", || quoted(name.as_bytes()));
                 self.topic_ids.insert(topic.id, name);
             }
-            None => self.count_name("topic", || topic.id.to_string()),
+            None => {
+                self.count_name("topic", || topic.id.to_string());
+                self.unnamed_topic.get_or_insert(topic.id);
+            }
         }
     }
 
@@ -295,6 +300,23 @@ impl Facts {
             None => self.names.push((word, name(), 1)),
         }
     }
+}
+
+/// Returns the number of bytes after a header, and its unknown tagged fields.
+fn read_header(kind: MessageKind, version: i16, content: &[u8]) -> Result<(usize, Vec<Unknown>), Fault> {
+    let (name, view) = if kind == MessageKind::Response {
+        let view = ResponseHeaderView::decode_prefix(content, version);
+        ("ResponseHeader", view.map(|(header, rest)| (header.unknown_tagged_fields(), rest)))
+    } else {
+        let view = RequestHeaderView::decode_prefix(content, version);
+        ("RequestHeader", view.map(|(header, rest)| (header.unknown_tagged_fields(), rest)))
+    };
+    // Only unknown fields and errors need the slower walk that finds their paths.
+    if let Some((_, rest)) = view.ok().filter(|(unknown, _)| unknown.is_empty()) {
+        return Ok((rest.len(), Vec::new()));
+    }
+    let header = Message::from_name(name).ok_or_else(|| Fault::new("unknown header"))?;
+    decode_with_path(header, version, content).map(|decoded| (decoded.rest, decoded.unknown))
 }
 
 /// Returns ` and 3 more` for 4 items, the first of which is named separately.

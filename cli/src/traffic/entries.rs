@@ -2,7 +2,8 @@
 
 use super::entry::{Context, Entry, What, Why};
 use super::exchange::Exchange;
-use super::stream::{self, Dir, Ids, Judge, Piece, PieceKind};
+use super::judge::{Judge, MAX_OF_AN_ID, Requests, correlation_id};
+use super::stream::{self, Dir, Piece, PieceKind};
 use super::timing::Timing;
 use crate::error::Error;
 use crate::inspect::budget::Budget;
@@ -10,11 +11,17 @@ use kafka_view::ApiKey;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::InFlight;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
+use std::cell::Cell;
 use std::collections::{HashMap, VecDeque};
 
-/// Maximum number of APIs and versions to try for a response whose correlation id several requests share. Real clients
-/// need one or two.
-const MAX_OF_AN_ID: usize = 64;
+/// The APIs and versions of the requests, by correlation id.
+type Ids = HashMap<i32, Vec<(ApiKey, i16)>>;
+
+impl Requests for Ids {
+    fn any(&self, id: i32, accept: &mut dyn FnMut(ApiKey, i16) -> bool) -> bool {
+        self.get(&id).is_some_and(|requests| requests.iter().any(|&(api, version)| accept(api, version)))
+    }
+}
 
 /// Iterates over the messages of a conversation: in their true order if there is timing, otherwise with each request
 /// before its response.
@@ -127,13 +134,13 @@ impl<'a> Conversation<'a> {
         if matches!(response.kind, PieceKind::Skipped { .. }) {
             return true;
         }
-        let id = content(self.s2c, &response).first_chunk().map(|id| i32::from_be_bytes(*id));
+        let id = correlation_id(content(self.s2c, &response));
         if self.exchange.response_kind() == FrameKind::Raw {
             // Some mechanisms leave the last token unanswered. The response to the next request follows instead.
             return self.exchange.owed_tokens > 0
                 && (id.is_none() || id != preamble(self.c2s, request).map(|of| of.correlation_id));
         }
-        let is_in_flight = self.exchange.unanswered().any(|(request, _)| Some(request.correlation_id) == id);
+        let is_in_flight = id.is_some_and(|id| self.exchange.is_in_flight(id));
         // A response too short to contain an id can only be the last one from the broker.
         is_in_flight || id.is_some_and(|id| self.to_come.get(&id).is_none_or(|&count| count == 0))
     }
@@ -176,7 +183,7 @@ impl<'a> Iterator for Conversation<'a> {
 
 /// Whether the first stream has no requests, although the second begins with one.
 fn are_swapped(first: &[u8], pieces: &VecDeque<Piece>, second: &[u8]) -> bool {
-    let is_request = |stream: &[u8], piece: &Piece| Judge::Request.is_message(content(stream, piece));
+    let is_request = |stream: &[u8], piece: &Piece| Judge::Request.is_message(content(stream, piece), &Cell::default());
     !pieces.iter().any(|piece| is_request(first, piece))
         && requests(second).front().is_some_and(|piece| is_request(second, piece))
 }

@@ -33,6 +33,14 @@ impl<'a> Entry<'a> {
         self.bytes.get(prefix..).unwrap_or(&[])
     }
 
+    /// The ID of the client that sent the request or receives the response.
+    pub(super) fn client_id(&self) -> &ClientId {
+        match &self.what {
+            What::Request { client_id, .. } | What::Response { context: Context { client_id, .. }, .. } => client_id,
+            _ => &None,
+        }
+    }
+
     /// The size of the whole message, or the number of skipped bytes.
     #[must_use]
     pub fn size(&self) -> usize {

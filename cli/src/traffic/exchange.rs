@@ -1,20 +1,48 @@
 //! Matches the responses on a connection to its requests.
 
 use super::entry::{ClientId, Context, What};
-use super::stream::Ids;
+use super::judge::{MAX_OF_AN_ID, Requests, answered_version, correlation_id};
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
+use kafka_view::messages::api_versions::ApiVersionsResponseView;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
+use kafka_view::{ApiKey, Decode};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Maximum number of requests in flight. If there are more, the oldest are forgotten. Some clients send hundreds of
-/// Produce requests before the first response arrives.
-const MAX_IN_FLIGHT: usize = 1024;
+/// Maximum number of requests in flight. If there are more, the oldest are forgotten. librdkafka sends small Produce
+/// requests until the socket buffers are full, which takes tens of thousands.
+const MAX_IN_FLIGHT: usize = 1 << 17;
+
+/// The number of requests to keep even if memory is short, or if their responses are unlikely to come.
+const MIN_IN_FLIGHT: usize = 1024;
+
+/// The time after which a response is unlikely, in microseconds.
+const MAX_AGE: u64 = 120_000_000;
+
+/// The approximate memory for a request in flight.
+const REQUEST_SIZE: usize = 200;
 
 /// The requests on a connection that wait for a response.
 #[derive(Default)]
 pub(super) struct Exchange {
-    in_flight: Box<InFlight<MAX_IN_FLIGHT, Context>>,
+    /// Knows which frames are SASL tokens, and which requests get no response. It has only the latest request, because
+    /// a table of fixed size would be too small for some connections, and a waste for most.
+    framing: InFlight<1>,
+    /// The requests by their offsets, and an index of correlation IDs and offsets.
+    in_flight: BTreeMap<usize, Pending>,
+    by_id: BTreeSet<(i32, usize)>,
+    /// The offset of the newest request that was answered. Brokers answer in order.
+    answered: usize,
+    /// Requests before this offset may have been answered in bytes that were lost or skipped.
+    pub(super) excused: usize,
+    /// The versions in the broker's ApiVersions response.
+    supported: Vec<(ApiKey, RangeInclusive<i16>)>,
+    pub(super) has_requests: bool,
+    pub(super) has_responses: bool,
+    /// Whether the broker has answered anything but ApiVersions, which needs no authentication.
+    pub(super) is_admitted: bool,
     /// The number of requests that were forgotten because too many were in flight.
     pub(super) forgotten: usize,
     /// The number of SASL tokens from the client that were not answered yet.
@@ -22,36 +50,75 @@ pub(super) struct Exchange {
     /// The last request that was reported as overtaken by the response to a newer one, and its offset. Each is reported once.
     last_overtaken: Option<(RequestPreamble, usize)>,
     /// The client ID of the last request. `None` before the first one; the ID itself can be null.
-    client_id: Option<ClientId>,
+    pub(super) client_id: Option<ClientId>,
+}
+
+/// A request that waits for its response.
+pub(super) struct Pending {
+    pub(super) request: RequestPreamble,
+    pub(super) context: Context,
+    pub(super) is_invalid: bool,
 }
 
 impl Exchange {
     /// Takes the content of a frame from the client. `at` is its offset in the stream.
     pub(super) fn request(&mut self, content: &[u8], at: usize, time: Option<u64>) -> What {
-        let (client_id, is_new_client) = self.client_id(content);
-        let context = || Context { at, time, client_id: client_id.clone() };
-        let correlation_id = RequestHeaderView::preamble(content).ok().map(|preamble| preamble.correlation_id);
-        let repeats = self.unanswered().any(|(request, _)| Some(request.correlation_id) == correlation_id);
-        let request = |preamble, one_way| {
-            let client_id = client_id.clone();
-            What::Request { preamble, one_way, repeats, client_id, is_new_client }
-        };
-        let mut sent = self.in_flight.request_with(content, context());
+        let mut sent = self.framing.request(content);
         if sent == Err(CorrelationError::Full) {
-            // An observer cannot make the client wait, so it forgets the oldest request.
-            self.forgotten = self.forgotten.saturating_add(1);
-            self.in_flight.forget_oldest();
-            sent = self.in_flight.request_with(content, context());
+            self.framing.forget_oldest();
+            sent = self.framing.request(content);
         }
-        match sent {
-            Ok(Sent::Request(preamble)) => request(preamble, false),
-            Ok(Sent::OneWay(preamble)) => request(preamble, true),
+        let (preamble, one_way) = match sent {
+            Ok(Sent::Request(preamble)) => (preamble, false),
+            Ok(Sent::OneWay(preamble)) => (preamble, true),
             Ok(Sent::Token) => {
                 self.owed_tokens = self.owed_tokens.saturating_add(1);
-                What::Token
+                return What::Token;
             }
-            Err(_) => What::Fragment,
+            Err(_) => return What::Fragment,
+        };
+        self.has_requests = true;
+        let (client_id, is_new_client) = self.client_id(content);
+        let repeats = self.is_in_flight(preamble.correlation_id);
+        if !one_way {
+            let context = Context { at, time, client_id: client_id.clone() };
+            self.in_flight.insert(at, Pending { request: preamble, context, is_invalid: false });
+            self.by_id.insert((preamble.correlation_id, at));
+            self.forget_stale(MAX_IN_FLIGHT, time);
         }
+        What::Request { preamble, one_way, repeats, client_id, is_new_client }
+    }
+
+    /// Forgets the oldest requests while they are stale, or more than `limit`. An observer cannot make the client wait.
+    pub(super) fn forget_stale(&mut self, limit: usize, now: Option<u64>) {
+        while self.in_flight.len() > MIN_IN_FLIGHT {
+            let Some((&at, oldest)) = self.in_flight.first_key_value() else { return };
+            let is_old = now.zip(oldest.context.time).is_some_and(|(now, time)| now.saturating_sub(time) > MAX_AGE);
+            if self.in_flight.len() <= limit && at >= self.answered && !is_old {
+                return;
+            }
+            self.remove(at);
+            self.forgotten = self.forgotten.saturating_add(1);
+            if at < self.answered {
+                // The next request was overtaken along with this one, which was reported.
+                self.last_overtaken = self.oldest();
+            }
+        }
+    }
+
+    fn oldest(&self) -> Option<(RequestPreamble, usize)> {
+        self.in_flight.first_key_value().map(|(&at, pending)| (pending.request, at))
+    }
+
+    fn remove(&mut self, at: usize) -> Option<Pending> {
+        let pending = self.in_flight.remove(&at)?;
+        self.by_id.remove(&(pending.request.correlation_id, at));
+        Some(pending)
+    }
+
+    /// Notes that the request at this offset cannot be decoded.
+    pub(super) fn mark_invalid(&mut self, at: usize) {
+        self.in_flight.entry(at).and_modify(|pending| pending.is_invalid = true);
     }
 
     /// The client ID of a request, and whether it differs from the one before.
@@ -73,45 +140,82 @@ impl Exchange {
 
     /// Takes the content of a frame from the broker.
     pub(super) fn response(&mut self, content: &[u8]) -> What {
-        let oldest = self.unanswered().next().map(|(request, context)| (request, context.at));
-        match self.in_flight.response(content) {
-            Ok(Received::Response(response)) => {
-                let (request, version, context) = (response.request, response.version, response.context);
-                let passed_over = oldest.filter(|&(_, at)| at != context.at && self.last_overtaken != oldest);
-                self.last_overtaken = passed_over.or(self.last_overtaken);
-                What::Response { request, version, context, overtakes: passed_over.map(|(request, _)| request) }
-            }
-            Ok(Received::Token) => {
-                self.owed_tokens = self.owed_tokens.saturating_sub(1);
-                What::Token
-            }
-            Err(CorrelationError::UnknownCorrelationId(id)) => What::Unmatched { id },
-            Err(_) => What::Fragment,
+        if self.framing.response(content) == Ok(Received::Token) {
+            self.owed_tokens = self.owed_tokens.saturating_sub(1);
+            return What::Token;
         }
+        let Some(id) = correlation_id(content) else { return What::Fragment };
+        let oldest = self.oldest();
+        let at = self.offsets(id).next();
+        let Some(Pending { request, context, .. }) = at.and_then(|at| self.remove(at)) else {
+            return What::Unmatched { id };
+        };
+        // This is the body only for ApiVersions, whose header is the correlation ID alone.
+        let rest = content.get(size_of_val(&id)..).unwrap_or_default();
+        let version = answered_version(request.api_key, request.api_version, rest);
+        if request.api_key != ApiKey::API_VERSIONS {
+            self.is_admitted = true;
+        } else if let Ok((response, _)) = ApiVersionsResponseView::decode_prefix(rest, version) {
+            let apis = response.api_keys.into_iter();
+            self.supported = apis.map(|api| (api.api_key, api.min_version..=api.max_version)).collect();
+        }
+        (self.has_responses, self.answered) = (true, self.answered.max(context.at));
+        let passed_over = oldest.filter(|&(_, at)| at != context.at && self.last_overtaken != oldest);
+        self.last_overtaken = passed_over.or(self.last_overtaken);
+        What::Response { request, version, context, overtakes: passed_over.map(|(request, _)| request) }
+    }
+
+    /// The offsets of the requests with a correlation ID, oldest first.
+    fn offsets(&self, id: i32) -> impl Iterator<Item = usize> {
+        self.by_id.range((id, 0)..).map_while(move |&(other, at)| (other == id).then_some(at))
+    }
+
+    pub(super) fn is_in_flight(&self, id: i32) -> bool {
+        self.offsets(id).next().is_some()
     }
 
     /// The requests in flight, oldest first.
     pub(super) fn unanswered(&self) -> impl Iterator<Item = (RequestPreamble, &Context)> {
-        self.in_flight.iter()
+        self.in_flight.values().map(|pending| (pending.request, &pending.context))
     }
 
-    /// The APIs and versions that responses may have.
-    pub(super) fn ids(&self) -> Ids {
-        let mut ids = Ids::new();
-        for (request, _) in self.unanswered() {
-            ids.entry(request.correlation_id).or_default().push((request.api_key, request.api_version));
-        }
-        ids
+    /// The requests in flight whose response cannot have been missed, oldest first.
+    pub(super) fn ignored(&self) -> impl Iterator<Item = &Pending> {
+        self.in_flight.range(self.answered.max(self.excused)..).map(|(_, pending)| pending)
+    }
+
+    /// Whether the client waits for the answer to a raw SASL token.
+    pub(super) fn awaits_token(&self) -> bool {
+        self.owed_tokens > 0 && self.response_kind() == FrameKind::Raw && self.excused <= self.answered
+    }
+
+    /// Whether the broker lacks a version. If it has not said so, it is taken to be a current one.
+    pub(super) fn is_unsupported(&self, api: ApiKey, version: i16) -> bool {
+        let advertised = self.supported.iter().find(|(key, _)| *key == api).map(|(_, versions)| versions.clone());
+        let versions = if self.supported.is_empty() { api.kafka_versions() } else { advertised };
+        api != ApiKey::API_VERSIONS && versions.is_none_or(|versions| !versions.contains(&version))
+    }
+
+    /// The approximate number of bytes in memory.
+    pub(super) fn held(&self) -> usize {
+        self.in_flight.len() * REQUEST_SIZE + size_of_val(self.supported.as_slice())
     }
 
     /// The kind of the next frame from the client.
     pub(super) fn request_kind(&self) -> FrameKind {
-        self.in_flight.request_kind()
+        self.framing.request_kind()
     }
 
     /// The kind of the next frame from the broker.
     pub(super) fn response_kind(&self) -> FrameKind {
-        self.in_flight.response_kind()
+        self.framing.response_kind()
+    }
+}
+
+impl Requests for Exchange {
+    fn any(&self, id: i32, accept: &mut dyn FnMut(ApiKey, i16) -> bool) -> bool {
+        let mut requests = self.offsets(id).take(MAX_OF_AN_ID).filter_map(|at| self.in_flight.get(&at));
+        requests.any(|pending| accept(pending.request.api_key, pending.request.api_version))
     }
 }
 

@@ -15,7 +15,7 @@ pub struct Selection {
     /// Only messages that mention one of these topics, given by name or topic ID
     #[arg(long, value_name = "TOPICS", value_delimiter = ',')]
     pub topic: Vec<String>,
-    /// Only responses with an error, and messages that are damaged; the summary still counts all
+    /// Only responses with an error, damaged messages and failed connections; the summary still counts all
     #[arg(long)]
     pub errors: bool,
     /// Only responses that took at least this long, such as 100ms; the summary still counts all

@@ -1,34 +1,27 @@
 //! Shows the messages of many connections as they arrive: a line for each, and a summary.
 
+use super::account::Account;
 use super::contents::Contents;
-use super::entry::{Entry, What};
+use super::entry::{ClientId, Entry, What};
+use super::failure::{Cause, Failure};
+use super::lines::{Line, Lines};
+use super::masking::masked;
+use super::observation::{Observation, Outcome, Peers};
 use super::options::{Detail, Selection};
-use super::report::{DIM, arrow, client_id, entry_json, fault_text, name_and_id, notes, print_details, print_notes};
+use super::report::{BAD, DIM, entry_json, fault_text, name_and_id, notes, print_details};
 use super::stream::Dir;
-use super::summary::{Summary, latency_text};
+use super::summary::Summary;
 use super::topics::Topics;
 use crate::error::{Error, Fault, Faults};
 use crate::inspect::budget::Budget;
+use crate::inspect::secrets::{Mask, Secrets};
 use crate::names;
 use crate::output::text::Text;
-use crate::value::safe;
-use jiff::{SignedDuration, Timestamp};
-use kafka_view::{ApiKey, Str};
-use serde_json::Value;
+use crate::value::{count, safe};
+use jiff::SignedDuration;
+use kafka_view::{ApiKey, Uuid};
+use serde_json::{Value, json};
 use std::io;
-use std::net::SocketAddr;
-
-/// The two ends of a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Peers {
-    /// The address of the client.
-    pub client: SocketAddr,
-    /// The address of the broker.
-    pub broker: SocketAddr,
-}
-
-/// The widths of the columns at first: time, connection, message, id, size and latency. Longer cells widen them.
-const MIN_WIDTHS: [usize; 6] = [15, 20, 24, 4, 6, 7];
 
 /// Prints the messages of any number of connections, and counts them.
 pub struct Traffic {
@@ -40,10 +33,10 @@ pub struct Traffic {
     budget: Budget,
     summary: Summary,
     faults: Faults,
-    /// The widths of the columns so far.
-    widths: [usize; 6],
-    /// The date of the last line.
-    date: String,
+    lines: Lines,
+    mask: Mask,
+    /// The first topic ID without a name in a message that `--topic` left out, and the number of such messages.
+    unnamed: Option<(Uuid, usize)>,
 }
 
 impl Traffic {
@@ -63,10 +56,47 @@ impl Traffic {
             budget: Budget::default(),
             summary: Summary::default(),
             faults: Faults::default(),
-            widths: MIN_WIDTHS,
-            date: String::new(),
+            lines: Lines::new(),
+            mask: Mask::new(Secrets::Auto, detail.json),
+            unnamed: None,
             selection: selection.clone(),
         })
+    }
+
+    /// Chooses what to do about credentials.
+    pub(crate) fn with_secrets(self, secrets: Secrets) -> Self {
+        Traffic { mask: Mask::new(secrets, self.detail.json), ..self }
+    }
+
+    /// Says once that credentials were masked, or printed as JSON.
+    pub(crate) fn report_secrets(&self, notes: &mut dyn io::Write) -> io::Result<()> {
+        self.mask.report(notes)
+    }
+
+    /// Counts and prints an observation, if it is selected.
+    pub(crate) fn observe(
+        &mut self,
+        peers: &Peers,
+        observation: Observation<'_>,
+        text: &mut Text<'_>,
+    ) -> io::Result<()> {
+        match observation {
+            Observation::Entry(entry) => self.show(peers, entry, text),
+            Observation::End(outcome) => {
+                self.summary.account += outcome.account;
+                outcome.failure.as_ref().map_or(Ok(()), |failure| self.show_failure(peers, outcome, failure, text))
+            }
+            Observation::Proxied { source, time } => {
+                let is_selected = self.is_selected([], &None) && self.selection.topic.is_empty();
+                if !is_selected || !self.is_shown(false, None) || self.detail.json {
+                    return Ok(());
+                }
+                let notes = &[(DIM, format!("on behalf of {source}"))];
+                let line =
+                    Line { time, dir: Dir::C2s, name: "(PROXY header)", id: "", size: None, latency: None, notes };
+                self.lines.print(peers, &line, text)
+            }
+        }
     }
 
     /// Counts and prints a message, if it is selected.
@@ -77,46 +107,79 @@ impl Traffic {
         // A tree decompresses the records a second time.
         self.budget.earn(entry.bytes.len().saturating_mul(2));
         let contents = Contents::new(entry, &self.budget, &mut self.topics);
-        let client = client_id(entry);
-        if !self.is_counted(&contents, client) {
+        self.summary.account.add(entry);
+        if !self.is_selected(contents.preamble.map(|preamble| preamble.api_key), entry.client_id()) {
+            return Ok(());
+        }
+        if !self.selection.topic.is_empty() && !contents.facts.has_wanted_topic {
+            if let Some(id) = contents.facts.unnamed_topic {
+                self.unnamed.get_or_insert((id, 0)).1 += 1;
+            }
             return Ok(());
         }
         let latency = latency(entry);
-        self.summary.add(entry, &contents, &client.map(|client| client.as_bytes().into()), latency);
+        self.summary.add(entry, &contents, entry.client_id(), latency);
         self.add_faults(peers, entry, &contents);
-        if !self.is_shown(&contents, latency) {
+        if !self.is_shown(contents.facts.error.is_some() || damage(&contents).next().is_some(), latency) {
             return Ok(());
         }
         if self.detail.json {
-            return writeln!(text.out, "{}", safe(&json(peers, entry, &contents, latency).to_string()));
+            return writeln!(text.out, "{}", safe(&json(peers, entry, &contents, latency, &self.mask).to_string()));
         }
-        self.print(peers, entry, &contents, latency, text)?;
+        let ((name, id), notes) = (&name_and_id(entry, &contents), &notes(entry, &contents));
+        let (time, size) = (entry.time.unwrap_or(0), Some(entry.size()));
+        self.lines.print(peers, &Line { time, dir: entry.dir, name, id, size, latency, notes }, text)?;
         if self.detail.verbose > 0 && !matches!(entry.what, What::Skipped { .. }) {
             writeln!(text.out)?;
-            print_details(text, (entry.bytes, 0), (entry, &contents), self.detail.verbose, &self.budget, &self.topics)?;
+            let bytes = masked(entry, &self.mask);
+            print_details(text, (&bytes, 0), (entry, &contents), self.detail.verbose, &self.budget, &self.topics)?;
         }
         Ok(())
     }
 
-    /// Whether the selection has the API, the client and the topics of a message.
-    fn is_counted(&self, contents: &Contents<'_>, client: Option<Str<'_>>) -> bool {
-        let Selection { client: clients, topic: topics, .. } = &self.selection;
-        let is_of_api = || contents.preamble.is_some_and(|preamble| self.apis.contains(&preamble.api_key));
-        let is_of_client = || client.is_some_and(|client| clients.iter().any(|wanted| client == wanted.as_str()));
-        (self.apis.is_empty() || is_of_api())
-            && (clients.is_empty() || is_of_client())
-            && (topics.is_empty() || contents.facts.has_wanted_topic)
+    /// Counts and prints a failed connection. It concerns all topics.
+    fn show_failure(
+        &mut self,
+        peers: &Peers,
+        outcome: &Outcome,
+        failure: &Failure,
+        text: &mut Text<'_>,
+    ) -> io::Result<()> {
+        if !self.is_selected(failure.unanswered.iter().map(|request| request.api_key), &failure.client_id) {
+            return Ok(());
+        }
+        self.summary.add_failure(failure);
+        if !self.is_shown(true, None) {
+            return Ok(());
+        }
+        if self.detail.json {
+            // Programs that expect `length` or `skipped` in every line see an empty run of skipped bytes.
+            let line = json!({
+                "dir": "s2c", "offset": outcome.received, "skipped": 0, "t_us": outcome.time,
+                "note": failure.to_string(), "failure": failure.json(),
+                "client": peers.client.to_string(), "broker": peers.broker.to_string(),
+            });
+            return writeln!(text.out, "{line}");
+        }
+        let dir = if failure.cause == Cause::Timeout { Dir::C2s } else { Dir::S2c };
+        let id = &failure.unanswered.first().map_or_else(String::new, |request| format!("#{}", request.correlation_id));
+        let (name, notes) = ("(connection failed)", &[(BAD, failure.to_string())]);
+        self.lines.print(peers, &Line { time: outcome.time, dir, name, id, size: None, latency: None, notes }, text)
     }
 
-    /// Whether a message that is counted is also shown.
-    fn is_shown(&self, contents: &Contents<'_>, latency: Option<u64>) -> bool {
-        let has_error = || contents.facts.error.is_some() || damage(contents).next().is_some();
+    /// Whether the selection has this client, and one of these APIs.
+    fn is_selected(&self, apis: impl IntoIterator<Item = ApiKey>, client: &ClientId) -> bool {
+        let clients = &self.selection.client;
+        (self.apis.is_empty() || apis.into_iter().any(|api| self.apis.contains(&api)))
+            && (clients.is_empty() || clients.iter().any(|wanted| client.as_deref() == Some(wanted.as_bytes())))
+    }
+
+    /// Whether something that is counted is also shown.
+    fn is_shown(&self, has_error: bool, latency: Option<u64>) -> bool {
         let is_slow = |least: SignedDuration| {
             latency.is_some_and(|latency| u128::from(latency) >= least.unsigned_abs().as_micros())
         };
-        !self.detail.summary
-            && (!self.selection.errors || has_error())
-            && self.selection.slower_than.is_none_or(is_slow)
+        !self.detail.summary && (!self.selection.errors || has_error) && self.selection.slower_than.is_none_or(is_slow)
     }
 
     /// Adds the errors in a message to the list for standard error.
@@ -131,65 +194,26 @@ impl Traffic {
         }
     }
 
-    /// Prints the line of a message, after the headings and the date if necessary.
-    fn print(
-        &mut self,
-        peers: &Peers,
-        entry: &Entry<'_>,
-        contents: &Contents<'_>,
-        latency: Option<u64>,
-        text: &mut Text<'_>,
-    ) -> io::Result<()> {
-        let time = entry.time.and_then(|time| Timestamp::from_microsecond(time.try_into().ok()?).ok());
-        let time = time.unwrap_or_default();
-        let (arrow, style) = arrow(entry.dir);
-        let (name, id) = name_and_id(entry, contents);
-        let cells = [
-            time.strftime("%H:%M:%S%.6f").to_string(),
-            format!("{} {arrow} {}", peers.client, peers.broker),
-            name,
-            id,
-            entry.size().to_string(),
-            latency.map_or_else(String::new, latency_text),
-        ];
-        for (width, cell) in self.widths.iter_mut().zip(&cells) {
-            *width = cell.chars().count().max(*width);
-        }
-        self.print_date(time.strftime("%Y-%m-%d").to_string(), text)?;
-        let [time_width, connection_width, name_width, id_width, size_width, latency_width] = self.widths;
-        let [time, connection, name, id, size, latency] = &cells;
-        text.styled(DIM, &format!("{time:time_width$}  "))?;
-        text.styled(style, &format!("{connection:connection_width$}  {name:name_width$}"))?;
-        text.styled(DIM, &format!("  {id:id_width$}  {size:>size_width$}"))?;
-        let notes = notes(entry, contents);
-        if notes.is_empty() {
-            return writeln!(text.out);
-        }
-        write!(text.out, "  {latency:>latency_width$}  ")?;
-        print_notes(text, &notes)
-    }
-
-    /// Prints the date of a message if it differs from the last one. The first date follows the headings.
-    fn print_date(&mut self, date: String, text: &mut Text<'_>) -> io::Result<()> {
-        if self.date == date {
-            return Ok(());
-        }
-        if self.date.is_empty() {
-            text.styled(DIM.underline(), &self.headings())?;
-            writeln!(text.out)?;
-        }
-        text.note(&date)?;
-        self.date = date;
-        Ok(())
-    }
-
     /// The headings of the columns, which are as wide as in the last line.
     #[must_use]
     pub fn headings(&self) -> String {
-        let [time, connection, message, id, size, latency] = self.widths;
-        format!(
-            "{:time$}  {:connection$}  {:message$}  {:id$}  {:>size$}  {:>latency$}  notes",
-            "time (UTC)", "connection", "message", "id", "size", "latency"
+        self.lines.headings()
+    }
+
+    /// Adds the payload of a capture that no connection has reported, and sets the size of all payload.
+    pub(crate) fn add_payload(&mut self, rest: Account, all: u64) {
+        self.summary.account += rest;
+        self.summary.payload = Some(all);
+    }
+
+    /// Warns if `--topic` left out messages that may be about the topic.
+    pub(crate) fn report_unnamed(&self, notes: &mut dyn io::Write) -> io::Result<()> {
+        let Some((id, messages)) = self.unnamed.filter(|_| self.topics.wants_a_name()) else { return Ok(()) };
+        writeln!(
+            notes,
+            "kafka-view: note: --topic left out {} with a topic ID that no earlier Metadata response names; \
+             select by ID instead, such as --topic {id}",
+            count(messages, "message", "messages")
         )
     }
 
@@ -232,8 +256,8 @@ fn latency(entry: &Entry<'_>) -> Option<u64> {
 }
 
 /// Like the lines of `conversation --json`, with the connection, the latency, and the names of topics.
-fn json(peers: &Peers, entry: &Entry<'_>, contents: &Contents<'_>, latency: Option<u64>) -> Value {
-    let mut line = entry_json(entry, contents);
+fn json(peers: &Peers, entry: &Entry<'_>, contents: &Contents<'_>, latency: Option<u64>, mask: &Mask) -> Value {
+    let mut line = entry_json(entry, contents, mask);
     if let Value::Object(fields) = &mut line {
         fields.insert("client".to_owned(), peers.client.to_string().into());
         fields.insert("broker".to_owned(), peers.broker.to_string().into());

@@ -3,10 +3,12 @@
 use super::contents::{Contents, Facts, and_more};
 use super::entries::Conversation;
 use super::entry::{Context, Entry, What};
+use super::masking::masked;
 use super::stream::Dir;
 use super::topics::Topics;
 use crate::error::{Fault, Faults};
 use crate::inspect::budget::Budget;
+use crate::inspect::secrets::{Mask, Secrets};
 use crate::inspect::{self, Explained, StartsWith, explain_within};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode};
@@ -28,11 +30,21 @@ pub fn json(
     out: &mut dyn Write,
     progress: &mut dyn FnMut(usize),
 ) -> io::Result<Vec<String>> {
+    json_masked(conversation, &Mask::new(Secrets::Show, true), out, progress)
+}
+
+/// Like [`json`], with a choice about secrets.
+pub(crate) fn json_masked(
+    conversation: &mut Conversation<'_>,
+    mask: &Mask,
+    out: &mut dyn Write,
+    progress: &mut dyn FnMut(usize),
+) -> io::Result<Vec<String>> {
     let (mut faults, mut done, budget) = (Faults::default(), 0_usize, conversation.budget());
     let mut topics = Topics::default();
     for entry in conversation {
         let contents = Contents::new(&entry, &budget, &mut topics);
-        writeln!(out, "{}", safe(&entry_json(&entry, &contents).to_string()))?;
+        writeln!(out, "{}", safe(&entry_json(&entry, &contents, mask).to_string()))?;
         add_faults(&mut faults, &entry, &contents);
         done = done.saturating_add(entry.span.len());
         progress(done);
@@ -40,7 +52,7 @@ pub fn json(
     Ok(faults.into_texts())
 }
 
-pub(super) fn entry_json(entry: &Entry<'_>, contents: &Contents<'_>) -> Value {
+pub(super) fn entry_json(entry: &Entry<'_>, contents: &Contents<'_>, mask: &Mask) -> Value {
     let mut line = Map::new();
     let mut put = |name: &str, value: Value| line.insert(name.to_owned(), value);
     put("dir", entry.dir.to_string().into());
@@ -73,7 +85,7 @@ pub(super) fn entry_json(entry: &Entry<'_>, contents: &Contents<'_>) -> Value {
         if contents.preamble.is_some_and(|preamble| preamble.api_version != version) {
             put("body_version", version.into());
         }
-        if let Ok(decoded) = decode(message, version, contents.body) {
+        if let Ok(decoded) = decode(message, version, &mask.body(contents.body, 0, message, version)) {
             put("json", decoded.json);
             if !decoded.unknown.is_empty() {
                 put("unknown", unknown_json(&decoded.unknown));
@@ -140,18 +152,31 @@ pub fn print(
     text: &mut Text<'_>,
     progress: &mut dyn FnMut(usize),
 ) -> io::Result<Vec<String>> {
+    print_masked(conversation, detail, &Mask::default(), text, progress)
+}
+
+/// Like [`print()`], with a choice about secrets.
+pub(crate) fn print_masked(
+    conversation: &mut Conversation<'_>,
+    detail: u8,
+    mask: &Mask,
+    text: &mut Text<'_>,
+    progress: &mut dyn FnMut(usize),
+) -> io::Result<Vec<String>> {
     let columns = Columns::of(conversation);
+    // The masked streams so far. Trees and grids show offsets in them.
+    let (mut c2s, mut s2c) = (Vec::new(), Vec::new());
     let (mut faults, mut done) = (Faults::default(), 0_usize);
     let mut totals = Totals::default();
     let (mut topics, budget) = (Topics::default(), conversation.budget());
     columns.print_headings(text)?;
-    while let Some(entry) = conversation.next() {
+    for entry in conversation.by_ref() {
         let contents = Contents::new(&entry, &budget, &mut topics);
         columns.print(text, &entry, &contents)?;
         if detail > 0 {
             writeln!(text.out)?;
-            let stream = conversation.stream(entry.dir);
-            let bytes = stream.get(..entry.span.end).unwrap_or(stream);
+            let bytes = if entry.dir == Dir::C2s { &mut c2s } else { &mut s2c };
+            bytes.extend_from_slice(&masked(&entry, mask));
             print_details(text, (bytes, entry.span.start), (&entry, &contents), detail, &budget, &topics)?;
         }
         totals.add(&entry);
@@ -379,10 +404,5 @@ impl Totals {
 
 /// The id of the client that sent the request or receives the response.
 pub(super) fn client_id<'a>(entry: &'a Entry<'_>) -> Option<Str<'a>> {
-    match &entry.what {
-        What::Request { client_id, .. } => client_id.as_deref(),
-        What::Response { context, .. } => context.client_id.as_deref(),
-        _ => None,
-    }
-    .map(Str::from)
+    entry.client_id().as_deref().map(Str::from)
 }

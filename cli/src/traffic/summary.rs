@@ -1,18 +1,19 @@
 //! Counts messages, and shows their number, size, latency and errors by API and by client.
 
+use super::account::Account;
 use super::contents::Contents;
-use super::entry::{ClientId, Entry, What, Why};
-use super::report::DIM;
+use super::entry::{ClientId, Entry};
+use super::failure::{Cause, Failure};
+use super::report::{BAD, DIM};
 use super::stream::Dir;
 use crate::names::api_name;
 use crate::output::text::Text;
-use crate::value::{error_name, quoted, safe};
+use crate::value::{count, error_name, quoted, safe};
 use comfy_table::{CellAlignment, Table, presets};
 use hdrhistogram::Histogram;
 use kafka_view::{ApiKey, ErrorCode};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, HashMap};
-use std::hash::Hash;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 /// Maximum number of clients and APIs to tell apart.
@@ -24,13 +25,15 @@ const MAX_ROWS: usize = 20;
 /// The messages of an observation, counted.
 #[derive(Default)]
 pub struct Summary {
-    apis: HashMap<ApiKey, Counts>,
-    clients: HashMap<ClientId, Counts>,
+    apis: BTreeMap<ApiKey, Counts>,
+    clients: BTreeMap<ClientId, Counts>,
     all: Counts,
-    /// The number of bytes that do not belong to a known message.
-    skipped: u64,
-    /// The number of bytes that the capture lacks.
-    lost: u64,
+    /// The number of failed connections, and of their unanswered requests.
+    failures: BTreeMap<Cause, (usize, usize)>,
+    /// All payload, whether its messages are selected or not.
+    pub(super) account: Account,
+    /// The size of the payload according to the sequence numbers of a capture.
+    pub(super) payload: Option<u64>,
 }
 
 /// What the messages are counted by.
@@ -129,20 +132,17 @@ impl Counts {
 
 impl Summary {
     pub(super) fn add(&mut self, entry: &Entry<'_>, contents: &Contents<'_>, client: &ClientId, latency: Option<u64>) {
-        self.lost = self.lost.saturating_add(if entry.why == Why::Lost { entry.missing as u64 } else { 0 });
-        match (contents.preamble, &entry.what) {
-            (Some(preamble), _) => {
-                let error = contents.facts.error.as_ref().map(|(code, _)| *code);
-                self.all.add(entry, error, latency);
-                let groups = [group(&mut self.apis, &preamble.api_key), group(&mut self.clients, client)];
-                groups.into_iter().flatten().for_each(|counts| counts.add(entry, error, latency));
-            }
-            (None, What::Skipped { .. } | What::Unmatched { .. }) => {
-                let skipped = entry.span.len().saturating_sub(entry.missing) as u64;
-                self.skipped = self.skipped.saturating_add(skipped);
-            }
-            _ => {}
-        }
+        let Some(preamble) = contents.preamble else { return };
+        let error = contents.facts.error.as_ref().map(|(code, _)| *code);
+        self.all.add(entry, error, latency);
+        let groups = [group(&mut self.apis, &preamble.api_key), group(&mut self.clients, client)];
+        groups.into_iter().flatten().for_each(|counts| counts.add(entry, error, latency));
+    }
+
+    pub(super) fn add_failure(&mut self, failure: &Failure) {
+        let (connections, unanswered) = self.failures.entry(failure.cause).or_default();
+        *connections += 1;
+        *unanswered += failure.unanswered.len();
     }
 
     /// The number of requests.
@@ -189,9 +189,14 @@ impl Summary {
         let text = |id: ClientId| id.map(|id| String::from_utf8_lossy(&id).into_owned());
         let clients = self.clients().into_iter();
         let clients = clients.map(|(id, counts)| named(json!({ "client_id": text(id) }), counts));
+        let failures = self.failures.iter().map(|(cause, (connections, unanswered))| {
+            json!({ "cause": cause.key(), "connections": connections, "unanswered": unanswered })
+        });
+        let Account { decoded, skipped, lost, other } = self.account;
         let line = json!({
             "all": self.all.json(), "apis": apis.collect::<Value>(), "clients": clients.collect::<Value>(),
-            "lost": self.lost, "skipped": self.skipped,
+            "lost": lost, "skipped": skipped, "decoded": decoded, "other": other, "payload": self.payload,
+            "failures": failures.collect::<Value>(),
         });
         writeln!(out, "{}", safe(&line.to_string()))
     }
@@ -208,12 +213,22 @@ impl Summary {
             print_table(text, "client", &self.rows(Group::Client))?;
             self.print_chart(text)?;
         }
-        for (what, bytes) in [("missing in the capture", self.lost), ("outside of known messages", self.skipped)] {
-            if bytes > 0 {
-                text.note(&format!("{what}: {}", indicatif::HumanBytes(bytes)))?;
-            }
+        for (cause, &(connections, unanswered)) in &self.failures {
+            let connections = count(connections, "connection", "connections");
+            let unanswered = count(unanswered, "request", "requests");
+            text.styled(BAD, &format!("{connections} failed, {unanswered} unanswered: {cause}"))?;
+            writeln!(text.out)?;
         }
-        Ok(())
+        let Account { decoded, skipped, lost, other } = self.account;
+        let parts = [
+            (decoded, "decoded"),
+            (skipped, "skipped"),
+            (lost, "missing in the capture"),
+            (other, "in other protocols"),
+        ];
+        let parts = parts.into_iter().filter(|&(bytes, _)| bytes > 0);
+        let parts: Vec<_> = parts.map(|(bytes, what)| format!("{} {what}", indicatif::HumanBytes(bytes))).collect();
+        if parts.is_empty() { Ok(()) } else { text.note(&format!("payload: {}", parts.join(", "))) }
     }
 
     /// Prints how many responses took how long.
@@ -254,14 +269,14 @@ fn blocks(eighths: usize) -> String {
 }
 
 /// The counts of a group. `None` if there are too many groups.
-fn group<'m, K: Hash + Eq + Clone>(groups: &'m mut HashMap<K, Counts>, key: &K) -> Option<&'m mut Counts> {
+fn group<'m, K: Ord + Clone>(groups: &'m mut BTreeMap<K, Counts>, key: &K) -> Option<&'m mut Counts> {
     if !groups.contains_key(key) && groups.len() < MAX_GROUPS {
         groups.insert(key.clone(), Counts::default());
     }
     groups.get_mut(key)
 }
 
-fn sorted<K: Ord + Clone>(groups: &HashMap<K, Counts>) -> Vec<(K, &Counts)> {
+fn sorted<K: Ord + Clone>(groups: &BTreeMap<K, Counts>) -> Vec<(K, &Counts)> {
     let mut sorted: Vec<_> = groups.iter().map(|(key, counts)| (key.clone(), counts)).collect();
     sorted.sort_by(|(a, of_a), (b, of_b)| of_b.requests.cmp(&of_a.requests).then_with(|| a.cmp(b)));
     sorted

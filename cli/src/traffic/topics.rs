@@ -16,12 +16,20 @@ pub struct Topics {
     names: HashMap<Uuid, String>,
     /// The names or IDs of topics to look for.
     wanted: Vec<String>,
+    /// Those that can be read as IDs.
+    wanted_ids: Vec<Uuid>,
 }
 
 impl Topics {
     /// Looks for messages with one of these topics, given by name or ID.
     pub(super) fn looking_for(wanted: &[String]) -> Self {
-        Topics { names: HashMap::new(), wanted: wanted.to_vec() }
+        let wanted_ids = wanted.iter().filter_map(|wanted| wanted.parse().ok()).collect();
+        Topics { names: HashMap::new(), wanted: wanted.to_vec(), wanted_ids }
+    }
+
+    /// Whether a topic is looked for by its name.
+    pub(super) fn wants_a_name(&self) -> bool {
+        self.wanted.len() > self.wanted_ids.len()
     }
 
     fn is_wanted(&self, name: &str) -> bool {
@@ -83,7 +91,7 @@ impl Learning<'_> {
                 let (_, name) = message.names().field(step.field?)?;
                 if let (TOPIC_ID, Some((open, _))) = (name, self.open.last_mut()) {
                     *open = Some(id);
-                    self.has_wanted |= !self.topics.wanted.is_empty() && self.topics.is_wanted(&id.to_string());
+                    self.has_wanted |= self.topics.wanted_ids.contains(&id);
                 }
             }
             Event::Value(Value::String(name)) if is_topic(message, step) && !name.is_empty() => {

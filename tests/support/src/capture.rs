@@ -1,6 +1,6 @@
 //! Writes recorded connections as packets into capture files.
 
-use etherparse::PacketBuilder;
+use etherparse::{IpNumber, PacketBuilder};
 use serde_json::Value;
 use std::path::Path;
 
@@ -26,6 +26,16 @@ impl Recording {
             streams: [read("c2s.bin"), read("s2c.bin")],
             chunks: chunks.map(|chunk| [0, 1, 2, 3].map(|i| number(&chunk[i]))).collect(),
         }
+    }
+
+    /// A connection with these writes, a millisecond apart. Direction 0 is from the client.
+    pub fn of(writes: &[(usize, &[u8])]) -> Self {
+        let mut recording = Recording { start: 1_000_000_000_000_000, streams: Default::default(), chunks: Vec::new() };
+        for (i, &(dir, bytes)) in writes.iter().enumerate() {
+            recording.chunks.push([dir, recording.streams[dir].len(), bytes.len(), 1000 * (i + 1)]);
+            recording.streams[dir].extend(bytes);
+        }
+        recording
     }
 
     /// What arrived together: its direction, the time since the start in microseconds, and the bytes.
@@ -115,7 +125,10 @@ impl Link {
 
 impl Segment {
     pub fn packet(&self, link: Link, is_v6: bool) -> Vec<u8> {
-        let (client, broker) = ([10, 0, 0, 1], [10, 0, 0, 2]);
+        self.packet_between([10, 0, 0, 1], [10, 0, 0, 2], link, is_v6)
+    }
+
+    pub fn packet_between(&self, client: [u8; 4], broker: [u8; 4], link: Link, is_v6: bool) -> Vec<u8> {
         let (from, to) = if self.dir == 0 { (client, broker) } else { (broker, client) };
         let ports = if self.dir == 0 { (self.port, 9092) } else { (9092, self.port) };
         let v6 = |[a, b, c, d]: [u8; 4]| [0xfd, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, a, b, c, d];
@@ -134,6 +147,60 @@ impl Segment {
         tcp.write(&mut packet, &self.payload).unwrap();
         packet
     }
+}
+
+/// An encapsulation of IPv4 packets.
+#[derive(Clone, Copy, Debug)]
+pub struct Tunnel {
+    pub name: &'static str,
+    /// An IP protocol number, or a UDP port if it is above 255.
+    carrier: u16,
+    header: &'static [u8],
+    inner: Link,
+}
+
+impl Tunnel {
+    pub const ALL: [Tunnel; 12] = [
+        Tunnel::new("VXLAN", 4789, b"\x08\0\0\0\0\0\x01\0", Link::Ethernet),
+        Tunnel::new("VXLAN of Linux", 8472, b"\x08\0\0\0\0\0\x01\0", Link::Vlan),
+        Tunnel::new("VXLAN-GPE", 4790, b"\x0c\0\0\x01\0\0\x01\0", Link::Raw),
+        Tunnel::new("Geneve", 6081, b"\0\0\x65\x58\0\0\x01\0", Link::Ethernet),
+        Tunnel::new("Geneve with an option", 6081, b"\x02\0\x08\0\0\0\0\0\x01\x08\x03\x01flow", Link::Raw),
+        Tunnel::new("IP in IP", 4, b"", Link::Raw),
+        Tunnel::new("GRE", 47, b"\0\0\x08\0", Link::Raw),
+        Tunnel::new("GRE with all fields", 47, b"\xb0\0\x65\x58sum key seq ", Link::Ethernet),
+        Tunnel::new("ERSPAN I", 47, b"\0\0\x88\xbe", Link::Ethernet),
+        Tunnel::new("ERSPAN II", 47, b"\x10\0\x88\xbeseq \x10\0\0\x01\0\0\0\0", Link::Ethernet),
+        Tunnel::new("ERSPAN III", 47, b"\x10\0\x22\xebseq \x20\0\0\x01time\0\0\0\x01platform", Link::Ethernet),
+        Tunnel::new("ERSPAN III with IP", 47, b"\x10\0\x22\xebseq \x20\0\0\x01time\0\0\x08\0", Link::Raw),
+    ];
+
+    const fn new(name: &'static str, carrier: u16, header: &'static [u8], inner: Link) -> Self {
+        Tunnel { name, carrier, header, inner }
+    }
+
+    /// Wraps an IPv4 packet in another one.
+    pub fn wrap(&self, packet: &[u8]) -> Vec<u8> {
+        let payload = [self.header, &self.inner.header(false), packet].concat();
+        let (ip, mut outer) = (PacketBuilder::ipv4([192, 0, 2, 1], [192, 0, 2, 2], 64), Vec::new());
+        match u8::try_from(self.carrier) {
+            Ok(protocol) => ip.write(&mut outer, IpNumber(protocol), &payload).unwrap(),
+            Err(_) => ip.udp(50_000, self.carrier).write(&mut outer, &payload).unwrap(),
+        }
+        outer
+    }
+}
+
+/// A frame with these parts.
+pub fn frame(parts: &[&[u8]]) -> Vec<u8> {
+    let content = parts.concat();
+    [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], &content].concat()
+}
+
+/// A Heartbeat request of version 0, and its response.
+pub fn heartbeat(id: i32) -> [Vec<u8>; 2] {
+    let id = id.to_be_bytes();
+    [frame(&[b"\0\x0c\0\0", &id, b"\0\x03app\0\x01g\0\0\0\x01\0\x01m"]), frame(&[&id, b"\0\0"])]
 }
 
 /// The beginning of a pcap file.

@@ -2,6 +2,8 @@
 //!
 //! Modules with dependencies beyond the library need a feature, so that a fuzz target builds quickly.
 
+#[cfg(feature = "data")]
+pub mod any_capture;
 pub mod any_message;
 #[cfg(feature = "command")]
 pub mod by_view;

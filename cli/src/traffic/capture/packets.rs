@@ -1,221 +1,147 @@
-//! Reads the packets of a capture file, pcap or pcapng, in the order of their times.
+//! Merges the packets of all files of a capture in the order of their times.
 
+use super::compressed::{self, Counted};
+use super::file::{CaptureFile, Next, Packet};
+use super::pipe::Pipe;
 use crate::error::Error;
 use crate::input;
-use pcap_parser::traits::{PcapNGPacketBlock, PcapReaderIterator};
-use pcap_parser::{
-    Block, InterfaceDescriptionBlock, LegacyPcapReader, Linktype, PcapBlockOwned, PcapError, PcapHeader, PcapNGReader,
-};
-use std::cmp::{Ordering, Reverse};
-use std::collections::BinaryHeap;
-use std::io::BufRead;
+use std::cell::Cell;
+use std::cmp::Reverse;
+use std::collections::binary_heap::PeekMut;
+use std::collections::{BinaryHeap, VecDeque};
+use std::fs::{self, File};
+use std::io::{self, BufRead, Read};
+use std::rc::Rc;
 
-/// A packet.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Packet {
-    /// The time of its capture, in microseconds since the Unix epoch.
-    pub time: u64,
-    /// Its place in the file.
-    pub place: u64,
-    /// The link type of its interface.
-    pub link: i32,
-    /// The captured bytes.
-    pub data: Vec<u8>,
-    /// The number of bytes that were not captured.
-    pub cut: usize,
-}
-
-impl Ord for Packet {
-    fn cmp(&self, other: &Self) -> Ordering {
-        (self.time, self.place).cmp(&(other.time, other.place))
-    }
-}
-
-impl PartialOrd for Packet {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-/// The initial size of the buffer for a file. It grows if a packet needs that.
-const BUFFER: usize = 1 << 20;
-
-/// The largest packet to accept. Packets that a network card puts together have up to 64 KB, or 512 KB at most.
-const LARGEST: usize = 64 << 20;
-
-/// Number of packets that are held to sort them. A capture from several network queues or interfaces is slightly out of
-/// order.
+/// The number of packets, and of their bytes, that are held to sort them. A capture from several network queues or
+/// interfaces is slightly out of order.
 const SORTED: usize = 1024;
+const SORTED_BYTES: usize = 4 << 20;
 
-/// The packets of a file.
+/// The packets of a capture.
+#[derive(Default)]
 pub struct Packets<'r> {
-    name: &'r str,
-    reader: Box<dyn PcapReaderIterator + 'r>,
-    interfaces: Vec<Interface>,
-    /// The packets that were read but not returned yet.
-    held: BinaryHeap<Reverse<Packet>>,
-    /// The number of packets read.
-    count: u64,
-    /// Whether the file ended. An error is returned after the packets before it.
-    end: Option<Result<(), Error>>,
-    capacity: usize,
+    inputs: Vec<Input<'r>>,
+    /// The inputs that have not ended: the time that each has reached, the time at which it begins, and its index.
+    turns: BinaryHeap<Reverse<(u64, u64, usize)>>,
+    /// The packets that were read but not returned yet, in order, each with the value of `pauses` at its arrival.
+    held: VecDeque<(Packet, u64)>,
+    held_bytes: usize,
+    /// The number of times that a pipe was idle.
+    pauses: u64,
+    position: Rc<Cell<u64>>,
+    /// The size of all files. `None` if one is a pipe.
+    pub size: Option<u64>,
+    /// The reasons why files ended early. The packets before an error, and those of other files, are still returned.
+    pub errors: Vec<String>,
 }
 
-/// An interface of a capture.
-#[derive(Clone, Copy)]
-struct Interface {
-    link: Linktype,
-    /// The unit of its timestamps: how many are a second.
-    per_second: u64,
-    /// Seconds to add to its timestamps.
-    offset: i64,
-}
-
-impl Interface {
-    fn of_file(header: &PcapHeader) -> Self {
-        let per_second = if header.is_nanosecond_precision() { 1_000_000_000 } else { 1_000_000 };
-        Interface { link: header.network, per_second, offset: 0 }
-    }
-
-    fn of_block(block: &InterfaceDescriptionBlock<'_>) -> Self {
-        let (base, exponent) =
-            if block.if_tsresol & 0x80 == 0 { (10_u64, block.if_tsresol) } else { (2, block.if_tsresol & 0x7f) };
-        let per_second = base.checked_pow(exponent.into()).unwrap_or(u64::MAX);
-        Interface { link: block.linktype, per_second, offset: block.if_tsoffset }
-    }
-
-    /// Converts a timestamp to microseconds since the Unix epoch.
-    fn micros(&self, timestamp: u64) -> u64 {
-        let micros = u128::from(timestamp).saturating_mul(1_000_000).checked_div(self.per_second.into()).unwrap_or(0);
-        u64::try_from(micros).unwrap_or(u64::MAX).saturating_add_signed(self.offset.saturating_mul(1_000_000))
-    }
+struct Input<'r> {
+    path: &'r str,
+    /// A regular file is open only from its first packet to its last, so a capture may have any number of them.
+    file: Option<CaptureFile<'r>>,
 }
 
 impl<'r> Packets<'r> {
-    /// Opens a capture. `name` is for errors.
-    pub fn open(name: &'r str, mut file: impl BufRead + 'r) -> Result<Self, Error> {
-        const PCAPNG: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
-        let begin = file.fill_buf().map_err(|error| input::cannot_read(name, &error))?;
-        if begin.is_empty() {
-            return Err(Error::input(format_args!("{name} is empty")));
+    /// Opens files, in any order. `-` reads `stdin`, or the standard input of the process if that is `None`.
+    pub fn open(paths: &[&'r String], mut stdin: Option<&'r mut dyn BufRead>) -> Result<Self, Error> {
+        let mut packets = Packets { size: Some(0), ..Packets::default() };
+        for path in paths {
+            packets.add(path, &mut stdin).map_err(|error| input::cannot_read(path, &error))?;
         }
-        let packed = if begin.starts_with(&[0x1f, 0x8b]) { ", but compressed with gzip" } else { "" };
-        let reader = if begin.starts_with(&PCAPNG) {
-            PcapNGReader::new(BUFFER, file).map(|reader| Box::new(reader) as Box<dyn PcapReaderIterator + 'r>)
-        } else {
-            LegacyPcapReader::new(BUFFER, file).map(|reader| Box::new(reader) as _)
-        };
-        let reader = reader.map_err(|_| Error::input(format_args!("{name} is not a pcap or pcapng file{packed}")))?;
-        let (interfaces, held) = (Vec::new(), BinaryHeap::new());
-        Ok(Packets { name, reader, interfaces, held, count: 0, end: None, capacity: BUFFER })
+        Ok(packets)
     }
 
-    /// The next packet, or `None` at the end. `spent` is a packet whose memory can be used again.
-    ///
-    /// # Errors
-    /// Fails if the file is damaged or truncated, after all packets before that place.
-    pub fn next(&mut self, mut spent: Packet) -> Result<Option<Packet>, Error> {
-        while self.end.is_none() && self.held.len() < SORTED {
-            match self.read(&mut spent) {
-                Ok(true) => self.held.push(Reverse(std::mem::take(&mut spent))),
-                Ok(false) => self.end = Some(Ok(())),
-                Err(error) => self.end = Some(Err(error)),
+    fn add(&mut self, path: &'r str, stdin: &mut Option<&'r mut dyn BufRead>) -> io::Result<()> {
+        let index = self.inputs.len();
+        let metadata = (path != "-").then(|| fs::metadata(path)).transpose()?;
+        let (start, file) = match metadata {
+            Some(metadata) if metadata.is_dir() => return Err(io::ErrorKind::IsADirectory.into()),
+            Some(metadata) if metadata.is_file() => {
+                self.size = self.size.map(|size| size.saturating_add(metadata.len()));
+                // Damage is reported when the file has its turn.
+                let first = open_file(path, index, Rc::default())?.next();
+                (if let Ok(Next::Packet(first)) = first { first.time } else { 0 }, None)
+            }
+            _ => {
+                self.size = None;
+                let content = Counted { inner: open_pipe(path, stdin)?, count: Rc::clone(&self.position) };
+                (0, Some(CaptureFile::new(input::name(path), index, Box::new(content))))
+            }
+        };
+        self.inputs.push(Input { path, file });
+        self.turns.push(Reverse((start, start, index)));
+        Ok(())
+    }
+
+    /// The next packet.
+    pub fn next(&mut self) -> Next {
+        while !self.is_first_due() {
+            let Some(mut turn) = self.turns.peek_mut() else { break };
+            let Reverse((time, _, index)) = &mut *turn;
+            let Some(input) = self.inputs.get_mut(*index) else { break };
+            match input.next(*index, &self.position) {
+                Ok(Next::Packet(packet)) => {
+                    *time = packet.time;
+                    self.held_bytes += packet.data.len();
+                    let before = self.held.iter().rposition(|(held, _)| held.time <= packet.time);
+                    self.held.insert(before.map_or(0, |at| at + 1), (packet, self.pauses));
+                }
+                Ok(Next::Idle) => {
+                    self.pauses += 1;
+                    return Next::Idle;
+                }
+                end => {
+                    self.errors.extend(end.err());
+                    input.file = None;
+                    PeekMut::pop(turn);
+                }
             }
         }
-        match self.held.pop() {
-            Some(Reverse(packet)) => Ok(Some(packet)),
-            None => self.end.replace(Ok(())).unwrap_or(Ok(())).map(|()| None),
-        }
+        let Some((packet, _)) = self.held.pop_front() else { return Next::End };
+        self.held_bytes -= packet.data.len();
+        Next::Packet(packet)
+    }
+
+    /// Whether the first packet has waited long enough for earlier ones. In a live capture, that is one whole pause.
+    fn is_first_due(&self) -> bool {
+        self.held.len() >= SORTED
+            || self.held_bytes >= SORTED_BYTES
+            || self.held.front().is_some_and(|&(_, arrival)| self.pauses >= arrival + 2)
+    }
+
+    /// Reads nothing more. The packets that were already read are still returned.
+    pub fn stop(&mut self) {
+        self.turns.clear();
     }
 
     /// The number of bytes read so far.
     pub fn position(&self) -> u64 {
-        self.reader.consumed() as u64
-    }
-
-    /// Reads the next packet of the file. Returns `false` at the end.
-    fn read(&mut self, packet: &mut Packet) -> Result<bool, Error> {
-        let place = self.count.saturating_add(1);
-        loop {
-            let problem = match self.reader.next() {
-                Ok((size, block)) => {
-                    let is_packet = take(&mut self.interfaces, &block, packet);
-                    drop(block);
-                    self.reader.consume(size);
-                    if is_packet {
-                        (self.count, packet.place) = (place, place);
-                        return Ok(true);
-                    }
-                    continue;
-                }
-                Err(problem) => problem.to_owned_vec(),
-            };
-            let is_refilled = match problem {
-                PcapError::Eof => return Ok(false),
-                PcapError::Incomplete(_) => self.reader.refill().is_ok(),
-                PcapError::BufferTooSmall if self.capacity < LARGEST => {
-                    self.capacity = self.capacity.saturating_mul(2);
-                    self.reader.grow(self.capacity) && self.reader.refill().is_ok()
-                }
-                PcapError::UnexpectedEof => {
-                    return Err(Error::input(format_args!(
-                        "{} is truncated or damaged: it ends inside packet {place}",
-                        self.name
-                    )));
-                }
-                PcapError::ReadError => false,
-                _ => {
-                    let at = self.reader.consumed();
-                    let name = self.name;
-                    return Err(Error::input(format_args!(
-                        "{name} is damaged at byte {at}, after packet {}",
-                        self.count
-                    )));
-                }
-            };
-            if !is_refilled {
-                return Err(Error::input(format_args!("cannot read {} after packet {}", self.name, self.count)));
-            }
-        }
+        self.position.get()
     }
 }
 
-/// Takes a block of the file. Returns whether it is a packet.
-fn take(interfaces: &mut Vec<Interface>, block: &PcapBlockOwned<'_>, packet: &mut Packet) -> bool {
-    let (interface, timestamp, data, size) = match block {
-        PcapBlockOwned::LegacyHeader(header) => {
-            interfaces.push(Interface::of_file(header));
-            return false;
+impl Input<'_> {
+    fn next(&mut self, index: usize, position: &Rc<Cell<u64>>) -> Result<Next, String> {
+        if let Some(file) = &mut self.file {
+            return file.next();
         }
-        PcapBlockOwned::NG(Block::SectionHeader(_)) => {
-            interfaces.clear();
-            return false;
-        }
-        PcapBlockOwned::NG(Block::InterfaceDescription(block)) => {
-            interfaces.push(Interface::of_block(block));
-            return false;
-        }
-        PcapBlockOwned::Legacy(block) => {
-            let Some(interface) = interfaces.first() else { return false };
-            let seconds = u64::from(block.ts_sec).saturating_mul(interface.per_second);
-            (interface, seconds.saturating_add(block.ts_usec.into()), block.data, block.origlen)
-        }
-        PcapBlockOwned::NG(Block::EnhancedPacket(block)) => {
-            let interface = usize::try_from(block.if_id).ok().and_then(|id| interfaces.get(id));
-            let Some(interface) = interface else { return false };
-            let timestamp = (u64::from(block.ts_high) << 32) | u64::from(block.ts_low);
-            (interface, timestamp, block.packet_data(), block.origlen)
-        }
-        PcapBlockOwned::NG(Block::SimplePacket(block)) => {
-            let Some(interface) = interfaces.first() else { return false };
-            (interface, 0, block.packet_data(), block.origlen)
-        }
-        PcapBlockOwned::NG(_) => return false,
-    };
-    packet.time = interface.micros(timestamp);
-    packet.link = interface.link.0;
-    packet.data.clear();
-    packet.data.extend_from_slice(data);
-    packet.cut = usize::try_from(size).unwrap_or(0).saturating_sub(data.len());
-    true
+        let file = open_file(self.path, index, Rc::clone(position));
+        self.file.insert(file.map_err(|error| input::cannot_read(self.path, &error).to_string())?).next()
+    }
+}
+
+fn open_file(path: &str, index: usize, count: Rc<Cell<u64>>) -> io::Result<CaptureFile<'_>> {
+    Ok(CaptureFile::new(path, index, compressed::open(Counted { inner: File::open(path)?, count })?))
+}
+
+fn open_pipe<'r>(path: &str, stdin: &mut Option<&'r mut dyn BufRead>) -> io::Result<Box<dyn Read + 'r>> {
+    if path != "-" {
+        let path = path.to_owned();
+        return Ok(Box::new(Pipe::spawn(|| File::open(path))?));
+    }
+    match stdin.take() {
+        Some(stdin) => compressed::open(stdin),
+        None => Ok(Box::new(Pipe::spawn(|| Ok(io::stdin()))?)),
+    }
 }

@@ -1,15 +1,19 @@
 //! Finds the TCP segment in a packet.
 
-use super::packets::Packet;
+use super::file::Packet;
+use super::tunnel;
 use etherparse::{EtherType, LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use pcap_parser::Linktype;
 use std::net::{IpAddr, SocketAddr};
 
 /// A TCP segment.
+#[derive(Clone, Copy)]
 pub struct Segment<'a> {
-    pub from: SocketAddr,
-    pub to: SocketAddr,
-    /// The sequence number of its first byte.
+    pub path: Path,
+    pub vantage: Vantage,
+    /// The time of its capture, in microseconds since the Unix epoch.
+    pub time: u64,
+    /// The sequence number in its header.
     pub seq: u32,
     /// The sequence number up to which the sender has received all bytes.
     pub ack: Option<u32>,
@@ -24,11 +28,65 @@ pub struct Segment<'a> {
     pub cut: usize,
 }
 
+impl Segment<'_> {
+    /// The sequence number of its first payload byte.
+    pub fn start(&self) -> u32 {
+        self.seq.wrapping_add(self.syn.into())
+    }
+
+    /// The size of its payload on the wire.
+    pub fn size(&self) -> usize {
+        self.payload.len() + self.cut
+    }
+}
+
+/// How far one sequence number is after another. They wrap at 2^32.
+pub fn distance(from: u32, to: u32) -> i64 {
+    to.wrapping_sub(from).cast_signed().into()
+}
+
+/// The addresses of a segment.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Path {
+    pub from: SocketAddr,
+    pub to: SocketAddr,
+}
+
+impl Path {
+    pub fn reversed(self) -> Self {
+        Path { from: self.to, to: self.from }
+    }
+
+    /// The same value for both directions of a connection.
+    pub fn sorted(self) -> Self {
+        if self.from <= self.to { self } else { self.reversed() }
+    }
+}
+
+/// The place in the network at which a segment was seen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Vantage {
+    /// One interface of one file.
+    Interface((usize, usize)),
+    /// Any interface of a host, or the far end of a tunnel.
+    Unknown,
+}
+
+impl Vantage {
+    pub fn may_differ(self, other: Self) -> bool {
+        self == Vantage::Unknown || self != other
+    }
+}
+
 /// The content of a packet.
 pub enum Content<'a> {
     Tcp(Segment<'a>),
-    /// Any other protocol, and fragments.
+    /// Any other protocol.
     Other,
+    /// A part of an IP packet.
+    Fragment,
+    /// Too many nested tunnels.
+    TooDeep,
     /// A link type that is not supported.
     UnknownLink,
 }
@@ -44,7 +102,7 @@ impl<'a> Content<'a> {
             let kind = data.get(at..).and_then(|rest| rest.first_chunk()).map_or(0, |kind| u16::from_be_bytes(*kind));
             Some(LaxSlicedPacket::from_ether_type(EtherType(kind), after(size)))
         };
-        let sliced = match Linktype(packet.link) {
+        let mut sliced = match packet.link {
             Linktype::ETHERNET => LaxSlicedPacket::from_ethernet(data).ok(),
             Linktype::NULL | Linktype::LOOP => LaxSlicedPacket::from_ip(after(LOOPBACK)).ok(),
             Linktype::LINUX_SLL => cooked(14, 16),
@@ -53,28 +111,48 @@ impl<'a> Content<'a> {
             Linktype::RAW | Linktype::IPV4 | Linktype::IPV6 | Linktype(12 | 14) => LaxSlicedPacket::from_ip(data).ok(),
             _ => return Content::UnknownLink,
         };
-        sliced.and_then(|sliced| segment(&sliced, packet.cut)).map_or(Content::Other, Content::Tcp)
+        for depth in 0..=tunnel::MAX_DEPTH {
+            let Some(layer) = &sliced else { break };
+            if layer.ip_payload().is_some_and(|payload| payload.fragmented) {
+                return Content::Fragment;
+            }
+            if let Some(segment) = segment(packet, layer, depth > 0) {
+                return Content::Tcp(segment);
+            }
+            sliced = tunnel::inner(layer);
+        }
+        if sliced.is_some() { Content::TooDeep } else { Content::Other }
     }
 }
 
-fn segment<'a>(packet: &LaxSlicedPacket<'a>, cut: usize) -> Option<Segment<'a>> {
-    let Some(TransportSlice::Tcp(tcp)) = &packet.transport else { return None };
-    let (from, to): (IpAddr, IpAddr) = match packet.net.as_ref()? {
-        LaxNetSlice::Ipv4(ip) => (ip.header().source_addr().into(), ip.header().destination_addr().into()),
-        LaxNetSlice::Ipv6(ip) => (ip.header().source_addr().into(), ip.header().destination_addr().into()),
+fn segment<'a>(packet: &Packet, layer: &LaxSlicedPacket<'a>, is_tunneled: bool) -> Option<Segment<'a>> {
+    let Some(TransportSlice::Tcp(tcp)) = &layer.transport else { return None };
+    // `size` is the declared size of TCP header and payload.
+    let (from, to, size): (IpAddr, IpAddr, _) = match layer.net.as_ref()? {
+        LaxNetSlice::Ipv4(ip) => {
+            let (header, extensions) = (ip.header(), ip.extensions().auth.map_or(0, |auth| auth.slice().len()));
+            let size = usize::from(header.total_len()).saturating_sub(header.slice().len() + extensions);
+            (header.source_addr().into(), header.destination_addr().into(), size)
+        }
+        LaxNetSlice::Ipv6(ip) => {
+            let size = usize::from(ip.header().payload_length()).saturating_sub(ip.extensions().slice().len());
+            (ip.header().source_addr().into(), ip.header().destination_addr().into(), size)
+        }
         LaxNetSlice::Arp(_) => return None,
     };
-    // Bytes after the IP packet are padding.
-    let is_cut = packet.ip_payload().is_some_and(|payload| payload.incomplete);
+    let missing = size.saturating_sub(tcp.slice().len());
+    let is_cooked = matches!(packet.link, Linktype::LINUX_SLL | Linktype::LINUX_SLL2);
     Some(Segment {
-        from: SocketAddr::new(from, tcp.source_port()),
-        to: SocketAddr::new(to, tcp.destination_port()),
+        path: Path { from: SocketAddr::new(from, tcp.source_port()), to: SocketAddr::new(to, tcp.destination_port()) },
+        vantage: if is_cooked || is_tunneled { Vantage::Unknown } else { Vantage::Interface(packet.interface) },
+        time: packet.time,
         seq: tcp.sequence_number(),
         ack: tcp.ack().then(|| tcp.acknowledgment_number()),
         syn: tcp.syn(),
         fin: tcp.fin(),
         rst: tcp.rst(),
         payload: tcp.payload(),
-        cut: if is_cut { cut } else { 0 },
+        // A mirror may truncate a packet before it is captured.
+        cut: if is_tunneled { missing } else { missing.min(packet.cut) },
     })
 }

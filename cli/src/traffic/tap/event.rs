@@ -22,7 +22,14 @@ pub enum Event {
         bytes: Vec<u8>,
     },
     /// A connection was closed.
-    Closed(u64),
+    Closed {
+        /// The connection.
+        connection: u64,
+        /// The direction that ended first, unless the tap closed it.
+        first: Option<Dir>,
+        /// The time in microseconds since the Unix epoch.
+        time: u64,
+    },
     /// A note.
     Note(String),
 }

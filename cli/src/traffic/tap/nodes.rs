@@ -65,15 +65,16 @@ impl Nodes {
         self.send(Event::Opened(connection, Peers { client: peer, broker: address }));
         // Without this, small messages wait for the confirmation of earlier ones.
         let _ = (client.set_nodelay(true), upstream.set_nodelay(true));
-        let observe = |dir: Dir, bytes: &[u8]| {
+        let now = || {
             let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let time = u64::try_from(time.as_micros()).unwrap_or(0);
-            self.send(Event::Bytes { connection, dir, time, bytes: bytes.to_vec() });
+            u64::try_from(time.as_micros()).unwrap_or(0)
         };
+        let observe =
+            |dir: Dir, bytes: &[u8]| self.send(Event::Bytes { connection, dir, time: now(), bytes: bytes.to_vec() });
         let port = |host: &str, port: u16| self.port((host.to_owned(), port));
         let refuse = |why: &str| self.note(format!("{peer}: {why}"));
-        Relay::new(client, upstream, Hooks { observe: &observe, refuse: &refuse, port: &port }).run();
-        self.send(Event::Closed(connection));
+        let close = |first| self.send(Event::Closed { connection, first, time: now() });
+        Relay::new(client, upstream, Hooks { observe: &observe, refuse: &refuse, close: &close, port: &port }).run();
     }
 
     /// The port that forwards to a broker. It is opened when the broker first appears.

@@ -1,7 +1,8 @@
 //! Reads the messages of all connections from their bytes.
 
 use super::event::Event;
-use crate::traffic::{Connection, Entry, MAX_OF_ALL, MAX_OF_MESSAGE, Peers};
+use crate::traffic::connection::{Connection, room};
+use crate::traffic::observation::{Observation, Observe, Peers};
 use std::collections::HashMap;
 use std::io;
 
@@ -17,8 +18,6 @@ pub struct Observer {
 struct Open {
     connection: Connection,
     peers: Peers,
-    /// The time of the last bytes.
-    time: u64,
 }
 
 impl Observer {
@@ -27,28 +26,38 @@ impl Observer {
         self.connections.len()
     }
 
+    /// Stops observing the open connections.
+    pub fn finish(self, each: &mut Observe<'_>) -> io::Result<()> {
+        self.connections
+            .into_values()
+            .try_for_each(|open| each(&open.peers, Observation::End(&open.connection.abandon())))
+    }
+
     /// Takes an event. Calls `each` for each message that it completes.
     ///
     /// # Errors
     /// Fails if `each` fails.
-    pub fn take(&mut self, event: Event, each: &mut dyn FnMut(&Peers, &Entry<'_>) -> io::Result<()>) -> io::Result<()> {
+    pub fn take(&mut self, event: Event, each: &mut Observe<'_>) -> io::Result<()> {
         match event {
             Event::Opened(id, peers) => {
-                self.connections.insert(id, Open { connection: Connection::new(0, 0, true), peers, time: 0 });
+                self.connections.insert(id, Open { connection: Connection::new(0, 0, true), peers });
             }
             Event::Bytes { connection: id, dir, time, bytes } => {
-                if let Some(Open { connection, peers, time: last }) = self.connections.get_mut(&id) {
-                    *last = time;
+                if let Some(Open { connection, peers }) = self.connections.get_mut(&id) {
                     let others = self.held.saturating_sub(connection.held());
-                    let room = MAX_OF_ALL.saturating_sub(others).min(MAX_OF_MESSAGE);
-                    connection.receive(dir, time, &bytes, room, &mut |entry| each(peers, &entry))?;
+                    connection.receive(dir, time, &bytes, room(others), &mut |entry| {
+                        each(peers, Observation::Entry(&entry))
+                    })?;
                     self.held = others.saturating_add(connection.held());
                 }
             }
-            Event::Closed(id) => {
-                if let Some(Open { connection, peers, time }) = self.connections.remove(&id) {
+            Event::Closed { connection: id, first, time } => {
+                if let Some(Open { connection, peers }) = self.connections.remove(&id) {
                     self.held = self.held.saturating_sub(connection.held());
-                    connection.close(time, &mut |entry| each(&peers, &entry))?;
+                    let closed = first.map(|dir| (dir, time));
+                    let outcome =
+                        connection.end(time, closed, &mut |entry| each(&peers, Observation::Entry(&entry)))?;
+                    each(&peers, Observation::End(&outcome))?;
                 }
             }
             Event::Note(_) => {}

@@ -16,7 +16,7 @@ use kafka_view::{ApiKey, Encode, Window};
 use std::cell::RefCell;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 
 /// The memory for each direction. Longer messages pass in pieces.
@@ -37,6 +37,8 @@ pub struct Relay<'r> {
     in_flight: Mutex<Option<Table>>,
     /// Wakes the requests when there is room in `in_flight`.
     answered: Condvar,
+    /// The direction that ended first, or `None` if the tap closed the connection.
+    ended: OnceLock<Option<Dir>>,
     hooks: Hooks<'r>,
 }
 
@@ -49,6 +51,8 @@ pub struct Hooks<'r> {
     pub observe: &'r (dyn Fn(Dir, &[u8]) + Sync),
     /// Receives the reason why the tap closes the connection.
     pub refuse: &'r (dyn Fn(&str) + Sync),
+    /// Is called when no more responses can come, with the direction that ended first unless the tap is the cause.
+    pub close: &'r (dyn Fn(Option<Dir>) + Sync),
     /// Returns the port of the tap that forwards to a broker's host and port.
     pub port: &'r (dyn Fn(&str, u16) -> io::Result<u16> + Sync),
 }
@@ -70,7 +74,14 @@ impl From<io::Error> for End {
 impl<'r> Relay<'r> {
     /// Connects two sockets.
     pub fn new(client: TcpStream, broker: TcpStream, hooks: Hooks<'r>) -> Self {
-        Relay { client, broker, in_flight: Mutex::new(Some(Box::default())), answered: Condvar::new(), hooks }
+        Relay {
+            client,
+            broker,
+            in_flight: Mutex::new(Some(Box::default())),
+            answered: Condvar::new(),
+            ended: OnceLock::new(),
+            hooks,
+        }
     }
 
     /// Forwards what both send, until either of them closes the connection, or the tap has to.
@@ -84,6 +95,7 @@ impl<'r> Relay<'r> {
                 let _ = self.broker.shutdown(how);
             });
             self.report(self.responses());
+            (self.hooks.close)(self.ended.get().copied().flatten());
             let _ = self.client.shutdown(Shutdown::Both);
             let _ = self.broker.shutdown(Shutdown::Both);
             self.give_up();
@@ -93,13 +105,20 @@ impl<'r> Relay<'r> {
     /// Says why the tap closes the connection, before it does.
     fn report(&self, result: Result<(), End>) {
         if let Err(End::Refused(why)) = result {
+            self.ended.get_or_init(|| None);
             (self.hooks.refuse)(&why);
         }
     }
 
     /// Forwards requests, and remembers them for their responses.
     fn requests(&self) -> Result<(), End> {
-        let stream = Stream { from: &self.client, to: &self.broker, dir: Dir::C2s, observe: self.hooks.observe };
+        let stream = Stream {
+            from: &self.client,
+            to: &self.broker,
+            dir: Dir::C2s,
+            observe: self.hooks.observe,
+            ended: &self.ended,
+        };
         let mut memory = vec![0; WINDOW];
         let mut window = Window::new(&mut memory);
         if stream.is_encrypted(&mut window)? {
@@ -139,7 +158,13 @@ impl<'r> Relay<'r> {
 
     /// Forwards responses with the addresses of the tap.
     fn responses(&self) -> Result<(), End> {
-        let stream = Stream { from: &self.broker, to: &self.client, dir: Dir::S2c, observe: self.hooks.observe };
+        let stream = Stream {
+            from: &self.broker,
+            to: &self.client,
+            dir: Dir::S2c,
+            observe: self.hooks.observe,
+            ended: &self.ended,
+        };
         let mut memory = vec![0; WINDOW];
         let mut window = Window::new(&mut memory);
         let tap = self.client.local_addr()?.ip().to_canonical().to_string();
@@ -228,6 +253,7 @@ struct Stream<'s> {
     to: &'s TcpStream,
     dir: Dir,
     observe: &'s (dyn Fn(Dir, &[u8]) + Sync),
+    ended: &'s OnceLock<Option<Dir>>,
 }
 
 impl Stream<'_> {
@@ -237,7 +263,11 @@ impl Stream<'_> {
         let count = loop {
             match { self.from }.read(space) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                result => break result?,
+                Ok(count @ 1..) => break count,
+                end => {
+                    self.ended.get_or_init(|| Some(self.dir));
+                    break end?;
+                }
             }
         };
         if count > 0 {

@@ -4,7 +4,7 @@ use super::event::{Event, TICK};
 use super::observer::Observer;
 use super::view::View;
 use crate::output::text::Text;
-use crate::traffic::{Entry, Peers, Traffic};
+use crate::traffic::Traffic;
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
 use ratatui::crossterm::event::{self, Event as Input};
@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 pub fn run(
     title: &str,
     traffic: &mut Traffic,
+    observer: &mut Observer,
     events: &Receiver<Event>,
     must_end: &AtomicBool,
     text: &mut Text<'_>,
@@ -28,7 +29,7 @@ pub fn run(
     let mut terminal = Terminal::new(CrosstermBackend::new(out))?;
     enable_raw_mode()?;
     execute!(terminal.backend_mut(), EnterAlternateScreen)?;
-    let result = show(title, traffic, events, must_end, &mut terminal, colour);
+    let result = show(title, traffic, observer, events, must_end, &mut terminal, colour);
     execute!(terminal.backend_mut(), LeaveAlternateScreen)?;
     disable_raw_mode()?;
     result
@@ -37,12 +38,13 @@ pub fn run(
 fn show(
     title: &str,
     traffic: &mut Traffic,
+    observer: &mut Observer,
     events: &Receiver<Event>,
     must_end: &AtomicBool,
     terminal: &mut Terminal<CrosstermBackend<&mut dyn Write>>,
     colour: bool,
 ) -> io::Result<()> {
-    let (mut view, mut observer, mut line) = (View::new(title), Observer::default(), Vec::new());
+    let (mut view, mut line) = (View::new(title), Vec::new());
     let mut next = Instant::now();
     while !must_end.load(Ordering::Relaxed) {
         // Events come first until it is time to draw.
@@ -50,9 +52,9 @@ fn show(
             if let Event::Note(note) = &event {
                 view.note(note);
             }
-            observer.take(event, &mut |peers: &Peers, entry: &Entry<'_>| {
+            observer.take(event, &mut |peers, observation| {
                 line.clear();
-                traffic.show(peers, entry, &mut Text { out: &mut line, colour, width: None })?;
+                traffic.observe(peers, observation, &mut Text { out: &mut line, colour, width: None })?;
                 // The headings and the date come before the first line.
                 if let Some(line) = String::from_utf8_lossy(&line).lines().last() {
                     view.push(line);

@@ -1,0 +1,99 @@
+//! Counts what a capture contains besides messages, to explain why messages are missing.
+
+use super::tunnel::MAX_DEPTH;
+use crate::traffic::account::Account;
+use crate::value::count;
+
+/// What was seen in a capture.
+#[derive(Default)]
+pub struct Census {
+    /// The number of connections with payload, and of those with Kafka messages and with TLS.
+    pub connections: usize,
+    pub kafka: usize,
+    pub tls: usize,
+    /// The number of TLS connections that the server closed without sending a byte.
+    pub tls_refused: usize,
+    /// The number of connections with packets in one direction only.
+    pub one_way: usize,
+    /// The number of connections that were also seen with translated addresses.
+    pub translated: usize,
+    /// The number of TCP payload bytes, according to the sequence numbers.
+    pub payload: u64,
+    /// The payload that was not passed to a Kafka connection.
+    pub account: Account,
+    /// The number of truncated packets, and the size of the longest.
+    pub truncated: usize,
+    pub snap_length: usize,
+    pub fragments: usize,
+    /// The number of packets in too many tunnels.
+    pub too_deep: usize,
+    pub unknown_link: Option<i32>,
+}
+
+impl Census {
+    /// The last lines of the summary.
+    pub fn notes(&self) -> Vec<String> {
+        let others = match (self.connections - self.kafka, self.tls) {
+            (0, _) => String::new(),
+            (others, 0) => format!(", and {others} without"),
+            (others, tls) => format!(", and {others} without, of which {tls} with TLS"),
+        };
+        let mut notes = vec![format!("connections with Kafka messages: {}{others}", self.kafka)];
+        if self.translated > 0 {
+            notes.push(format!("copies of connections behind a NAT, not counted again: {}", self.translated));
+        }
+        notes.extend(self.unknown_link.map(|link| format!("packets of link type {link} are not supported")));
+        notes.extend(self.flaws());
+        notes
+    }
+
+    /// Why the capture has no Kafka messages.
+    pub fn why_nothing(&self) -> String {
+        let flaws = self.flaws();
+        match *self {
+            Census { connections: 0, unknown_link: Some(link), .. } => {
+                format!("its link type, {link}, is not supported")
+            }
+            Census { connections, tls: tls @ 1.., tls_refused, .. } if connections == tls => {
+                let refused =
+                    format!("; the server closed {tls_refused} without an answer, as a plaintext listener does");
+                format!("all connections are encrypted with TLS{}", if tls_refused > 0 { &refused } else { "" })
+            }
+            Census { connections: 0, .. } if flaws.is_empty() => "it has no TCP connections with data".to_owned(),
+            Census { connections, one_way, truncated, .. } if connections == one_way || truncated > 0 => {
+                flaws.join("; ")
+            }
+            Census { connections, tls, .. } => {
+                let connections = count(connections, "TCP connection", "TCP connections");
+                let encrypted = if tls > 0 { format!(", {tls} of them encrypted with TLS") } else { String::new() };
+                [vec![format!("it has {connections} with other protocols{encrypted}")], flaws].concat().join("; ")
+            }
+        }
+    }
+
+    /// The error for packets beyond a limit.
+    pub fn refusal(&self) -> Option<String> {
+        let packets = count(self.too_deep, "packet", "packets");
+        (self.too_deep > 0).then(|| format!("cannot read {packets} in more than {MAX_DEPTH} nested tunnels"))
+    }
+
+    /// What is wrong with the way in which the capture was made.
+    fn flaws(&self) -> Vec<String> {
+        let mut flaws = Vec::new();
+        if self.truncated > 0 {
+            let (length, packets) = (self.snap_length, count(self.truncated, "packet", "packets"));
+            flaws.push(format!("a snap length of {length} bytes truncated {packets} (capture with `tcpdump -s 0`)"));
+        }
+        if self.one_way > 0 {
+            flaws.push(format!(
+                "only one direction of {} was captured, and a response is readable only with its request \
+                 (filter by `port`, not `src port` or `dst port`)",
+                count(self.one_way, "connection", "connections")
+            ));
+        }
+        if self.fragments > 0 {
+            flaws.push(format!("{} not reassembled", count(self.fragments, "IP fragment was", "IP fragments were")));
+        }
+        flaws
+    }
+}

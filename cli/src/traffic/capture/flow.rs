@@ -1,0 +1,235 @@
+//! Follows one TCP connection, and finds out whether it speaks Kafka's protocol and which end is the client.
+
+use super::census::Census;
+use super::reassembly::{Piece, Reassembly};
+use super::segment::{Path, Segment};
+use crate::traffic::connection::{Connection, Each, MAX_OF_ALL, MAX_OF_MESSAGE, room};
+use crate::traffic::entry::Entry;
+use crate::traffic::observation::{Observation, Observe, Outcome, Peers};
+use crate::traffic::stream::Dir;
+use proxy_header::{ParseConfig, ProxyHeader};
+use std::collections::HashSet;
+use std::net::SocketAddr;
+use std::{io, mem};
+
+/// Maximum number of brokers to remember.
+const MAX_BROKERS: usize = 1 << 14;
+
+/// What connections share.
+pub struct Context<'c, 'o> {
+    /// The number of bytes that the other connections hold.
+    pub others: usize,
+    pub census: &'c mut Census,
+    /// The addresses that have answered a request.
+    pub brokers: &'c mut HashSet<SocketAddr>,
+    pub observe: &'c mut Observe<'o>,
+}
+
+/// A TCP connection.
+pub struct Flow {
+    path: Path,
+    /// The bytes along `path`, and those in the opposite direction.
+    forward: Reassembly,
+    backward: Reassembly,
+    /// The connection is read with each end as the client, until one of the readings finds a request.
+    readings: Vec<(Peers, Connection)>,
+    is_kafka: bool,
+    is_answered: bool,
+    /// Whether a segment began like a TLS record. That may be chance, so the search for a request goes on.
+    has_tls: bool,
+    /// The client's address in a PROXY header, until it is reported.
+    proxied: Option<SocketAddr>,
+    /// The end that opened the connection, if the capture has the handshake.
+    opener: Option<SocketAddr>,
+    /// The sender of the first FIN or RST, and its time.
+    closer: Option<(SocketAddr, u64)>,
+    /// The number of bytes that were passed on when the connection closed. More may be in flight after a reset.
+    closed_at: Option<u64>,
+    time: u64,
+}
+
+impl Flow {
+    pub fn new(path: Path) -> Self {
+        Flow {
+            path,
+            forward: Reassembly::default(),
+            backward: Reassembly::default(),
+            readings: Vec::new(),
+            is_kafka: false,
+            is_answered: false,
+            has_tls: false,
+            proxied: None,
+            opener: None,
+            closer: None,
+            closed_at: None,
+            time: 0,
+        }
+    }
+
+    /// The number of bytes in memory.
+    pub fn held(&self) -> usize {
+        self.forward.held + self.backward.held + self.readings.iter().map(|(_, of)| of.held()).sum::<usize>()
+    }
+
+    pub fn is_closed(&self) -> bool {
+        self.closed_at.is_some()
+    }
+
+    /// Whether a segment begins a new connection with the addresses of this one.
+    pub fn is_replaced_by(&mut self, segment: &Segment<'_>) -> bool {
+        self.stream(segment.path.from).is_replaced_by(segment)
+    }
+
+    pub fn add(&mut self, segment: &Segment<'_>, context: &mut Context<'_, '_>) -> io::Result<()> {
+        let Path { from, to } = segment.path;
+        self.time = segment.time;
+        if segment.syn {
+            self.opener = Some(if segment.ack.is_some() { to } else { from });
+        }
+        // What a segment acknowledges was sent before it.
+        if let Some(ack) = segment.ack.filter(|_| !segment.rst) {
+            self.stream(to).acknowledge(ack);
+            self.pass_waiting(to, false, context)?;
+        }
+        if let Some(piece) = self.stream(from).add(segment) {
+            self.pass(from, &piece, context)?;
+        }
+        self.pass_waiting(from, false, context)?;
+        if segment.fin || segment.rst {
+            self.closer.get_or_insert((from, segment.time));
+        }
+        if segment.rst || (self.forward.has_ended() && self.backward.has_ended()) {
+            self.close(context)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the connection, and counts it.
+    pub fn finish(mut self, context: &mut Context<'_, '_>) -> io::Result<()> {
+        self.close(context)?;
+        let (census, late) = (&mut *context.census, self.forward.late() + self.backward.late());
+        if self.passed() + late == 0 {
+            return Ok(());
+        }
+        census.connections += 1;
+        census.payload += self.passed() + late;
+        census.one_way += usize::from(self.forward.is_captured != self.backward.is_captured);
+        if self.is_kafka {
+            census.kafka += 1;
+            census.account.skipped += late + self.passed() - self.closed_at.unwrap_or(0);
+            return Ok(());
+        }
+        census.account.other += self.passed() + late;
+        if self.has_tls {
+            census.tls += 1;
+            let closer = self.closer.map(|(closer, _)| self.stream(closer));
+            census.tls_refused += usize::from(closer.is_some_and(|stream| stream.is_new && stream.passed() == 0));
+        }
+        Ok(())
+    }
+
+    fn stream(&mut self, from: SocketAddr) -> &mut Reassembly {
+        if from == self.path.from { &mut self.forward } else { &mut self.backward }
+    }
+
+    fn passed(&self) -> u64 {
+        self.forward.passed() + self.backward.passed()
+    }
+
+    /// Passes on the segments that were waiting for earlier ones.
+    fn pass_waiting(&mut self, from: SocketAddr, is_last: bool, context: &mut Context<'_, '_>) -> io::Result<()> {
+        loop {
+            let (now, stream) = (self.time, self.stream(from));
+            let is_full = stream.held > MAX_OF_MESSAGE || stream.held + context.others > MAX_OF_ALL;
+            let Some(piece) = stream.take(now, is_last || is_full) else { return Ok(()) };
+            self.pass(from, &piece, context)?;
+        }
+    }
+
+    /// Passes a piece to each reading.
+    fn pass(&mut self, from: SocketAddr, piece: &Piece<'_>, context: &mut Context<'_, '_>) -> io::Result<()> {
+        if self.is_closed() {
+            return Ok(());
+        }
+        let bytes = if self.readings.is_empty() { self.begin(from, &piece.bytes) } else { &piece.bytes };
+        self.has_tls |= Connection::is_encrypted(bytes);
+        let room = room(context.others);
+        self.read(context, |peers, connection, each| {
+            connection.receive(direction(peers, from), piece.time, bytes, room, each)?;
+            connection.lose(direction(peers, from), piece.time, piece.lost, each)
+        })
+    }
+
+    /// Creates the readings when the first bytes arrive. Returns these without their PROXY header.
+    fn begin<'b>(&mut self, from: SocketAddr, bytes: &'b [u8]) -> &'b [u8] {
+        let (header, size) = ProxyHeader::parse(bytes, ParseConfig::default()).ok().unzip();
+        self.proxied = header.and_then(|header| Some(header.proxied_address()?.source));
+        let opener = self.opener.or(size.map(|_| from));
+        let reading = |Path { from: client, to: broker }| {
+            let (peers, mut connection) = (Peers { client, broker }, Connection::unidentified(opener == Some(client)));
+            connection.skip_preface(direction(&peers, from), size.unwrap_or(0));
+            (peers, connection)
+        };
+        self.readings = vec![reading(self.path), reading(self.path.reversed())];
+        bytes.get(size.unwrap_or(0)..).unwrap_or_default()
+    }
+
+    /// Takes a step in each reading. The first one that yields an entry has found a request, and replaces the other.
+    fn read(
+        &mut self,
+        context: &mut Context<'_, '_>,
+        step: impl Fn(&Peers, &mut Connection, &mut Each<'_>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        for (peers, connection) in &mut self.readings {
+            step(peers, connection, &mut |entry: Entry<'_>| {
+                if let Some(source) = self.proxied.take() {
+                    (context.observe)(peers, Observation::Proxied { source, time: entry.time.unwrap_or(0) })?;
+                }
+                (context.observe)(peers, Observation::Entry(&entry))
+            })?;
+            if connection.has_responses() && !mem::replace(&mut self.is_answered, true) {
+                if context.brokers.len() < MAX_BROKERS {
+                    context.brokers.insert(peers.broker);
+                }
+            }
+            if connection.is_identified() {
+                self.is_kafka = true;
+                break;
+            }
+        }
+        if self.is_kafka {
+            self.readings.retain(|(_, connection)| connection.is_identified());
+        }
+        Ok(())
+    }
+
+    /// Reports what is incomplete. The sequence numbers stay, so that late segments do not begin a new connection.
+    fn close(&mut self, context: &mut Context<'_, '_>) -> io::Result<()> {
+        let (time, Path { from, to }) = (self.time, self.path);
+        // Requests go first, so that their responses can be read.
+        let is_client = self.readings.first().is_none_or(|(peers, _)| peers.client == from);
+        for from in if is_client { [from, to] } else { [to, from] } {
+            self.pass_waiting(from, true, context)?;
+            if let Some(tail) = self.stream(from).take_tail(time) {
+                self.pass(from, &tail, context)?;
+            }
+        }
+        self.closed_at = self.closed_at.or(Some(self.passed()));
+        self.read(context, |_, connection, each| connection.settle(Dir::C2s, time, 0, each))?;
+        // Even without a readable request, a connection to a known broker is Kafka's.
+        let is_right = |(peers, _): &(Peers, Connection)| self.is_kafka || context.brokers.contains(&peers.broker);
+        let Some((peers, connection)) = mem::take(&mut self.readings).into_iter().find(is_right) else { return Ok(()) };
+        let closed = self.closer.map(|(closer, time)| (direction(&peers, closer), time));
+        self.is_kafka |= !connection.is_foreign();
+        let outcome = connection.end(time, closed, &mut |entry| match self.is_kafka {
+            true => (context.observe)(&peers, Observation::Entry(&entry)),
+            false => Ok(()),
+        })?;
+        let account = if self.is_kafka { outcome.account } else { Default::default() };
+        (context.observe)(&peers, Observation::End(&Outcome { account, ..outcome }))
+    }
+}
+
+fn direction(peers: &Peers, from: SocketAddr) -> Dir {
+    if from == peers.client { Dir::C2s } else { Dir::S2c }
+}

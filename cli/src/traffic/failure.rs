@@ -1,0 +1,190 @@
+//! Finds out whether a connection failed, and the likely cause.
+//!
+//! A broker has no error code for a request that it cannot parse or does not allow yet. It closes the connection.
+
+use super::entry::ClientId;
+use super::exchange::{Exchange, Pending};
+use super::stream::Dir;
+use crate::names::api_and_version;
+use kafka_view::ApiKey;
+use kafka_view::messages::header::RequestPreamble;
+use serde_json::{Value, json};
+use std::fmt;
+
+/// A client that closes the connection after waiting this many microseconds has probably timed out. The default
+/// `request.timeout.ms` is 30 s. Clients that shut down close it sooner, often during a long poll.
+const MIN_TIMEOUT: u64 = 20_000_000;
+
+/// Requests up to this size are no reason to suspect the broker's limit: twice the default `max.request.size`.
+const USUAL_SIZE: usize = 2 << 20;
+
+/// A connection that failed.
+#[derive(Debug)]
+pub struct Failure {
+    pub cause: Cause,
+    /// The requests without a response, oldest first.
+    pub unanswered: Vec<RequestPreamble>,
+    pub client_id: ClientId,
+}
+
+/// What is known about a connection at its end, besides its messages.
+pub struct Ending {
+    /// The direction that was closed first, and when.
+    pub closed: Option<(Dir, u64)>,
+    /// Whether the connection was seen from its first byte.
+    pub is_new: bool,
+    /// The protocols that client and broker began with, unless that was Kafka's.
+    pub foreign: (Option<Protocol>, Option<Protocol>),
+    /// The size of the request that the client was still sending, or 0.
+    pub unfinished: usize,
+}
+
+/// The likely cause of a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    BrokerProtocol(Protocol),
+    ClientProtocol(Protocol),
+    InvalidRequest,
+    UnsupportedVersion,
+    RequestTooLarge,
+    AuthenticationFailed,
+    SaslRequired,
+    Rejected,
+    Disconnected,
+    Timeout,
+}
+
+/// A protocol other than Kafka's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Protocol {
+    Tls,
+    Http,
+    Unknown,
+}
+
+impl Failure {
+    pub(super) fn of(exchange: &Exchange, ending: &Ending) -> Option<Self> {
+        let oldest = exchange.ignored().next();
+        let cause = match (ending.foreign, ending.closed) {
+            ((_, Some(protocol)), _) if exchange.has_requests && !exchange.has_responses => {
+                Cause::BrokerProtocol(protocol)
+            }
+            ((Some(protocol), None), Some((Dir::S2c, _))) if !exchange.has_requests => Cause::ClientProtocol(protocol),
+            (_, Some((Dir::S2c, _))) if exchange.awaits_token() => Cause::AuthenticationFailed,
+            (_, Some((Dir::S2c, _))) => Cause::of_close(oldest?, exchange, ending),
+            (_, Some((Dir::C2s, time))) => {
+                let Pending { request, context, .. } = oldest?;
+                // JoinGroup waits for the other members, which may take minutes.
+                let is_late =
+                    time.saturating_sub(context.time?) >= MIN_TIMEOUT && request.api_key != ApiKey::JOIN_GROUP;
+                is_late.then_some(Cause::Timeout)?
+            }
+            (_, None) => return None,
+        };
+        let unanswered = match cause {
+            Cause::BrokerProtocol(_) => exchange.unanswered().map(|(request, _)| request).collect(),
+            _ => exchange.ignored().map(|pending| pending.request).collect(),
+        };
+        Some(Failure { cause, unanswered, client_id: exchange.client_id.clone().flatten() })
+    }
+
+    pub fn json(&self) -> Value {
+        let unanswered = self.unanswered.iter().map(|request| {
+            json!({
+                "api_key": request.api_key.0, "api_version": request.api_version, "api": request.api_key.name(),
+                "correlation_id": request.correlation_id,
+            })
+        });
+        json!({ "cause": self.cause.key(), "unanswered": unanswered.collect::<Value>() })
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let [first, others @ ..] = self.unanswered.as_slice() {
+            write!(f, "no response to {}", api_and_version(first.api_key, first.api_version))?;
+            if !others.is_empty() {
+                write!(f, " and {} more", others.len())?;
+            }
+            f.write_str(": ")?;
+        }
+        self.cause.fmt(f)
+    }
+}
+
+impl Cause {
+    /// Why a broker closed the connection. It reads one request at a time, so the oldest one is the suspect.
+    fn of_close(oldest: &Pending, exchange: &Exchange, ending: &Ending) -> Self {
+        let RequestPreamble { api_key, api_version, .. } = oldest.request;
+        if oldest.is_invalid {
+            Cause::InvalidRequest
+        } else if exchange.is_unsupported(api_key, api_version) {
+            Cause::UnsupportedVersion
+        } else if ending.unfinished > USUAL_SIZE && exchange.ignored().count() == 1 {
+            Cause::RequestTooLarge
+        } else if matches!(api_key, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE) {
+            Cause::AuthenticationFailed
+        } else if !ending.is_new || exchange.is_admitted {
+            Cause::Disconnected
+        } else if api_key == ApiKey::API_VERSIONS {
+            Cause::Rejected
+        } else {
+            Cause::SaslRequired
+        }
+    }
+
+    /// Its name in JSON.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Cause::BrokerProtocol(Protocol::Tls) => "broker_tls",
+            Cause::BrokerProtocol(Protocol::Http) => "broker_http",
+            Cause::BrokerProtocol(Protocol::Unknown) => "broker_protocol",
+            Cause::ClientProtocol(Protocol::Tls) => "client_tls",
+            Cause::ClientProtocol(Protocol::Http) => "client_http",
+            Cause::ClientProtocol(Protocol::Unknown) => "client_protocol",
+            Cause::InvalidRequest => "invalid_request",
+            Cause::UnsupportedVersion => "unsupported_version",
+            Cause::RequestTooLarge => "request_too_large",
+            Cause::AuthenticationFailed => "authentication_failed",
+            Cause::SaslRequired => "sasl_required",
+            Cause::Rejected => "rejected",
+            Cause::Disconnected => "disconnected",
+            Cause::Timeout => "timeout",
+        }
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const CLOSED: &str = "closed by the broker";
+        let (fact, guess) = match self {
+            Cause::BrokerProtocol(Protocol::Tls) => ("answered in TLS", "set security.protocol to SSL or SASL_SSL"),
+            Cause::BrokerProtocol(Protocol::Http) => ("answered in HTTP", "probably the wrong port, or an HTTP proxy"),
+            Cause::BrokerProtocol(Protocol::Unknown) => ("answered in another protocol", "probably the wrong port"),
+            Cause::ClientProtocol(Protocol::Tls) => (CLOSED, "the client uses TLS on a plaintext listener"),
+            Cause::ClientProtocol(Protocol::Http) => (CLOSED, "the client speaks HTTP"),
+            Cause::ClientProtocol(Protocol::Unknown) => (CLOSED, "the client's first bytes are not a request"),
+            Cause::InvalidRequest => (CLOSED, "the request is invalid"),
+            Cause::UnsupportedVersion => (CLOSED, "it probably does not support this API version"),
+            Cause::RequestTooLarge => (CLOSED, "the request probably exceeds socket.request.max.bytes"),
+            Cause::AuthenticationFailed => (CLOSED, "SASL authentication probably failed"),
+            Cause::SaslRequired => (CLOSED, "the listener probably requires SASL"),
+            Cause::Rejected => (CLOSED, "probably a TLS listener, a connection limit, or a proxy without a backend"),
+            Cause::Disconnected => (CLOSED, "probably a restart, an expired SASL session, or a proxy's timeout"),
+            Cause::Timeout => ("closed by the client", "the request probably timed out"),
+        };
+        write!(f, "{fact}; {guess}")
+    }
+}
+
+impl Protocol {
+    /// The protocol of a stream that begins with these bytes. As a frame length, they would exceed 300 MB.
+    pub fn of(opening: &[u8]) -> Option<Self> {
+        match opening.first_chunk()? {
+            [0x14..=0x17, 3, 0..=4, _] => Some(Protocol::Tls),
+            b"HTTP" | b"GET " | b"HEAD" | b"POST" | b"PUT " | b"PRI " => Some(Protocol::Http),
+            [0x14..=0xff, ..] => Some(Protocol::Unknown),
+            _ => None,
+        }
+    }
+}

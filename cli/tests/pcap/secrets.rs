@@ -1,0 +1,60 @@
+//! Credentials in `pcap` and `conversation`. The tests of `tap` use the same checks.
+
+use super::{pcap, recorded, show};
+use crate::common::{Output, Temporary, kafka_view};
+use base64::{Engine, prelude::BASE64_STANDARD};
+use test_support::capture::{Recording, frame};
+
+const TOKEN: &[u8] = b"\0alice\0hunter2hunter2";
+
+/// A SaslAuthenticate request.
+pub fn authenticate() -> Vec<u8> {
+    frame(&[b"\0\x24\0\0\0\0\0\x02\0\x03app", &frame(&[TOKEN])])
+}
+
+/// SaslHandshake version 0, and a raw token in each direction.
+pub fn raw_tokens() -> [(usize, Vec<u8>); 4] {
+    let (request, response) = (b"\0\x11\0\0\0\0\0\x01\0\x03app\0\x05PLAIN", b"\0\0\0\x01\0\0\0\0\0\0");
+    [(0, frame(&[request])), (1, frame(&[response])), (0, frame(&[TOKEN])), (1, frame(&[TOKEN]))]
+}
+
+fn leaks(output: &Output) -> bool {
+    ["hunt", "ter2", "68 75 6e", "68756e", &BASE64_STANDARD.encode(TOKEN)]
+        .iter()
+        .any(|secret| output.text().contains(secret) || output.stderr.contains(secret))
+}
+
+/// Checks a command with each choice about secrets.
+pub fn assert_masked(is_in_json: bool, run: impl Fn(&[&str]) -> Output) {
+    let (masked, shown, json) = (run(&["-vv"]), run(&["-vv", "--show-secrets"]), run(&["--json"]));
+    assert!(!leaks(&masked) && leaks(&shown), "{}", masked.text());
+    assert_eq!((masked.stderr.matches("--show-secrets").count(), masked.status), (1, shown.status));
+    assert_eq!(leaks(&json), is_in_json);
+    assert!(!is_in_json || json.stderr.matches("--redact").count() == 1, "{}", json.stderr);
+    assert!(!leaks(&run(&["--json", "--redact"])));
+}
+
+#[test]
+fn in_a_capture() {
+    assert_masked(true, |flags| show(flags, &recorded("sasl-plain.pcap")));
+    let (raw, request) = (raw_tokens(), authenticate());
+    for writes in [&raw.each_ref().map(|(dir, bytes)| (*dir, &bytes[..]))[..], &[(0, &request[..request.len() - 1])]] {
+        assert_masked(false, |flags| show(flags, &pcap(&Recording::of(writes).segments(40_000, 1, 1448))));
+    }
+}
+
+#[test]
+fn in_a_conversation() {
+    let check = |is_in_json, c2s: &[u8], s2c: &[u8]| {
+        let files = [c2s, s2c].map(Temporary::new);
+        assert_masked(is_in_json, |flags| {
+            kafka_view(&[&["conversation", files[0].path(), files[1].path()], flags].concat(), b"")
+        });
+    };
+    let [handshake, accepted, token, _] = raw_tokens().map(|(_, bytes)| bytes);
+    check(true, &authenticate(), b"");
+    check(false, &[&handshake[..], &token].concat(), &[&accepted[..], &token].concat());
+    // The streams begin after the handshake, or inside the request.
+    check(false, &token, &token);
+    check(false, &authenticate()[22..], b"");
+}
