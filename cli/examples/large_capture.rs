@@ -1,5 +1,6 @@
 //! Writes a large capture file, to measure `kafka-view pcap`: the recorded connections in `tests/data/captures`, again
-//! and again, from other ports and at later times.
+//! and again, from other ports and at later times. With `small` as the third argument, it writes one connection of a
+//! busy producer instead, with the requests of `cli/tests/data/busy-producer.pcap.zst`.
 //!
 //! ```console
 //! $ cargo run --release -p kafka-view-cli --example large_capture -- 1000 /tmp/large.pcap
@@ -15,13 +16,20 @@ use test_support::capture::{Link, Recording, Segment, pcap_header, pcap_packet};
 
 fn main() -> std::io::Result<()> {
     let args: Vec<_> = std::env::args().collect();
-    let [_, megabytes, path] = args.as_slice() else {
-        eprintln!("usage: large_capture MEGABYTES FILE");
-        std::process::exit(2);
+    let (megabytes, path, is_small) = match args.as_slice() {
+        [_, megabytes, path] => (megabytes, path, false),
+        [_, megabytes, path, small] if small == "small" => (megabytes, path, true),
+        _ => {
+            eprintln!("usage: large_capture MEGABYTES FILE [small]");
+            std::process::exit(2);
+        }
     };
     let size = megabytes.parse::<usize>().expect("the size is a number") * 1_000_000;
     let mut file = BufWriter::new(File::create(path)?);
     file.write_all(&pcap_header(Link::Ethernet))?;
+    if is_small {
+        return write_small(size, &mut file);
+    }
 
     let all = segments();
     let span = all.last().unwrap().time - all[0].time + 1_000_000;
@@ -39,6 +47,32 @@ fn main() -> std::io::Result<()> {
         if written >= size {
             break;
         }
+    }
+    file.flush()
+}
+
+/// Writes a packet full of Produce requests and a packet with their responses, again and again.
+fn write_small(size: usize, file: &mut impl Write) -> std::io::Result<()> {
+    const PER_PACKET: u32 = 200;
+    let recorded = zstd::decode_all(&include_bytes!("../tests/data/busy-producer.pcap.zst")[..])?;
+    // The first Produce request and its response, by their lengths and first fields.
+    let messages = [(b"\0\0\x01\x3e\0\0\0\x07", 322), (b"\0\0\0\x35\0\0\0\x03", 57)]
+        .map(|(start, len)| &recorded[recorded.windows(8).position(|bytes| bytes == start).unwrap()..][..len]);
+    let (mut next, mut written, mut first_id) = ([0_u32; 2], 0, 0);
+    while written < size {
+        for (dir, id_at) in [(0, 8), (1, 4)] {
+            let mut payload = messages[dir].repeat(PER_PACKET as usize);
+            for (message, id) in payload.chunks_mut(messages[dir].len()).zip(first_id..) {
+                message[id_at..id_at + 4].copy_from_slice(&u32::to_be_bytes(id));
+            }
+            let (time, seq, ack) = (1_800_000_000_000_000 + written as u64 / 10, next[dir], Some(next[1 - dir]));
+            next[dir] = seq.wrapping_add(payload.len() as u32);
+            let segment = Segment { port: 40_000, dir, time, seq, ack, syn: false, fin: false, payload };
+            let packet = pcap_packet(time, &segment.packet(Link::Ethernet, false), usize::MAX);
+            file.write_all(&packet)?;
+            written += packet.len();
+        }
+        first_id += PER_PACKET;
     }
     file.flush()
 }
