@@ -1,0 +1,22 @@
+//! Runs the client against a [model](model) of Kafka, with faults that a seed determines.
+//!
+//! A [`World`] is the cluster, the network and the clock. An [`App`] uses one client in it, and checks what the client
+//! reports against what the cluster did. A [schedule](schedule) derives settings, workload and faults from its seed.
+
+#[macro_use]
+pub mod trace;
+
+pub mod app;
+mod choose;
+pub mod hostile;
+mod incident;
+pub mod model;
+mod network;
+pub mod schedule;
+mod tamper;
+mod world;
+pub mod writer;
+
+pub use app::App;
+pub use incident::Incident;
+pub use world::{BOOTSTRAP, World};

@@ -1,0 +1,185 @@
+//! The state that all nodes share.
+
+use super::fault::Faults;
+use super::log::{Batch, Log};
+use super::profile::Profile;
+use super::request::{Request, require};
+use super::share_group::ShareGroup;
+use super::share_partition::SharePartition;
+use super::share_session::ShareSession;
+use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
+
+pub const HOUR: i64 = 3_600_000;
+pub const DAY: i64 = 24 * HOUR;
+
+/// Node N is `broker-N`. Node 0 exists, so that a default leader hint names a real broker.
+pub(super) const HOSTS: [&str; 3] = ["broker-0", "broker-1", "broker-2"];
+
+pub struct Cluster {
+    /// Milliseconds since the start.
+    pub now: u64,
+    pub profile: Profile,
+    pub nodes: Vec<Node>,
+    pub coordinator: i32,
+    /// Of all topics. An index into this list identifies a partition.
+    pub partitions: Vec<Partition>,
+    pub faults: Faults,
+    /// Requires SASL, with this session lifetime. 0 is unlimited.
+    pub sasl_lifetime_ms: Option<u64>,
+    /// Whether expired producers are swept before every append, which is the worst case.
+    pub sweeps_eagerly: bool,
+    pub group: ShareGroup,
+    pub share_sessions: Vec<ShareSession>,
+    /// Every request, with its node and the time at which it was read.
+    pub requests: Vec<(ApiKey, i32, u64)>,
+    /// Counts the changes that can end a long poll.
+    pub changes: u64,
+    pub(super) producer_ids: i64,
+}
+
+#[derive(Clone, Copy)]
+pub struct Node {
+    pub is_up: bool,
+    pub port: u16,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Topic {
+    pub name: &'static str,
+    pub partitions: i32,
+    pub log_append_time: bool,
+    pub is_compacted: bool,
+    pub max_message_bytes: usize,
+}
+
+pub struct Partition {
+    pub topic: Topic,
+    pub topic_id: Uuid,
+    pub index: i32,
+    /// -1 during an election.
+    pub leader: i32,
+    /// The leader and epoch that Metadata still reports, and until when.
+    pub(super) stale: (i32, i32, u64),
+    pub log: Log,
+    pub share: SharePartition,
+    /// Every batch that a producer sent, with the answer.
+    pub produced: Vec<(Batch, ErrorCode)>,
+    /// Every committed offset, with its leader epoch.
+    pub commits: Vec<(i64, i32)>,
+    /// Every timestamp that ListOffsets was asked for, with the answer.
+    pub listed: Vec<(i64, i64)>,
+    /// Every offset for which Fetch answered OFFSET_OUT_OF_RANGE.
+    pub out_of_range: Vec<i64>,
+}
+
+impl Topic {
+    pub const fn new(name: &'static str, partitions: i32) -> Self {
+        Topic { name, partitions, log_append_time: false, is_compacted: false, max_message_bytes: 1 << 20 }
+    }
+}
+
+impl Cluster {
+    pub fn new(seed: u64, nodes: usize) -> Self {
+        Cluster {
+            now: 0,
+            profile: Profile::Current,
+            nodes: vec![Node { is_up: true, port: 9092 }; nodes],
+            coordinator: nodes as i32 - 1,
+            partitions: Vec::new(),
+            faults: Faults::new(seed),
+            sasl_lifetime_ms: None,
+            sweeps_eagerly: true,
+            group: ShareGroup::default(),
+            share_sessions: Vec::new(),
+            requests: Vec::new(),
+            changes: 0,
+            producer_ids: 0,
+        }
+    }
+
+    pub fn create(&mut self, topic: Topic) {
+        let topic_id = Uuid([self.partitions.len() as u8 + 1; 16]);
+        for index in 0..topic.partitions {
+            self.partitions.push(Partition {
+                topic,
+                topic_id,
+                index,
+                leader: (self.partitions.len() % self.nodes.len()) as i32,
+                stale: (-1, -1, 0),
+                log: Log::default(),
+                share: SharePartition::default(),
+                produced: Vec::new(),
+                commits: Vec::new(),
+                listed: Vec::new(),
+                out_of_range: Vec::new(),
+            });
+        }
+    }
+
+    pub fn unix_ms(&self) -> i64 {
+        1_800_000_000_000 + self.now as i64
+    }
+
+    /// The running node that listens at an address.
+    pub fn node_at(&self, host: &str, port: u16) -> Option<i32> {
+        let found =
+            self.nodes.iter().zip(HOSTS).position(|(node, name)| node.is_up && (name, node.port) == (host, port));
+        found.map(|node| node as i32)
+    }
+
+    pub fn find<'a>(&self, topic: impl Into<Str<'a>>, index: i32) -> Result<usize, ErrorCode> {
+        let topic = topic.into();
+        let found = self.partitions.iter().position(|it| it.index == index && topic == it.topic.name);
+        found.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    }
+
+    /// Elects a leader that has the log up to `offset`. Metadata shows it after `lag_ms`.
+    pub fn elect(&mut self, partition: usize, leader: i32, offset: i64, lag_ms: u64) {
+        event!("leader moved", "p{partition} to node {leader}, visible in {lag_ms} ms");
+        let partition = &mut self.partitions[partition];
+        partition.stale = (partition.leader, partition.log.epoch(), self.now + lag_ms);
+        partition.leader = leader;
+        partition.log.start_epoch(offset);
+        partition.share.reload();
+        self.changes += 1;
+    }
+
+    pub fn sweep_producers(&mut self) {
+        let horizon = self.unix_ms() - DAY;
+        self.partitions.iter_mut().for_each(|partition| partition.log.expire_producers(horizon));
+    }
+
+    /// The time at which the next acquisition lock expires.
+    pub fn deadline(&self) -> u64 {
+        self.partitions.iter().map(|partition| partition.share.deadline).min().unwrap_or(u64::MAX)
+    }
+
+    pub fn advance(&mut self, now: u64) {
+        self.now = now;
+        crate::trace::NOW.set(now);
+        for partition in self.partitions.iter_mut().filter(|partition| partition.share.deadline <= now) {
+            partition.share.expire_locks(now);
+            self.changes += 1;
+        }
+    }
+
+    /// Checks that a request reached the leader, in `epoch` unless that is -1.
+    pub(super) fn check_leader(&self, request: &Request<'_>, partition: usize, epoch: i32) -> Result<(), ErrorCode> {
+        request.check_partition(partition)?;
+        let Partition { log, leader, .. } = &self.partitions[partition];
+        require(epoch == -1 || epoch >= log.epoch(), ErrorCode::FENCED_LEADER_EPOCH)?;
+        require(epoch <= log.epoch(), ErrorCode::UNKNOWN_LEADER_EPOCH)?;
+        require(*leader == request.node, ErrorCode::NOT_LEADER_OR_FOLLOWER)
+    }
+
+    /// The leader and its epoch, for the errors that carry them (KIP-951).
+    pub(super) fn leader_hint(&self, partition: usize, code: ErrorCode) -> Option<(i32, i32)> {
+        let Partition { log, leader, .. } = &self.partitions[partition];
+        matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
+            .then(|| (*leader, log.epoch()))
+    }
+
+    pub(super) fn check_coordinator(&self, request: &Request<'_>) -> Result<(), ErrorCode> {
+        request.check().and(require(request.node == self.coordinator, ErrorCode::NOT_COORDINATOR))
+    }
+}

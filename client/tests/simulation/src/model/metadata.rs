@@ -1,0 +1,92 @@
+//! ApiVersions, Metadata and FindCoordinator.
+
+use super::cluster::{Cluster, HOSTS};
+use super::request::{Reply, Request, code, each, require};
+use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use kafka_view::messages::find_coordinator::{FindCoordinatorRequestView, FindCoordinatorResponse};
+use kafka_view::messages::metadata::*;
+use kafka_view::{ApiKey, ErrorCode, Uuid};
+
+impl Cluster {
+    pub(super) fn api_versions(&self, request: &Request<'_>) -> Reply {
+        let offered = ApiKey::ALL.iter().filter_map(|api| Some((*api, self.profile.versions(*api)?.into_inner())));
+        let apis = each(offered, |(api_key, (min_version, max_version))| ApiVersion {
+            api_key,
+            min_version,
+            max_version,
+            ..Default::default()
+        });
+        request.reply(&match request.check() {
+            Ok(()) => ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() },
+            Err(error_code) => ApiVersionsResponse { error_code, ..Default::default() },
+        })
+    }
+
+    pub(super) fn metadata(&self, request: &Request<'_>) -> Reply {
+        let view: MetadataRequestView = request.decode();
+        let brokers =
+            each(self.nodes.iter().enumerate().filter(|(_, node)| node.is_up), |(id, node)| MetadataResponseBroker {
+                node_id: id as i32,
+                host: HOSTS[id].into(),
+                port: node.port.into(),
+                ..Default::default()
+            });
+        let found = each(view.topics.expect("a client should name its topics"), |topic| {
+            let first = request.check().and(self.find(topic.name.unwrap_or_default(), 0));
+            let range = first.map_or(0..0, |first| first..first + self.partitions[first].topic.partitions as usize);
+            // Kafka promises no order.
+            (topic.name, first, each(range.rev(), |partition| self.describe(request, partition)))
+        });
+        let topics = each(&found, |(name, first, partitions)| MetadataResponseTopic {
+            error_code: code(first),
+            name: *name,
+            topic_id: first.map_or(Uuid::ZERO, |first| self.partitions[first].topic_id),
+            partitions: partitions.into(),
+            ..Default::default()
+        });
+        request.reply(&MetadataResponse {
+            throttle_time_ms: request.throttle_ms(),
+            brokers: (&brokers).into(),
+            cluster_id: Some("model".into()),
+            topics: (&topics).into(),
+            error_code: code(&request.check()),
+            ..Default::default()
+        })
+    }
+
+    fn describe(&self, request: &Request<'_>, at: usize) -> MetadataResponsePartition<'static> {
+        let partition = &self.partitions[at];
+        let (leader, leader_epoch) = match partition.stale {
+            (leader, epoch, until) if self.now < until && request.node != partition.leader => (leader, epoch),
+            _ => (partition.leader, partition.log.epoch()),
+        };
+        let is_up = self.nodes.get(leader as usize).is_some_and(|node| node.is_up);
+        let result = request.check_partition(at).and(require(is_up, ErrorCode::LEADER_NOT_AVAILABLE));
+        let replicas = &[0, 1, 2][..self.nodes.len()];
+        MetadataResponsePartition {
+            error_code: code(&result),
+            partition_index: partition.index,
+            leader_id: result.map_or(-1, |()| leader),
+            leader_epoch,
+            replica_nodes: replicas.into(),
+            isr_nodes: replicas.into(),
+            ..Default::default()
+        }
+    }
+
+    pub(super) fn find_coordinator(&self, request: &Request<'_>) -> Reply {
+        let view: FindCoordinatorRequestView = request.decode();
+        assert_eq!(view.key_type, 0, "share groups have a group coordinator too");
+        let node = self.nodes[self.coordinator as usize];
+        request.reply(&match request.check().and(require(node.is_up, ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
+            Ok(()) => FindCoordinatorResponse {
+                throttle_time_ms: request.throttle_ms(),
+                node_id: self.coordinator,
+                host: HOSTS[self.coordinator as usize].into(),
+                port: node.port.into(),
+                ..Default::default()
+            },
+            Err(error_code) => FindCoordinatorResponse { error_code, node_id: -1, port: -1, ..Default::default() },
+        })
+    }
+}

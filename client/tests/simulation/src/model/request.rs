@@ -1,0 +1,68 @@
+//! One request, as its handler sees it.
+
+use super::fault::Fault;
+use kafka_view::{ApiKey, Decode, ErrorCode, Response, frame};
+use std::fmt::Debug;
+
+pub(super) struct Request<'a> {
+    pub connection: usize,
+    pub node: i32,
+    pub api: ApiKey,
+    pub version: i16,
+    pub correlation_id: i32,
+    pub body: &'a [u8],
+    pub fault: Fault,
+    pub started_at: u64,
+}
+
+pub(super) enum Reply {
+    Frame(Vec<u8>),
+    /// A long poll: handle the request again at this time, or when the cluster changes.
+    Wait(u64),
+    /// A Produce request with `acks` 0 has no response.
+    Nothing,
+    Close,
+}
+
+impl<'a> Request<'a> {
+    pub fn decode<V: Decode<'a>>(&self) -> V {
+        V::decode(self.body, self.version).unwrap_or_else(|error| panic!("malformed {} request: {error}", self.api))
+    }
+
+    pub fn reply(&self, response: &(impl Response + Debug)) -> Reply {
+        let mut frame = Vec::new();
+        frame::append_response(response, self.version, self.correlation_id, &mut frame)
+            .unwrap_or_else(|error| panic!("{error} in {response:?}"));
+        Reply::Frame(frame)
+    }
+
+    /// Fails if the whole request is to fail.
+    pub fn check(&self) -> Result<(), ErrorCode> {
+        if let Fault::Error(code) = self.fault { Err(code) } else { Ok(()) }
+    }
+
+    /// Fails if the whole request or this partition is to fail.
+    pub fn check_partition(&self, partition: usize) -> Result<(), ErrorCode> {
+        match self.fault {
+            Fault::PartitionError(failing, code) if failing == partition => Err(code),
+            _ => self.check(),
+        }
+    }
+
+    pub fn throttle_ms(&self) -> i32 {
+        if let Fault::Throttle(ms) = self.fault { ms } else { 0 }
+    }
+}
+
+pub(super) fn code<T>(result: &Result<T, ErrorCode>) -> ErrorCode {
+    *result.as_ref().err().unwrap_or(&ErrorCode::NONE)
+}
+
+pub(super) fn require(condition: bool, otherwise: ErrorCode) -> Result<(), ErrorCode> {
+    if condition { Ok(()) } else { Err(otherwise) }
+}
+
+/// Collects the elements of an array in a response, which borrows them.
+pub(super) fn each<T, U>(items: impl IntoIterator<Item = T>, map: impl FnMut(T) -> U) -> Vec<U> {
+    items.into_iter().map(map).collect()
+}

@@ -1,0 +1,239 @@
+//! ShareFetch and its sessions, as in `SharePartitionManager` and `KafkaApis`.
+
+use super::cluster::{Cluster, Partition};
+use super::fetch::transmit;
+use super::request::{Reply, Request, code, each, require};
+use super::share_partition::LOCK_MS;
+use kafka_view::messages::share_fetch::*;
+use kafka_view::{ErrorCode, Uuid};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub struct ShareSession {
+    node: i32,
+    connection: usize,
+    member: String,
+    next_epoch: i32,
+    partitions: BTreeSet<usize>,
+}
+
+/// By partition. Acknowledgements take effect at once, and their results wait for the long poll.
+pub(super) type AcknowledgeResults = BTreeMap<usize, ErrorCode>;
+
+#[derive(Default)]
+struct Read {
+    error: Option<ErrorCode>,
+    records: Vec<u8>,
+    ranges: Vec<AcquiredRecords<'static>>,
+}
+
+impl Cluster {
+    /// Ends the sessions that a closed connection opened.
+    pub fn disconnect(&mut self, connection: usize) {
+        while let Some(at) = self.share_sessions.iter().position(|session| session.connection == connection) {
+            self.close_session(at);
+        }
+    }
+
+    fn close_session(&mut self, at: usize) {
+        let session = self.share_sessions.remove(at);
+        for at in session.partitions {
+            if self.partitions[at].leader == session.node {
+                self.partitions[at].share.release(&session.member);
+            }
+        }
+        self.changes += 1;
+    }
+
+    fn session(&self, node: i32, member: &str) -> Option<usize> {
+        self.share_sessions.iter().position(|session| session.node == node && session.member == member)
+    }
+
+    fn find_by_id(&self, topic: Uuid, index: i32) -> Result<usize, ErrorCode> {
+        let found = self.partitions.iter().position(|it| it.topic_id == topic && it.index == index);
+        found.ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
+    }
+
+    pub(super) fn share_fetch(&mut self, request: &Request<'_>, results: &mut Option<AcknowledgeResults>) -> Reply {
+        let view: ShareFetchRequestView = request.decode();
+        let member = view.member_id.unwrap().to_str().unwrap();
+        let results = match results {
+            Some(results) => results,
+            None => match self.update_session(request, &view, member) {
+                Ok(new) => results.insert(new),
+                Err(error_code) => {
+                    event!("share session refused", "epoch {}: {error_code:?}", view.share_session_epoch);
+                    return request.reply(&ShareFetchResponse { error_code, ..Default::default() });
+                }
+            },
+        };
+        let mut reads = BTreeMap::new();
+        if let Some(session) = self.session(request.node, member).filter(|_| view.max_records > 0) {
+            let wanted = self.share_sessions[session].partitions.clone();
+            let mut room = (view.max_records, view.max_bytes);
+            reads.extend(wanted.iter().filter_map(|at| Some((*at, self.acquire(request, &view, *at, &mut room)?))));
+            let deadline = request.started_at + view.max_wait_ms as u64;
+            if reads.is_empty() && !wanted.is_empty() && self.now < deadline {
+                return Reply::Wait(deadline);
+            }
+        }
+        for at in results.keys() {
+            reads.entry(*at).or_default();
+        }
+        let partitions = each(&reads, |(at, read)| {
+            let error_code = read.error.unwrap_or(ErrorCode::NONE);
+            let (leader_id, leader_epoch) = self.leader_hint(*at, error_code).unwrap_or((0, 0));
+            let data = PartitionData {
+                partition_index: self.partitions[*at].index,
+                error_code,
+                acknowledge_error_code: *results.get(at).unwrap_or(&ErrorCode::NONE),
+                current_leader: LeaderIdAndEpoch { leader_id, leader_epoch, ..Default::default() },
+                records: Some(read.records[..].into()),
+                acquired_records: (&read.ranges).into(),
+                ..Default::default()
+            };
+            (self.partitions[*at].topic_id, data)
+        });
+        let by_topic = each(partitions.chunk_by(|a, b| a.0 == b.0), |topic| (topic[0].0, each(topic, |it| it.1)));
+        let topics = each(&by_topic, |(id, partitions)| ShareFetchableTopicResponse {
+            topic_id: *id,
+            partitions: partitions.into(),
+            ..Default::default()
+        });
+        request.reply(&ShareFetchResponse {
+            throttle_time_ms: request.throttle_ms(),
+            acquisition_lock_timeout_ms: LOCK_MS as i32,
+            responses: (&topics).into(),
+            ..Default::default()
+        })
+    }
+
+    fn update_session(
+        &mut self,
+        request: &Request<'_>,
+        view: &ShareFetchRequestView<'_>,
+        member: &str,
+    ) -> Result<AcknowledgeResults, ErrorCode> {
+        request.check()?;
+        let (epoch, node, connection) = (view.share_session_epoch, request.node, request.connection);
+        let limits = [view.max_wait_ms, view.min_bytes, view.max_bytes, view.max_records];
+        assert!(!view.is_renew_ack || limits == [0; 4], "a renewal must not fetch");
+        if epoch == INITIAL_EPOCH {
+            self.share_sessions.retain(|session| session.node != node || session.member != member);
+            self.share_sessions.push(ShareSession {
+                node,
+                connection,
+                member: member.into(),
+                next_epoch: 0,
+                partitions: BTreeSet::new(),
+            });
+        }
+        let session = self.session(node, member).ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
+        require(
+            [FINAL_EPOCH, self.share_sessions[session].next_epoch].contains(&epoch),
+            ErrorCode::INVALID_SHARE_SESSION_EPOCH,
+        )?;
+        self.share_sessions[session].next_epoch += 1;
+
+        let mut results = AcknowledgeResults::new();
+        for (topic, partition) in
+            view.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)))
+        {
+            let at = self.find_by_id(topic.topic_id, partition.partition_index)?;
+            self.share_sessions[session].partitions.insert(at);
+            if !partition.acknowledgement_batches.is_empty() {
+                assert_ne!(epoch, INITIAL_EPOCH, "the first request of a session must not acknowledge");
+                let result = self.check_leader(request, at, -1).and_then(|()| {
+                    let acks = acknowledgements(&partition, view.is_renew_ack)?;
+                    trace!("  p{at}: acknowledges {:?}", each(&acks, |(offset, kind)| (offset, kind.0)));
+                    self.partitions[at].share.acknowledge(member, &acks, self.now)
+                });
+                assert_eq!(results.insert(at, code(&result)), None, "a request should name a partition once");
+                self.changes += 1;
+            }
+        }
+        for topic in view.forgotten_topics_data {
+            for index in topic.partitions {
+                let at = self.find_by_id(topic.topic_id, index)?;
+                self.share_sessions[session].partitions.remove(&at);
+            }
+        }
+        trace!(
+            "  c{connection} epoch {epoch} of {:?}, limits {limits:?}: {results:?}",
+            self.share_sessions[session].partitions
+        );
+        if epoch == FINAL_EPOCH {
+            self.close_session(session);
+        }
+        Ok(results)
+    }
+
+    /// Acquires offsets while the response has room for records and bytes. It carries whole batches all the same.
+    fn acquire(
+        &mut self,
+        request: &Request<'_>,
+        view: &ShareFetchRequestView<'_>,
+        at: usize,
+        (records, bytes): &mut (i32, i32),
+    ) -> Option<Read> {
+        if let Err(code) = self.check_leader(request, at, -1) {
+            return Some(Read { error: Some(code), ..Default::default() });
+        }
+        let Partition { log, share, .. } = &mut self.partitions[at];
+        let member = view.member_id.unwrap().to_str().unwrap();
+        let is_strict = view.share_acquire_mode == ShareAcquireMode::RECORD_LIMIT.0;
+        let batches = log.batches_from(share.first_available());
+        let mut ranges: Vec<AcquiredRecords> = Vec::new();
+        for batch in batches {
+            if *records <= 0 || *bytes <= 0 {
+                break;
+            }
+            *bytes -= batch.bytes.len() as i32;
+            for offset in batch.first..=batch.last {
+                if is_strict && *records == 0 {
+                    break;
+                }
+                let Some(delivery_count) = share.acquire(member, offset, self.now) else { continue };
+                *records -= 1;
+                match ranges.last_mut() {
+                    Some(last) if (last.last_offset + 1, last.delivery_count) == (offset, delivery_count) => {
+                        last.last_offset = offset
+                    }
+                    _ => ranges.push(AcquiredRecords {
+                        first_offset: offset,
+                        last_offset: offset,
+                        delivery_count,
+                        ..Default::default()
+                    }),
+                }
+            }
+        }
+        let last = ranges.last()?.last_offset;
+        trace!("  p{at}: acquires {:?}", each(&ranges, |it| (it.first_offset..=it.last_offset, it.delivery_count)));
+        Some(Read {
+            error: None,
+            records: transmit(request, &batches[..batches.partition_point(|it| it.first <= last)]),
+            ranges,
+        })
+    }
+}
+
+/// Validates acknowledgement batches, and returns the type for each offset.
+fn acknowledgements(
+    partition: &FetchPartitionView<'_>,
+    may_renew: bool,
+) -> Result<Vec<(i64, AcknowledgeType)>, ErrorCode> {
+    /// More offsets than any simulated log has.
+    const MAX_OFFSET: i64 = 10_000;
+    let mut acks = Vec::new();
+    for batch in partition.acknowledgement_batches {
+        let (first, last, kinds) =
+            (batch.first_offset, batch.last_offset, each(batch.acknowledge_types, AcknowledgeType));
+        let is_valid = acks.last().map_or(-1, |(offset, _)| *offset) < first
+            && (first..MAX_OFFSET).contains(&last)
+            && [1, last - first + 1].contains(&(kinds.len() as i64))
+            && kinds.iter().all(|kind| (0..=3 + i8::from(may_renew)).contains(&kind.0));
+        require(is_valid, ErrorCode::INVALID_REQUEST)?;
+        acks.extend((first..=last).zip(kinds.into_iter().cycle()));
+    }
+    Ok(acks)
+}

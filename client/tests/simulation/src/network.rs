@@ -1,0 +1,223 @@
+//! TCP connections between a client's sockets and the model cluster.
+
+use crate::model::{Cluster, Connection, Fault, Served};
+use crate::tamper::Tamper;
+use kafka_view_client::{Action, NetworkError, Socket};
+use std::collections::VecDeque;
+use std::io::Read;
+use test_support::rng::Rng;
+
+/// Kafka's `connections.max.idle.ms`.
+const BROKER_IDLE_MS: u64 = 600_000;
+/// A NAT forgets a connection after this, and tells neither side.
+const NAT_IDLE_MS: u64 = 240_000;
+
+pub struct Network {
+    /// The most bytes in one read or write.
+    pub max_chunk: usize,
+    pub latency_ms: u64,
+    /// Writes block after this many more bytes.
+    pub write_budget: usize,
+    /// The percentage of writes that pause or break in the middle.
+    pub cut_percent: usize,
+    /// The time of every attempt to connect.
+    pub attempts: Vec<u64>,
+    pub(crate) tamper: Option<Tamper>,
+    rng: Rng,
+    links: Vec<Link>,
+}
+
+struct Link {
+    /// `None` once the client has closed it. The broker still handles what it has received.
+    socket: Option<usize>,
+    broker: Connection,
+    is_closed_by_broker: bool,
+    is_silent: bool,
+    to_client: VecDeque<u8>,
+    /// Of `to_client`, only this many bytes arrive before this time.
+    stall: (usize, u64),
+    writable_at: u64,
+    used_at: u64,
+}
+
+impl Network {
+    pub(crate) fn new(seed: u64) -> Self {
+        Network {
+            max_chunk: usize::MAX,
+            latency_ms: 2,
+            write_budget: usize::MAX,
+            cut_percent: 0,
+            attempts: Vec::new(),
+            tamper: None,
+            rng: Rng::new(seed.rotate_left(32)),
+            links: Vec::new(),
+        }
+    }
+
+    /// Closes the sockets of a client that is gone.
+    pub fn forget_sockets(&mut self) {
+        self.links.iter_mut().for_each(|link| link.socket = None);
+    }
+
+    /// Resets the connections to a node, or drops them silently.
+    pub(crate) fn cut(&mut self, cluster: &mut Cluster, node: i32, silently: bool) {
+        for link in self.links.iter_mut().filter(|link| link.broker.node == node) {
+            link.to_client.clear();
+            link.is_silent |= silently;
+            link.close(cluster);
+        }
+    }
+
+    /// Lets the brokers work, and returns when something happens next.
+    pub(crate) fn serve(&mut self, cluster: &mut Cluster) -> u64 {
+        let (now, changes) = (cluster.now, cluster.changes);
+        let mut next = u64::MAX;
+        for link in &mut self.links {
+            let times = [link.serve(cluster, &mut self.rng, &mut self.tamper), link.stall.1, link.writable_at];
+            next = times.into_iter().filter(|time| *time > now).fold(next, u64::min);
+        }
+        self.links.retain(|link| link.socket.is_some() || !link.is_closed_by_broker);
+        if cluster.changes == changes { next } else { self.serve(cluster) }
+    }
+
+    /// Reads into a socket, and returns whether anything happened.
+    pub(crate) fn read(&mut self, now: u64, index: usize, socket: &mut Socket<'_, '_>) -> bool {
+        let Some(link) = self.links.iter_mut().find(|link| link.socket == Some(index)) else { return false };
+        let input = socket.input();
+        if link.to_client.is_empty() && link.is_closed_by_broker && !link.is_silent && !input.is_empty() {
+            socket.failed(NetworkError::Closed);
+            return true;
+        }
+        let arrived = if now < link.stall.1 { link.stall.0 } else { usize::MAX };
+        let len = input.len().min(arrived).min(link.to_client.len());
+        if len == 0 {
+            return false;
+        }
+        let len = len.min(1 + self.rng.below(self.max_chunk));
+        link.to_client.read_exact(&mut input[..len]).unwrap();
+        link.stall.0 = link.stall.0.saturating_sub(len);
+        socket.received(len);
+        true
+    }
+
+    /// Performs a socket's action, and returns whether anything happened.
+    pub(crate) fn act(&mut self, cluster: &mut Cluster, index: usize, socket: &mut Socket<'_, '_>) -> bool {
+        let Some(action) = socket.action() else { return false };
+        let link = self.links.iter().position(|link| link.socket == Some(index));
+        match action {
+            Action::Connect(address) => {
+                assert!(link.is_none(), "socket {index} connects without having been closed");
+                let (id, node) = (self.attempts.len(), cluster.node_at(address.host, address.port));
+                trace!("c{id}: socket {index} connects to {address}, node {node:?}");
+                self.attempts.push(cluster.now);
+                match node {
+                    Some(node) => {
+                        self.links.push(Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now));
+                        socket.connected();
+                    }
+                    None => socket.failed(NetworkError::Refused),
+                }
+            }
+            Action::Write => {
+                return self.write(cluster, link.expect("a socket should connect before it writes"), socket);
+            }
+            Action::Close => {
+                if let Some(link) = link {
+                    trace!("c{}: the client closes", self.links[link].broker.id);
+                    self.links[link].socket = None;
+                }
+                socket.closed();
+            }
+        }
+        true
+    }
+
+    fn write(&mut self, cluster: &mut Cluster, link: usize, socket: &mut Socket<'_, '_>) -> bool {
+        let link = &mut self.links[link];
+        if cluster.now < link.writable_at || self.write_budget == 0 {
+            return false;
+        }
+        if link.is_closed_by_broker && !link.is_silent {
+            socket.failed(NetworkError::Closed);
+            return true;
+        }
+        if cluster.now >= link.used_at + NAT_IDLE_MS {
+            link.is_silent = true;
+            link.close(cluster);
+        }
+        let start = link.broker.input.len();
+        socket.output().for_each(|piece| link.broker.input.extend_from_slice(piece));
+        let offered = link.broker.input.len() - start;
+        let mut len = offered.min(self.write_budget).min(1 + self.rng.below(self.max_chunk));
+        if self.rng.below(100 * offered) < self.cut_percent * len {
+            len = 1 + self.rng.below(len);
+            event!("write cut", "c{} after {len} of {offered} bytes", link.broker.id);
+            match self.rng.below(3) {
+                0 => link.close(cluster),
+                _ => link.writable_at = cluster.now + self.rng.below(5000) as u64,
+            }
+        }
+        link.broker.input.truncate(start + len);
+        link.used_at = cluster.now;
+        self.write_budget -= len;
+        socket.written(len);
+        true
+    }
+}
+
+impl Link {
+    fn new(socket: usize, broker: Connection, now: u64) -> Self {
+        Link {
+            socket: Some(socket),
+            broker,
+            is_closed_by_broker: false,
+            is_silent: false,
+            to_client: VecDeque::new(),
+            stall: (0, 0),
+            writable_at: now + 1,
+            used_at: now,
+        }
+    }
+
+    fn close(&mut self, cluster: &mut Cluster) {
+        trace!("c{}: the broker closes", self.broker.id);
+        self.is_closed_by_broker = true;
+        cluster.disconnect(self.broker.id);
+    }
+
+    fn serve(&mut self, cluster: &mut Cluster, rng: &mut Rng, tamper: &mut Option<Tamper>) -> u64 {
+        while !self.is_closed_by_broker {
+            match self.broker.serve(cluster) {
+                Served::BusyUntil(time) => return time,
+                // The broker does not learn that the client has closed a silent connection.
+                Served::Idle if self.socket.is_some() || self.is_silent => {
+                    if cluster.now < self.used_at + BROKER_IDLE_MS {
+                        return self.used_at + BROKER_IDLE_MS;
+                    }
+                    self.is_silent = true;
+                    self.close(cluster);
+                }
+                Served::Idle | Served::Close | Served::Response(_, Fault::LoseResponse) => self.close(cluster),
+                Served::Response(mut frame, fault) => {
+                    if let Some(tamper) = tamper {
+                        tamper.apply(&mut frame);
+                    }
+                    let middle = rng.below(frame.len().max(1));
+                    match fault {
+                        Fault::CutResponse => {
+                            frame.truncate(middle);
+                            self.close(cluster);
+                        }
+                        Fault::Stall(ms) => self.stall = (self.to_client.len() + middle, cluster.now + ms),
+                        _ => self.is_silent |= fault == Fault::Silence,
+                    }
+                    if !self.is_silent {
+                        self.to_client.extend(&frame);
+                    }
+                    self.used_at = cluster.now;
+                }
+            }
+        }
+        u64::MAX
+    }
+}

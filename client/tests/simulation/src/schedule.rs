@@ -1,0 +1,11 @@
+//! Seeded schedules. Each works through a storm of faults, and then has to recover. One in five has no faults at all,
+//! and allows no error.
+
+mod consumer;
+mod producer;
+mod runner;
+mod setting;
+mod share;
+
+pub use runner::{Client, Failure, run_all};
+pub(crate) use setting::world;

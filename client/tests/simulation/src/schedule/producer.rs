@@ -1,0 +1,108 @@
+//! A producer's schedule.
+
+use super::setting::{self, any_partition};
+use crate::app::{App, ProducerApp, Sent};
+use crate::choose::Choose;
+use crate::incident::Incident;
+use crate::model::{DAY, Entry, HOUR};
+use crate::world::{BOOTSTRAP, World};
+use crate::writer::random_entry;
+use kafka_view::compression::Codec;
+use kafka_view_client::Error;
+use kafka_view_client::producer::{Compression, ProducerConfig};
+
+pub fn run(world: &mut World) {
+    let is_stormy = setting::is_stormy(world);
+    let mut config = ProducerConfig::new(BOOTSTRAP);
+    config.client = setting::config(world);
+    let rng = &mut world.rng;
+    config.idempotent = !rng.one_in(10);
+    config.linger_ms = rng.choose(&[0, 5, 300]);
+    config.batch_size = rng.choose(&[80, 150, 16_384]);
+    config.max_in_flight = rng.choose(&[1, 2, 5, 5, 5]);
+    config.compression = match setting::codec(rng) {
+        Codec::Gzip => Some(Compression::GZIP),
+        Codec::Snappy => Some(Compression::SNAPPY),
+        Codec::Lz4 => Some(Compression::LZ4),
+        Codec::Zstd => Some(Compression::ZSTD),
+        _ => None,
+    };
+    config.delivery_timeout_ms = rng.choose(&[None, Some(120_000), is_stormy.then_some(3000)]);
+    config.log_append_time = rng.one_in(6);
+    world.has_clock = !rng.one_in(5);
+    world.cluster.sweeps_eagerly = !rng.one_in(4);
+    world.cluster.partitions.iter_mut().for_each(|partition| partition.topic.log_append_time = config.log_append_time);
+    let (size, backdates) = (setting::size(rng), rng.one_in(4));
+
+    ProducerApp::with(world, &config, size, |app| {
+        app.repeats = app.world.rng.choose(&[0, 0, 3]);
+        for _ in 0..10 + app.world.rng.below(50) {
+            let partition = any_partition(app.world);
+            match app.world.rng.below(24) {
+                0 | 1 if is_stormy => setting::disturb(app.world),
+                2 if is_stormy && app.world.rng.one_in(3) => app.world.cause(Incident::Limit { partition, bytes: 140 }),
+                3 => app.world.cause(Incident::SweepProducers),
+                4 => app.producer.flush(),
+                5 => offer(app, |app| app.try_send_batch(partition, 3)),
+                6..13 => (0..app.world.rng.choose(&[1, 1, 3, 7])).for_each(|_| send(app, partition, backdates)),
+                _ => setting::pass_time(app),
+            }
+        }
+        if !app.world.is_honest() {
+            return;
+        }
+        setting::heal(app.world);
+        app.settle();
+        if is_stormy {
+            (0..app.world.cluster.partitions.len()).for_each(|partition| check_recovery(app, partition));
+        } else {
+            assert_eq!(app.sent.iter().position(|sent| !sent.is_stored()), None, "a record failed without a fault");
+            assert_eq!(app.errors, []);
+        }
+    });
+}
+
+fn send(app: &mut ProducerApp<'_, '_>, partition: usize, backdates: bool) {
+    let mut sent = app.record(partition, 0);
+    sent.entry = Entry { timestamp: sent.entry.timestamp, ..random_entry(app.world, app.sent.len()) };
+    sent.partition = sent.partition.filter(|_| app.world.rng.one_in(2));
+    if backdates && app.world.rng.one_in(2) {
+        let now = app.world.cluster.unix_ms();
+        sent.entry.timestamp = app.world.rng.choose(&[1000, now - DAY - HOUR, now - DAY + 500, now - 20 * HOUR]);
+    }
+    offer(app, |app| app.try_send(&sent));
+}
+
+/// Offers records, and gives up if the memory stays full.
+fn offer(app: &mut ProducerApp<'_, '_>, send: impl Fn(&mut ProducerApp<'_, '_>) -> Result<(), Error>) {
+    let is_taken = |app: &mut ProducerApp<'_, '_>| match send(app) {
+        Err(Error::Full) => {
+            assert!(!app.producer.is_empty(), "an empty producer is full");
+            false
+        }
+        Err(error) if setting::is_stormy(app.world) || !app.world.is_honest() => {
+            event!("not accepted", "{error:?}");
+            true
+        }
+        result => result.map(|()| true).unwrap(),
+    };
+    if !is_taken(app) {
+        event!("backpressure", "record {}", app.sent.len());
+        app.run(300, is_taken);
+    }
+}
+
+/// No fault may disable a partition for good. Records can still fail until every silent connection has timed out.
+fn check_recovery(app: &mut ProducerApp<'_, '_>, partition: usize) {
+    let deadline = app.world.now() + 150_000;
+    while app.world.now() < deadline {
+        if app.try_send(&app.record(partition, 4)).is_ok() {
+            app.settle();
+            if app.sent.last().is_some_and(Sent::is_stored) {
+                return;
+            }
+        }
+        app.run_for(1000);
+    }
+    panic!("p{partition} does not recover");
+}

@@ -1,0 +1,122 @@
+//! Positions and committed offsets.
+
+use super::{ONE_SOCKET, every_error, requests, world};
+use client_simulation::app::{ConsumerApp, Size};
+use client_simulation::model::Fault;
+use client_simulation::{App, BOOTSTRAP, Incident, World};
+use kafka_view::compression::Codec;
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::consumer::{ConsumeError, ConsumerConfig, Start, Unreadable};
+
+fn consume(world: &mut World, size: Size, case: impl FnOnce(&mut ConsumerApp<'_, '_>)) {
+    let mut config = ConsumerConfig::new(BOOTSTRAP);
+    (config.group, config.window_len) = (Some("group"), 256);
+    ConsumerApp::with(world, &config, size, Codec::None, case);
+    assert!(world.cluster.faults.is_script_finished());
+}
+
+#[test]
+fn an_error_of_offset_fetch_does_not_mean_no_offset() {
+    for (api, code) in every_error(&[ApiKey::OFFSET_FETCH]) {
+        consume(&mut world(1), ONE_SOCKET, |app| {
+            app.writer.write(app.world, 0, 3);
+            app.world.cluster.partitions[0].commits.push((2, 0));
+            app.world.cluster.faults.script(api, [Fault::Error(code), Fault::PartitionError(0, code)]);
+            app.assign(0, Start::Committed);
+            app.catch_up();
+            assert_eq!(app.received, [(0, 2)], "{code:?}");
+        });
+    }
+}
+
+#[test]
+fn an_error_or_the_end_does_not_move_the_position() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Earliest);
+        app.catch_up();
+        for (api, code) in every_error(&[ApiKey::FETCH]).filter(|(_, code)| *code != ErrorCode::OFFSET_OUT_OF_RANGE) {
+            app.world.cluster.faults.script(api, [Fault::Error(code), Fault::PartitionError(0, code), Fault::None]);
+            app.run_until("the errors have passed", |app| {
+                assert_eq!(app.position(0), Some(3), "{code:?}");
+                app.world.cluster.faults.is_script_finished()
+            });
+        }
+    });
+}
+
+#[test]
+fn the_consumer_recovers_from_every_error_code() {
+    for (api, code) in
+        every_error(&[ApiKey::METADATA, ApiKey::FIND_COORDINATOR, ApiKey::LIST_OFFSETS, ApiKey::OFFSET_COMMIT])
+    {
+        consume(&mut world(1), ONE_SOCKET, |app| {
+            app.writer.write(app.world, 0, 2);
+            app.world.cluster.faults.script(api, [Fault::Error(code)]);
+            app.assign(0, Start::Committed);
+            app.catch_up();
+            app.commit().or_else(|_| app.commit()).unwrap();
+            assert_eq!(
+                (app.received.len(), &app.world.cluster.partitions[0].commits[..]),
+                (2, &[(2, 0)][..]),
+                "{api} {code:?}"
+            );
+        });
+    }
+}
+
+#[test]
+fn a_truncation_below_the_committed_offset_is_noticed() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        (0..2).for_each(|_| app.writer.write(app.world, 0, 2));
+        app.world.cluster.partitions[0].commits.push((4, 0));
+        app.world.cause(Incident::Truncate { partition: 0, node: 1, lost: 2 });
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Committed);
+        app.catch_up();
+        assert!(matches!(app.errors[..], [ConsumeError::Truncated { position: 4, end_offset: 2, .. }]));
+        assert_eq!(app.received, [(0, 2), (0, 3), (0, 4)]);
+    });
+}
+
+#[test]
+fn a_record_that_does_not_fit_names_the_memory_that_it_needs() {
+    let (mut size, mut sizes_tried) = (Size { sockets: 1, buffer_len: 128 }, Vec::new());
+    while !sizes_tried.contains(&size.buffer_len) {
+        sizes_tried.push(size.buffer_len);
+        consume(&mut world(1), size, |app| {
+            app.writer.write(app.world, 0, 40);
+            app.assign(0, Start::Earliest);
+            app.run_for(10_000);
+            assert_eq!(app.position(0), Some(app.received.len() as i64));
+            match app.errors.first() {
+                Some(&ConsumeError::Unreadable { cause: Unreadable::TooLarge { needed }, .. })
+                    if needed > size.buffer_len =>
+                {
+                    size.buffer_len = needed
+                }
+                error => assert_eq!((error, app.received.len()), (None, 40)),
+            }
+        });
+    }
+    assert!(sizes_tried.len() > 1);
+}
+
+#[test]
+fn an_idle_consumer_uses_long_polls() {
+    consume(&mut world(3), ONE_SOCKET, |app| {
+        (0..3).for_each(|partition| app.assign(partition, Start::Earliest));
+        app.run_for(10_000);
+        assert!((10..=70).contains(&requests(app.world, ApiKey::FETCH).len()));
+    });
+}
+
+#[test]
+fn metadata_of_any_size_passes_a_small_window() {
+    consume(&mut world(1000), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 700, 1);
+        app.assign(700, Start::Earliest);
+        app.catch_up();
+        assert_eq!(app.received, [(700, 0)]);
+    });
+}

@@ -1,0 +1,245 @@
+//! Retries, sequences and outcomes. A sequence takes too long to wrap here, so the sequencer has a unit test for that.
+
+use super::{ONE_SOCKET, ROOMY, every_error, world};
+use client_simulation::app::ProducerApp;
+use client_simulation::model::{DAY, Fault, HOUR};
+use client_simulation::{App, BOOTSTRAP, Incident};
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
+use kafka_view_client::producer::{Outcome, ProducerConfig};
+
+const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
+
+/// Runs a case after record 0 is stored in partition 0, so that several batches may be in flight.
+fn established(faults: &[Fault], case: impl FnOnce(&mut ProducerApp<'_, '_>)) {
+    ProducerApp::with(&mut world(2), &CONFIG, ROOMY, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.cluster.faults.script(ApiKey::PRODUCE, faults.iter().copied());
+        case(app);
+        assert!(app.world.cluster.faults.is_script_finished());
+    });
+}
+
+pub fn send(app: &mut ProducerApp<'_, '_>, partition: usize, records: usize) {
+    (0..records).for_each(|_| app.try_send(&app.record(partition, 20)).unwrap());
+}
+
+fn send_batches(app: &mut ProducerApp<'_, '_>, batches: usize) {
+    (0..batches).for_each(|_| app.try_send_batch(0, 1).unwrap());
+}
+
+/// A letter for each record: stored, refused or unknown.
+pub fn outcomes(app: &mut ProducerApp<'_, '_>) -> String {
+    app.settle();
+    let letter = |outcome| match outcome {
+        Outcome::Stored { .. } => 'S',
+        Outcome::Refused(_) => 'R',
+        Outcome::Unknown(_) => 'U',
+    };
+    app.sent.iter().map(|sent| letter(sent.outcome.unwrap())).collect()
+}
+
+/// The epoch, sequence and count of each batch that reached the broker. Epochs count from the partition's first.
+fn wire(app: &ProducerApp<'_, '_>, partition: usize) -> Vec<(usize, i32, usize)> {
+    let mut epochs = Vec::new();
+    let batches = app.world.cluster.partitions[partition].produced.iter();
+    Vec::from_iter(batches.map(|(batch, _)| {
+        epochs.push((batch.view().producer_id(), batch.view().producer_epoch()));
+        epochs.dedup();
+        (epochs.len() - 1, batch.view().base_sequence(), batch.entries.len())
+    }))
+}
+
+#[test]
+fn one_batch_is_in_flight_until_the_first_success() {
+    ProducerApp::with(&mut world(1), &CONFIG, ROOMY, |app| {
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::NOT_ENOUGH_REPLICAS)]);
+        send_batches(app, 2);
+        assert_eq!(outcomes(app), "SS");
+        assert_eq!(wire(app, 0), [(0, 0, 1), (0, 0, 1), (0, 1, 1)]);
+    });
+}
+
+#[test]
+fn five_batches_are_in_flight_after_it() {
+    established(&[Fault::Silence], |app| {
+        send_batches(app, 7);
+        app.run_for(1000);
+        assert_eq!(wire(app, 0).len(), 1 + 5);
+        assert_eq!(outcomes(app), "SSSSSSSS");
+    });
+}
+
+#[test]
+fn giving_up_starts_a_new_epoch() {
+    established(&[Fault::Silence], |app| {
+        send(app, 0, 1);
+        app.run_for(100);
+        app.world.cause(Incident::Stop(0));
+        assert_eq!(outcomes(app), "SU");
+        app.world.cause(Incident::Start(0));
+        send(app, 0, 1);
+        assert_eq!(outcomes(app), "SUS");
+        assert_eq!(wire(app, 0), [(0, 0, 1), (0, 1, 1), (1, 0, 1)]);
+    });
+}
+
+#[test]
+fn an_error_after_the_append_leaves_a_batch_in_doubt() {
+    for code in [ErrorCode::REQUEST_TIMED_OUT, ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND] {
+        for (retry, expected) in [(Fault::None, "SS"), (Fault::Error(ErrorCode::TOPIC_AUTHORIZATION_FAILED), "SU")] {
+            established(&[Fault::ErrorAfterAppend(code), retry], |app| {
+                send(app, 0, 1);
+                assert_eq!(outcomes(app), expected);
+            });
+        }
+    }
+}
+
+#[test]
+fn a_retry_has_the_same_records_and_boundaries() {
+    established(&[Fault::LoseResponse], |app| {
+        send(app, 0, 3);
+        app.run_until("the response is lost", |app| wire(app, 0).len() == 2);
+        send(app, 0, 2);
+        assert_eq!(outcomes(app), "SSSSSS");
+        assert_eq!(wire(app, 0)[1..], [(0, 1, 3), (0, 1, 3), (0, 4, 2)]);
+    });
+}
+
+#[test]
+fn a_batch_in_doubt_is_not_split() {
+    established(&[Fault::LoseResponse, Fault::Error(ErrorCode::MESSAGE_TOO_LARGE)], |app| {
+        send(app, 0, 4);
+        assert_eq!(outcomes(app), "SUUUU");
+        assert_eq!(wire(app, 0)[1..], [(0, 1, 4); 2]);
+    });
+}
+
+#[test]
+fn batches_after_a_failed_one_are_repeated_in_the_same_epoch() {
+    established(&[Fault::Error(ErrorCode::NOT_ENOUGH_REPLICAS)], |app| {
+        send_batches(app, 3);
+        assert_eq!(outcomes(app), "SSSS");
+        assert_eq!(wire(app, 0), [0, 1, 2, 3, 1, 2, 3].map(|sequence| (0, sequence, 1)));
+    });
+}
+
+#[test]
+fn an_earlier_batch_is_settled_before_renumbering() {
+    established(&[Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT)], |app| {
+        app.world.cause(Incident::Limit { partition: 0, bytes: 80 });
+        [1, 2, 1].into_iter().for_each(|count| app.try_send_batch(0, count).unwrap());
+        assert_eq!(outcomes(app), "SSRRS");
+        assert_eq!(wire(app, 0)[1..5], [(0, 1, 1), (0, 2, 2), (0, 4, 1), (0, 1, 1)]);
+        assert_eq!(wire(app, 0).last(), Some(&(1, 0, 1)));
+    });
+}
+
+/// Brokers track epochs by partition, so an idle one may keep its epoch or start the new one at 0.
+#[test]
+fn a_new_epoch_does_not_confuse_an_idle_partition() {
+    established(&[Fault::Error(ErrorCode::INVALID_RECORD)], |app| {
+        for partition in [1, 1, 0] {
+            send(app, partition, 1);
+            app.settle();
+        }
+        assert_eq!(outcomes(app), "SRSS");
+        assert_eq!(wire(app, 1), [(0, 0, 1), (1, 0, 1)]);
+        assert!(matches!(wire(app, 0)[1..], [(0, 1, 1) | (1, 0, 1)]));
+    });
+}
+
+#[test]
+fn a_large_batch_is_halved_and_a_large_record_refused() {
+    established(&[], |app| {
+        app.world.cause(Incident::Limit { partition: 0, bytes: 150 });
+        send(app, 0, 5);
+        app.try_send(&app.record(0, 150)).unwrap();
+        send(app, 0, 2);
+        assert_eq!(outcomes(app), "SSSSSSRSS");
+        assert_eq!(
+            app.sent[6].outcome,
+            Some(Outcome::Refused(Error::Broker(ApiKey::PRODUCE, ErrorCode::MESSAGE_TOO_LARGE)))
+        );
+    });
+}
+
+/// The model panics if the rest of the request does not match its checksum.
+#[test]
+fn a_batch_that_expires_while_it_is_written_keeps_its_buffer() {
+    let mut config = CONFIG;
+    config.delivery_timeout_ms = Some(2000);
+    ProducerApp::with(&mut world(1), &config, ONE_SOCKET, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.network.write_budget = 150;
+        send(app, 0, 10);
+        app.run_for(5000);
+        assert_eq!((app.world.network.write_budget, wire(app, 0).len()), (0, 1));
+        while app.try_send(&app.record(0, 300)).is_ok() {}
+        app.world.network.write_budget = usize::MAX;
+        assert!(outcomes(app)[11..].chars().all(|outcome| outcome == 'S'));
+    });
+}
+
+#[test]
+fn a_stuck_partition_does_not_hold_up_the_others() {
+    for incident in [Incident::Stop(1), Incident::MoveLeader { partition: 1, node: -1, lag_ms: 0 }] {
+        ProducerApp::with(&mut world(3), &CONFIG, ONE_SOCKET, |app| {
+            send(app, 1, 1);
+            app.settle();
+            app.world.cause(incident);
+            send(app, 1, 1);
+            for partition in [0, 2].repeat(10) {
+                send(app, partition, 1);
+                assert!(app.run(5000, |app| app.sent.last().unwrap().is_stored()));
+            }
+            assert_eq!(app.sent[1].outcome, None);
+        });
+    }
+}
+
+#[test]
+fn a_batch_in_doubt_is_unknown_if_the_broker_may_have_forgotten_the_producer() {
+    let now = world(1).cluster.unix_ms();
+    for (timestamp, sleep, expected) in
+        [(-1, 0, "SU"), (1000, 0, "SU"), (now - 25 * HOUR, 0, "SU"), (now, DAY, "SU"), (now - 20 * HOUR, 0, "SS")]
+    {
+        established(&[Fault::LoseResponse], |app| {
+            let mut record = app.record(0, 4);
+            record.entry.timestamp = timestamp;
+            app.try_send(&record).unwrap();
+            app.run_until("the response is lost", |app| wire(app, 0).len() == 2);
+            app.world.sleep(sleep as u64);
+            assert_eq!(outcomes(app), expected);
+        });
+    }
+}
+
+#[test]
+fn log_append_time_makes_retries_safe_without_a_clock() {
+    let (mut world, mut config) = (world(1), CONFIG);
+    (world.has_clock, world.cluster.partitions[0].topic.log_append_time, config.log_append_time) = (false, true, true);
+    world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseResponse]);
+    ProducerApp::with(&mut world, &config, ROOMY, |app| {
+        send(app, 0, 1);
+        assert_eq!(outcomes(app), "S");
+    });
+}
+
+#[test]
+fn the_producer_recovers_from_every_error_code() {
+    for (api, code) in every_error(&[ApiKey::API_VERSIONS, ApiKey::METADATA, ApiKey::INIT_PRODUCER_ID, ApiKey::PRODUCE])
+    {
+        ProducerApp::with(&mut world(1), &CONFIG, ONE_SOCKET, |app| {
+            app.world.cluster.faults.script(api, [Fault::Error(code)]);
+            send_batches(app, 2);
+            app.settle();
+            app.run_for(2000);
+            send(app, 0, 1);
+            assert!(outcomes(app).ends_with('S') && app.world.cluster.faults.is_script_finished(), "{api} {code:?}");
+        });
+    }
+}

@@ -1,0 +1,136 @@
+//! Membership, sessions and acknowledgements.
+
+use super::{ROOMY, every_error, requests, world};
+use client_simulation::app::ShareApp;
+use client_simulation::model::{Fault, LOCK_MS, Profile};
+use client_simulation::{App, BOOTSTRAP, Incident, World};
+use kafka_view::compression::Codec;
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
+use kafka_view_client::share::{AcknowledgeType, ConsumeError, ShareConfig};
+use std::collections::BTreeSet;
+
+fn join(world: &mut World, case: impl FnOnce(&mut ShareApp<'_, '_>)) {
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.window_len = 256;
+    ShareApp::with(world, &config, ROOMY, Codec::None, case);
+    assert!(world.cluster.faults.is_script_finished());
+}
+
+fn hold_two_records(app: &mut ShareApp<'_, '_>) {
+    app.holds = true;
+    app.writer.write(app.world, 0, 2);
+    app.run_until("the records arrive", |app| app.received.len() == 2);
+}
+
+/// A consumer that has left cannot join again, so the new join is that of its successor.
+#[test]
+fn a_late_leave_does_not_disturb_a_new_join() {
+    let mut world = world(1);
+    join(&mut world, |app| {
+        app.run_for(2000);
+        app.world.cluster.faults.script(ApiKey::SHARE_GROUP_HEARTBEAT, [Fault::Delay(100_000)]);
+        app.close();
+    });
+    world.network.forget_sockets();
+    join(&mut world, |app| {
+        assert!(app.world.now() < 100_000);
+        app.run_for(100_000);
+        app.writer.write(app.world, 0, 1);
+        app.catch_up();
+        assert_eq!(Vec::from_iter(app.world.cluster.group.members.keys()), [&app.consumer.member_id().to_string()]);
+        assert_eq!(app.world.cluster.group.joins, 2);
+    });
+}
+
+#[test]
+fn a_late_answer_to_joining_does_not_undo_a_leave() {
+    join(&mut world(1), |app| {
+        app.world.cluster.faults.script(ApiKey::SHARE_GROUP_HEARTBEAT, [Fault::Stall(3000)]);
+        app.run_until("the coordinator has the member", |app| app.world.cluster.group.joins == 1);
+        app.close();
+        app.run_for(10_000);
+        assert!(app.world.cluster.group.members.is_empty() && app.consumer.is_closed());
+    });
+}
+
+#[test]
+fn member_ids_and_jitter_come_from_the_entropy() {
+    let boot = |seed| {
+        let (mut world, mut id) = (World::new(seed, 1), String::new());
+        world.cause(Incident::Stop(0));
+        join(&mut world, |app| {
+            app.run_for(5000);
+            id = app.consumer.member_id().to_string();
+        });
+        (id, world.network.attempts)
+    };
+    let (ids, attempts): (BTreeSet<_>, BTreeSet<_>) = (0..50).map(boot).unzip();
+    assert_eq!((ids.len(), attempts.len()), (50, 50));
+    assert_eq!(boot(1), boot(1));
+}
+
+#[test]
+fn a_lost_session_fails_its_acknowledgements_and_is_replaced() {
+    for incident in [Incident::EvictShareSessions, Incident::Reset(0)] {
+        join(&mut world(1), |app| {
+            hold_two_records(app);
+            app.world.cause(incident);
+            app.holds = false;
+            app.catch_up();
+            assert_eq!(
+                Vec::from_iter(app.acks.iter().map(|ack| ack.result == Some(Ok(())))),
+                [false, false, true, true]
+            );
+            assert_eq!(app.received[2..], [(0, 0, 2), (0, 1, 2)]);
+        });
+    }
+}
+
+#[test]
+fn a_control_record_is_acknowledged_as_a_gap() {
+    join(&mut world(1), |app| {
+        app.writer.end_transaction(app.world, 0, 7);
+        app.catch_up();
+        assert_eq!(app.world.cluster.partitions[0].share.acknowledged, [(0, AcknowledgeType::GAP)]);
+        assert!(app.received.is_empty() && app.world.now() < LOCK_MS);
+    });
+}
+
+/// The default hint is node 0 in epoch 0.
+#[test]
+fn a_leader_hint_counts_only_with_a_leader_error() {
+    join(&mut world(2), |app| {
+        app.world.cause(Incident::Rebalance(0));
+        let codes = [ErrorCode::UNKNOWN_SERVER_ERROR, ErrorCode::KAFKA_STORAGE_ERROR, ErrorCode::UNKNOWN_TOPIC_ID];
+        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, codes.map(|code| Fault::PartitionError(1, code)));
+        app.writer.write(app.world, 1, 1);
+        app.catch_up();
+        assert!(requests(app.world, ApiKey::SHARE_FETCH).iter().all(|(node, _)| *node == 1));
+    });
+}
+
+#[test]
+fn a_service_without_share_groups_is_reported() {
+    join(&mut world(1), |app| {
+        app.world.cluster.profile = Profile::EventHubs;
+        app.run_until("there is an error", |app| !app.errors.is_empty());
+        assert_eq!(app.errors, [ConsumeError::Client(Error::Unsupported(ApiKey::SHARE_GROUP_HEARTBEAT))]);
+    });
+}
+
+#[test]
+fn the_share_consumer_recovers_from_every_error_code() {
+    for (api, code) in every_error(&[ApiKey::SHARE_GROUP_HEARTBEAT, ApiKey::SHARE_FETCH]) {
+        join(&mut world(1), |app| {
+            app.world
+                .cluster
+                .faults
+                .script(api, [Fault::Error(code), Fault::None, Fault::PartitionError(0, code), Fault::Error(code)]);
+            app.writer.write(app.world, 0, 2);
+            app.run_until("the errors have passed", |app| app.world.cluster.faults.is_script_finished());
+            app.writer.write(app.world, 0, 1);
+            app.catch_up();
+        });
+    }
+}

@@ -1,0 +1,31 @@
+//! A broker crashes. This disturbs the other tests, so it runs after them.
+
+use super::setup::{Listener::*, *};
+use client_simulation::model::Topic;
+use test_support::java::cluster;
+
+#[test]
+#[ignore = "needs Kafka: tests/kafka/run client"]
+fn records_arrive_once_and_in_order_while_a_leader_crashes() {
+    let topic = create(Topic::new("restart", 3));
+    let mut producer = producer(tcp(), config(Plain), |config| config.batch_size = 200);
+    let mut consumer = consumer(tcp(), config(Plain), topic);
+    send(&mut producer, topic, 0..1000);
+    producer.flush().unwrap();
+    expect(&mut consumer, 0..1000);
+
+    let (node, mut next) = (leader(topic).0, 1000);
+    for (command, pause_ms) in [("kill", 1), ("restart", 200)] {
+        let first = next;
+        let launcher = std::thread::spawn(move || cluster(&[command, &port().to_string(), &node.to_string()]));
+        while !launcher.is_finished() || next < first + 1000 {
+            send(&mut producer, topic, next..next + 50);
+            producer.run_for(pause_ms).unwrap();
+            next += 50;
+        }
+        launcher.join().unwrap();
+        producer.flush().unwrap();
+        expect(&mut consumer, first..next);
+        consumer.commit().unwrap();
+    }
+}

@@ -1,0 +1,132 @@
+//! Share groups, which Kafka 3.9 lacks.
+
+use super::setup::{Listener::*, *};
+use client_simulation::model::Topic;
+use kafka_view::ErrorCode;
+use kafka_view::messages::incremental_alter_configs::{
+    AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
+};
+use kafka_view::messages::share_group_describe::ShareGroupDescribeRequest;
+use kafka_view_client::adapters::StdNetwork;
+use kafka_view_client::blocking::{Cluster, ShareConsumer};
+use kafka_view_client::cluster::{self, Target};
+use kafka_view_client::share::{Memory, ShareConfig};
+
+/// Creates a topic, and a group of the same name that reads its committed records from the start.
+fn create_with_group(name: &'static str) -> &'static str {
+    const GROUP_RESOURCE: i8 = 32;
+    let topic = create(Topic::new(name, 3));
+    let configs = [("share.auto.offset.reset", "earliest"), ("share.isolation.level", "read_committed")];
+    let configs = configs.map(|(name, value)| AlterableConfig {
+        name: name.into(),
+        value: Some(value.into()),
+        ..Default::default()
+    });
+    let groups = [AlterConfigsResource {
+        resource_type: GROUP_RESOURCE,
+        resource_name: topic.into(),
+        configs: (&configs).into(),
+        ..Default::default()
+    }];
+    let request = IncrementalAlterConfigsRequest { resources: (&groups).into(), ..Default::default() };
+    let mut connection = connection(tcp(), config(Plain));
+    assert_eq!(connection.call(&request).unwrap().responses.iter().next().unwrap().error_code, ErrorCode::NONE);
+    topic
+}
+
+fn join<const SOCKETS: usize>(
+    listener: Listener,
+    topic: &'static str,
+    buffer_len: usize,
+) -> ShareConsumer<'static, StdNetwork> {
+    let config = leak(ShareConfig::new(config(listener).bootstrap, topic, leak([topic])));
+    (config.client.request_buffer_len, config.window_len, config.max_records) = (512, 512, 50);
+    let memory = Memory::<_, SOCKETS, 3, 1, 3>::new(vec![0; SOCKETS * 2000 + buffer_len]);
+    ShareConsumer::new(tcp(), config, leak(memory)).unwrap()
+}
+
+/// Accepts the next record, and returns its number.
+fn accept(member: &mut ShareConsumer<'_, StdNetwork>, timeout_ms: u64) -> Option<u32> {
+    let record = member.recv_timeout(timeout_ms).unwrap()?;
+    let (number, receipt) = (number(record.value), record.receipt);
+    member.accept(receipt).unwrap();
+    Some(number)
+}
+
+fn members(group: &str) -> usize {
+    let mut cluster = Cluster::new(tcp(), leak(config(Plain)), leak(cluster::Memory::on_heap(1 << 20))).unwrap();
+    let groups = [group.into()];
+    let request = ShareGroupDescribeRequest { group_ids: (&groups).into(), ..Default::default() };
+    let group = cluster.call(Target::Coordinator(group), &request).unwrap().groups.iter().next().unwrap();
+    assert_eq!(group.error_code, ErrorCode::NONE);
+    group.members.len()
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn a_group_is_shared_with_a_java_member() {
+    let topic = create_with_group("shared");
+    let (mut producer, mut member) = (producer(tcp(), config(Plain), |_| ()), join::<4>(Plain, topic, 1 << 16));
+    let java = std::thread::spawn(move || java_peer(&[format!("share {topic} 200")]));
+    let (mut accepted, mut sent, mut has_met_java) = (Vec::new(), 0, false);
+    while !java.is_finished() {
+        send(&mut producer, topic, sent..sent + 20);
+        producer.flush().unwrap();
+        sent += 20;
+        let before = accepted.len();
+        accepted.extend(std::iter::from_fn(|| accept(&mut member, 300)));
+        has_met_java = has_met_java || accepted.len() > before && members(topic) == 2;
+    }
+    accepted.extend(java.join().unwrap().iter().map(|line| line.parse::<u32>().unwrap()));
+    while accepted.len() < sent as usize {
+        accepted.push(accept(&mut member, PATIENCE_MS).unwrap());
+    }
+    member.close().unwrap();
+    accepted.sort_unstable();
+    assert_eq!((accepted, has_met_java, members(topic)), (Vec::from_iter(0..sent), true, 0));
+}
+
+/// Two sockets serve three leaders, and the batches are larger than the record buffer.
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn only_released_records_return_through_the_gateway() {
+    let topic = create_with_group("verdicts");
+    let mut producer = producer(tcp(), config(Plain), |config| config.linger_ms = 60_000);
+    send(&mut producer, topic, 0..300);
+    producer.flush().unwrap();
+    let (mut member, mut deliveries) = (join::<2>(Gateway, topic, 300), Vec::new());
+    let mut expected =
+        Vec::from_iter((0..300).map(|number| (number, 1)).chain((0..300).step_by(10).map(|number| (number, 2))));
+    while let Some(record) =
+        member.recv_timeout(if deliveries.len() < expected.len() { PATIENCE_MS } else { 3000 }).unwrap()
+    {
+        let (number, count, receipt) = (number(record.value), record.delivery_count, record.receipt);
+        deliveries.push((number, count));
+        let result = match (number % 10, count) {
+            (0, 1) => member.release(receipt),
+            (1, _) => member.reject(receipt),
+            (2, _) => member.renew(receipt).and_then(|()| member.flush()).and_then(|()| member.accept(receipt)),
+            _ => member.accept(receipt),
+        };
+        result.unwrap();
+    }
+    member.close().unwrap();
+    deliveries.sort_unstable();
+    expected.sort_unstable();
+    assert_eq!(deliveries, expected);
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn a_successor_gets_the_rest_of_a_transactional_topic() {
+    let topic = create_with_group("successor");
+    java_peer(&[format!("transact {topic} 100")]);
+    let mut accepted = Vec::new();
+    for count in [33, 67] {
+        let mut member = join::<4>(Plain, topic, 1 << 16);
+        accepted.extend((0..count).map(|_| accept(&mut member, PATIENCE_MS).unwrap()));
+        member.close().unwrap();
+    }
+    accepted.sort_unstable();
+    assert_eq!(accepted, Vec::from_iter(0..100));
+}

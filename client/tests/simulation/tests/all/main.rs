@@ -1,0 +1,6 @@
+//! The client against the model cluster, and against real brokers.
+
+mod broker;
+mod cases;
+mod kafka;
+mod schedules;
