@@ -4,7 +4,7 @@ use super::network::Network;
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
-use core::future::{pending, ready};
+use core::future::pending;
 use core::net::SocketAddr;
 use embassy_futures::select::{Either, select, select_array};
 use embedded_io_async::{ErrorKind, Read, Write};
@@ -140,7 +140,7 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
             *first = byte?;
             return Ok(1);
         }
-        match select(link.stream.read(buffer), ready(())).await {
+        match select(link.stream.read(buffer), async {}).await {
             Either::First(result) => moved(result),
             Either::Second(()) => Ok(0),
         }

@@ -15,7 +15,7 @@ pub fn producer() {
     let mut memory = Memory::<&mut [u8], 3>::new(unknown());
     let Ok(mut producer) = Producer::new(&config, &mut memory, unknown()) else { return };
     drive(&mut producer);
-    black_box(Record::tombstone(unknown(), unknown()).partition(unknown()).timestamp(unknown()));
+    black_box(&Record::tombstone(unknown(), unknown()).partition(unknown()).timestamp(unknown()));
     let record = Record::new(unknown(), unknown()).key(unknown()).headers(unknown()).id(unknown());
     black_box(&black_box(&mut producer).send(black_box(&record), now()));
     if let Some(Ok(batch)) = Batches::new(unknown()).next() {

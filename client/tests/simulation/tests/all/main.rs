@@ -1,5 +1,6 @@
 //! The client against the model cluster, and against real brokers.
 
+mod adapters;
 mod broker;
 mod cases;
 mod kafka;
