@@ -1,4 +1,4 @@
-//! Compares `kafka-view records` with Kafka's dump tool on the log segments of a broker.
+//! Compares `kafka-view records` with Kafka's dump tool on the log segments and indexes of a broker.
 //!
 //! Run it with `tests/kafka/run segments`, which starts a broker, fills topics, and sets `KAFKA_VIEW_DUMP` to the output of
 //! the dump tool.
@@ -9,17 +9,21 @@ use kafka_view_cli::args::{Command, CommandLine};
 use kafka_view_cli::text::Text;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::path::Path;
 
-/// The batches of a file as `kafka-view records --json` shows them.
-fn by_command(file: &str) -> Vec<Value> {
-    let command: Command = <CommandLine as clap::Parser>::parse_from(["kafka-view", "records", "--json", file]).command;
+/// The lines of `kafka-view records --json`, which must succeed.
+fn records(input: &str) -> Vec<Value> {
+    let command: Command =
+        <CommandLine as clap::Parser>::parse_from(["kafka-view", "records", "--json", input]).command;
     let mut out = Vec::new();
     let mut text = Text { out: &mut out, colour: false, width: None };
-    // The command fails if it cannot decompress a batch, but still prints its header.
-    let _ = kafka_view_cli::execute(&command, &mut std::io::empty(), &mut text, &mut std::io::sink());
-    let lines = String::from_utf8(out).unwrap();
-    let lines = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-    lines.flat_map(|line| line["batches"].as_array().unwrap().clone()).collect()
+    kafka_view_cli::execute(&command, &mut std::io::empty(), &mut text, &mut std::io::sink()).unwrap();
+    String::from_utf8(out).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// The batches of a file as the command shows them.
+fn by_command(file: &str) -> Vec<Value> {
+    records(file).iter().flat_map(|line| line["batches"].as_array().unwrap().clone()).collect()
 }
 
 /// The lines that the dump tool should print for a file: batch headers from the command, records from the library.
@@ -155,4 +159,68 @@ fn same_lines_as_the_dump_tool() {
         }
     }
     assert!(counts["control none"] >= 20, "{counts:?}");
+}
+
+/// Returns the kind of an entry in the command's JSON, and the line that the dump tool should print for it.
+fn index_line(line: &Value) -> (&str, String) {
+    let (kind, entry) = line.as_object().unwrap().iter().find(|(_, value)| value.is_object()).unwrap();
+    let number = |key: &str| entry[key].as_i64().unwrap();
+    let show = |keys: &str| {
+        let field = |key: &str| {
+            let mut words = key.split('_');
+            let first = words.next().unwrap().to_owned();
+            format!(
+                "{}: {}",
+                words.fold(first, |name, word| name + &word[..1].to_uppercase() + &word[1..]),
+                number(key)
+            )
+        };
+        keys.split(' ').map(field).collect::<Vec<_>>().join(" ")
+    };
+    let text = match kind.as_str() {
+        "offset_index" => show("offset position"),
+        "time_index" => show("timestamp offset"),
+        "transaction_index" => {
+            format!("version: 0 {}", show("producer_id first_offset last_offset last_stable_offset"))
+        }
+        _ => {
+            let open = match number("current_txn_first_offset") {
+                -1 => ".empty".to_owned(),
+                offset => format!("[{offset}]"),
+            };
+            let mut text = show("producer_id producer_epoch coordinator_epoch");
+            text += &format!(" currentTxnFirstOffset: OptionalLong{open} lastTimestamp: {}", number("timestamp"));
+            if number("last_offset") >= 0 {
+                let first = number("last_sequence") - number("offset_delta");
+                text +=
+                    &format!(" firstSequence: {first} {}", show("last_sequence last_offset offset_delta timestamp"));
+            }
+            text
+        }
+    };
+    (kind, text)
+}
+
+#[test]
+#[ignore = "needs a dump of a broker's logs"]
+fn same_index_entries_as_the_dump_tool() {
+    let dump = std::env::var_os("KAFKA_VIEW_DUMP").expect("`tests/kafka/run segments` should set KAFKA_VIEW_DUMP");
+    let text = std::fs::read_to_string(Path::new(&dump).with_file_name("indexes.txt")).unwrap();
+    let (mut folders, mut counts) = (BTreeMap::new(), BTreeMap::<String, usize>::new());
+    for part in text.split("Dumping ").skip(1) {
+        let (file, output) = part.split_once('\n').unwrap();
+        let folder = file.rsplit_once('/').unwrap().0;
+        let mut ours = Vec::new();
+        for line in folders.entry(folder).or_insert_with(|| records(folder)).iter().filter(|line| line["file"] == file)
+        {
+            let (kind, text) = index_line(line);
+            *counts.entry(kind.to_owned()).or_default() += 1;
+            ours.push(text);
+        }
+        // The dump tool prints the first zeros of an empty, preallocated index as an entry.
+        let is_entry = |line: &&str| !line.ends_with(" position: 0") && !line.starts_with("timestamp: 0 ");
+        assert_eq!(output.lines().map(str::trim_end).filter(is_entry).collect::<Vec<_>>(), ours, "{file}");
+    }
+    println!("equal: {counts:?} in {} folders", folders.len());
+    assert!(counts.len() == 4 && counts.values().all(|&count| count >= 10), "{counts:?}");
 }

@@ -199,7 +199,7 @@ impl Files<'_> {
         let base = folder::base_offset(path);
         let mut index = Index::read(kind, base.unwrap_or(0), &bytes);
         if matches!(kind, IndexKind::Offsets | IndexKind::Times) {
-            let segment = Path::new(path).with_extension("log");
+            let segment = folder::segment_of(path);
             if base.is_none() {
                 writeln!(
                     notes,

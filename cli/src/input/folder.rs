@@ -3,7 +3,7 @@
 use super::files::cannot_read;
 use crate::error::Error;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// A kind of file that a broker keeps for a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +45,12 @@ pub(crate) fn kind(path: &str) -> Option<Kind> {
 /// The offset that a file's name begins with.
 pub(crate) fn base_offset(path: &str) -> Option<i64> {
     Path::new(path).file_name()?.to_str()?.split(['.', '-', ' ']).next()?.parse().ok()
+}
+
+/// The segment that an offset or time index belongs to.
+pub(crate) fn segment_of(index: &str) -> PathBuf {
+    let name = Path::new(index).file_name().unwrap_or_default().to_string_lossy();
+    Path::new(index).with_file_name(name.replace(".index", ".log").replace(".timeindex", ".log"))
 }
 
 /// Returns the segments and indexes in a folder, in the order of their offsets.

@@ -63,6 +63,11 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
         let hex = digits::hex(text).map_err(|error| format!("{limit}: {error}"))?;
         return Ok(vec![hex.remark(limit)]);
     }
+    // No offset or list element is this long, so only base64 could compete.
+    let is_run = text.split_whitespace().next().is_some_and(|word| word.len() > 16 && !word.starts_with("AA"));
+    if let Some(Ok(hex)) = (is_run && forced.is_none()).then(|| digits::hex(text)) {
+        return Ok(vec![hex]);
+    }
     let exact = unicode::without_markup(text);
     let text: String = exact.chars().filter_map(unicode::plain).collect();
     let hex = digits::hex(&text);
@@ -78,6 +83,7 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
     };
     match (hex, others) {
         (Ok(hex), Ok(others)) => {
+            // Plain hex wins if it fits. Otherwise it is the last resort, except against several better readings.
             let is_unlikely = others.len() > 1 && others.iter().all(|other| other.bytes != hex.bytes);
             let mut all: Vec<_> = others.into_iter().filter(|other| other.bytes != hex.bytes).collect();
             let is_first = !all.is_empty() && (reading.fits)(&hex.bytes);

@@ -81,8 +81,9 @@ impl Index {
         let name = self.name();
         let whole = bytes.len() - bytes.len() % size;
         let is_preallocated = self.kind != IndexKind::Transactions;
-        let last = bytes.iter().rposition(|&byte| byte != 0 || !is_preallocated);
-        let used = last.map_or(0, |last| (last + 1).next_multiple_of(size)).min(whole);
+        let zeros = vec![0; size];
+        let last = bytes.chunks_exact(size).rposition(|entry| entry != zeros || !is_preallocated);
+        let used = last.map_or(0, |last| (last + 1) * size);
         self.preallocated = whole - used;
         for (at, entry) in (0..used).step_by(size).zip(bytes.chunks_exact(size)) {
             match read(entry) {

@@ -14,7 +14,7 @@ use kafka_view::records::Record;
 use kafka_view::storage::Topic;
 use scan::{Found, STAR};
 use std::borrow::Cow;
-use std::cell::Cell;
+use std::cell::{Cell, LazyCell};
 use std::io::{self, Write};
 
 /// What the command line says about secrets.
@@ -68,15 +68,21 @@ impl Mask {
         let has_requests = what.frame_kind() == FrameKind::Request;
         self.apply(bytes, |found| {
             let (mut at, mut follows_secret) = (0, false);
+            let looks_secret = LazyCell::new(|| rules::looks_secret(bytes));
             while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
                 let content = scan::frame_content(rest, what);
                 let end = content.map_or(bytes.len(), |content| at + frame::PREFIX + content.len());
                 let request = RequestHeaderView::preamble(rest.get(frame::PREFIX..).unwrap_or_default()).ok();
                 let request = request.filter(|it| it.api_key.request_header_version(it.api_version).is_some());
-                if follows_secret && content.is_none() && rest.first() != Some(&0) {
+                let is_request = has_requests && request.is_some() && content.is_some();
+                let has_no_length = content.is_none() && rest.first() != Some(&0);
+                if (found.ends_early && !is_request && (follows_secret || *looks_secret))
+                    || (follows_secret && has_no_length)
+                {
                     // If the last frame's length is too small, this is the rest of its secret.
-                    found.add(at..end);
-                } else if follows_secret && has_requests && request.is_none() {
+                    return found.add(at..bytes.len());
+                }
+                if follows_secret && has_requests && request.is_none() {
                     found.add(at + frame::PREFIX..end);
                 } else {
                     let before = found.count();

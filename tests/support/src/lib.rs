@@ -17,6 +17,8 @@ pub mod codecs;
 pub mod content;
 #[cfg(feature = "data")]
 pub mod declarations;
+#[cfg(feature = "command")]
+pub mod inputs;
 pub mod java;
 pub mod ports;
 #[cfg(feature = "data")]

@@ -253,7 +253,9 @@ impl Assembly {
 
     /// Checks an offset, and fills the gap before it if there is a repeat mark.
     fn advance_to(&mut self, offset: u64) -> Result<(), String> {
-        let gap = offset.checked_sub(self.next.unwrap_or(0)).ok_or("its offset lies within the lines before it")?;
+        let gap = offset
+            .checked_sub(self.next.unwrap_or(0))
+            .ok_or("unexpected offset: a line is missing, repeated or out of order")?;
         let gap = usize::try_from(gap).unwrap_or(usize::MAX);
         if !std::mem::take(&mut self.is_repeating) {
             return if gap == 0 {

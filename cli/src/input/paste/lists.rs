@@ -24,7 +24,7 @@ fn search(text: &str) -> Parsed {
     const CLOSING: [char; 4] = [']', '}', ')', '>'];
     let groups = || text.split(OPENING).skip(1);
     let is_alone = groups().filter(|group| !group.is_empty()).count() == 1 && text.trim_start().starts_with(OPENING);
-    let mut found = Vec::new();
+    let (mut found, mut has_short) = (Vec::new(), false);
     for group in groups() {
         let (list, after) = group.split_once(CLOSING).unzip();
         let is_last = text.as_bytes().as_ptr_range().end == group.as_bytes().as_ptr_range().end;
@@ -32,6 +32,7 @@ fn search(text: &str) -> Parsed {
         // Dates, times and addresses in brackets are not lists.
         let is_long = words(list).count() >= MIN_EMBEDDED;
         if !is_long && !(is_alone && after.is_some_and(|after| !after.contains(char::is_alphanumeric))) {
+            has_short |= words(list).count() > 1 && !readings(list, true).is_empty();
             continue;
         }
         let mut candidates = readings(list.strip_prefix("Buffer ").unwrap_or(list), true);
@@ -46,7 +47,7 @@ fn search(text: &str) -> Parsed {
             return Err("the text has several byte lists: keep one".to_owned());
         }
     }
-    Ok(found)
+    Ok(found.into_iter().map(|it| it.remark_if(has_short, "ignored lists of fewer than four numbers")).collect())
 }
 
 fn describe_damage(list: &str) -> String {

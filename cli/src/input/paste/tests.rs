@@ -115,6 +115,7 @@ fn losses_are_reported() {
         ("<Buffer 00 01 ... 7 more bytes>", "truncated"),
         ("sent [0, 1, 2, 3,", "truncated"),
         ("read(3, \"\\0\\1\"..., 9) = 9", "truncated"),
+        ("[<<0,0,0,2>>,<<0,3>>]", "ignored lists"),
         ("0010: 00 01", "begins at offset 0010"),
         ("0000: 61 62  xx", "does not match"),
     ] {

@@ -27,6 +27,8 @@ pub(super) struct Found<'a> {
     secrets: Vec<Range<usize>>,
     /// Intact batches with secrets, which need a new checksum.
     batches: Vec<Range<usize>>,
+    /// Whether the last message needs more bytes than it was given.
+    pub(super) ends_early: bool,
 }
 
 /// What the walk over a header and a body has seen, in case the message turns out to be damaged.
@@ -34,7 +36,7 @@ pub(super) struct Found<'a> {
 struct Walked {
     /// The offset at which decoding ended.
     end: usize,
-    /// Strings and other long values. After a wrong length, they may hold the bytes of another field.
+    /// The values of fields. After a wrong length, they may hold the bytes of another field.
     values: Vec<Range<usize>>,
     has_unknown_tags: bool,
     has_records: bool,
@@ -51,7 +53,7 @@ struct Failure {
 
 impl<'a> Found<'a> {
     pub(super) fn new(input: &'a [u8]) -> Self {
-        Found { input, secrets: Vec::new(), batches: Vec::new() }
+        Found { input, secrets: Vec::new(), batches: Vec::new(), ends_early: false }
     }
 
     /// The number of places with secrets, including those that end before their first byte.
@@ -146,6 +148,7 @@ impl<'a> Found<'a> {
         let start = walked.end;
         let Ok(mut walk) = Walk::new(message.schema(), self.bytes(start..limit), version) else { return };
         let (mut config_name, mut config_value, mut is_sensitive) = (&[][..], 0..0, false);
+        let is_body = message.schema().kind != MessageKind::Header;
         let mut is_metadata = false;
         while let Some(step) = walk.next() {
             let step = match step {
@@ -202,7 +205,9 @@ impl<'a> Found<'a> {
                     is_metadata = id == METADATA_TOPIC_ID;
                     walked.values.push(last(size_of::<Uuid>()));
                 }
-                Event::Value(Value::Int(_)) if step.end - step.start == 8 => walked.values.push(last(8)),
+                Event::Value(Value::Int(..0 | 1..) | Value::Bool(true)) if is_body && name != "ErrorCode" => {
+                    walked.values.push(start + step.start as usize..end);
+                }
                 Event::UnknownTag(field) => {
                     walked.has_unknown_tags = true;
                     walked.values.push(last(field.bytes.len()));
@@ -228,6 +233,7 @@ impl<'a> Found<'a> {
     /// Adds what may be secret in a message that does not match its schema exactly.
     fn add_damage(&mut self, span: Range<usize>, message: Option<Message>, walked: Walked, is_cut: bool) {
         let rest = walked.end..span.end;
+        self.ends_early = walked.failure.as_ref().is_some_and(|failure| failure.error.is_incomplete());
         if walked.failure.is_none() && rest.is_empty() && !walked.has_unknown_tags {
             return;
         }
@@ -237,7 +243,7 @@ impl<'a> Found<'a> {
             return;
         }
         // Truncation alone does not move any field.
-        if !(is_cut && walked.failure.as_ref().is_some_and(|failure| failure.error.is_incomplete())) {
+        if !(is_cut && self.ends_early) {
             self.secrets.extend(walked.values);
         }
         self.add(walked.failure.map_or(rest.clone(), |failure| self.after_length(&failure, rest)));
@@ -247,6 +253,11 @@ impl<'a> Found<'a> {
     fn after_length(&self, failure: &Failure, rest: Range<usize>) -> Range<usize> {
         /// A tag and its size, as varints.
         const MAX_KEPT: usize = 10;
+        /// A larger length is more likely four bytes of the secret.
+        const MAX_MISSING: u32 = 1 << 24;
+        if failure.error.missing >= MAX_MISSING {
+            return rest;
+        }
         let keeps_error = |from: &usize| {
             let mut bytes = self.bytes(failure.start..*from).to_vec();
             bytes.resize(rest.end - failure.start, STAR);

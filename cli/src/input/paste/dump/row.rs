@@ -69,7 +69,8 @@ impl<'a> Row<'a> {
             rest = after.strip_prefix('-').unwrap_or(after).trim_start();
         }
         let row = Row { prefix, offset, is_marked: !gap.trim().is_empty(), is_set_apart: gap != " ", cells };
-        let is_offset = gap.contains(':') || (offset.len() >= 4 && (row.is_set_apart || offset.len() > row.width()));
+        let stands_out = row.is_set_apart || offset.len() > row.width() || (row.is_from_od() && row.width() > 7);
+        let is_offset = gap.contains(':') || (offset.len() >= 4 && stands_out);
         (is_offset && offset.len() <= 16 && row.width() > 0).then_some(row)
     }
 

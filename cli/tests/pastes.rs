@@ -1,0 +1,153 @@
+//! Pasted text, through the subcommands.
+
+use crate::common::{Temporary, kafka_view, span};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::sample::{Index, select};
+use proptest::test_runner::RngSeed;
+use std::path::Path;
+use test_support::inputs::{self, NOTATIONS, body, print, read};
+
+const HEARTBEAT: &str = "00000016000c00040000000700016300026700000007026d0000";
+
+/// What real tools and languages print for one body. A line with `===` names each.
+fn recorded() -> Vec<(&'static str, &'static str)> {
+    include_str!("data/pastes.txt").split("=== ").skip(1).map(|part| part.split_once('\n').unwrap()).collect()
+}
+
+fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(bytes).collect()
+}
+
+#[test]
+fn output_of_real_tools() {
+    let field = [&b"\xc8\xff\"'\\|#\n\x001 *"[..], &[0; 48], b"[1 2 3 4] // \xc3\xa9\x1bab cd"].concat();
+    assert!(recorded().len() > 40);
+    for (tool, text) in recorded() {
+        let each_line = |change: fn(&str) -> String| text.lines().map(|line| change(line) + "\n").collect::<String>();
+        for variant in [
+            text.into(),
+            format!("\u{feff}```\n{text}```\n").into(),
+            utf16(&format!("\u{feff}{}", text.replace('\n', "\r\n")), u16::to_le_bytes),
+            utf16(text, u16::to_be_bytes),
+            each_line(|line| format!("> {line}")).into(),
+            each_line(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).into(),
+        ] {
+            let (found, notes) = read(&variant);
+            let variant = String::from_utf8_lossy(&variant);
+            assert!(found.as_ref() == Some(&field) && !notes.contains("after the body"), "{tool}\n{variant}\n{notes}");
+        }
+    }
+}
+
+/// Any bytes, and bytes whose text column looks like hex or like syntax.
+fn bytes() -> impl Strategy<Value = Vec<u8>> {
+    prop_oneof![vec(any::<u8>(), 0..80), vec(select(b"ab01 \0"), 0..80), vec(select(b"0a |:*#/\\'\"[]&;-\0"), 0..80)]
+}
+
+fn config() -> ProptestConfig {
+    ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default() }
+}
+
+proptest! {
+    #![proptest_config(config())]
+
+    #[test]
+    fn printed_bytes_are_read_back(bytes in bytes()) {
+        (0..NOTATIONS).for_each(|notation| check(0, notation, &bytes));
+    }
+
+    #[test]
+    fn a_lost_row_is_an_error(field in vec(any::<u8>(), 64..99), notation in 8..NOTATIONS, lost in 1..4_usize) {
+        let text = print(notation, &body(&field));
+        let mut lines: Vec<_> = text.lines().collect();
+        lines.remove(lost);
+        let (found, notes) = read(lines.join("\n").as_bytes());
+        prop_assert!(found.is_none() && notes.contains("missing"), "{notes}");
+    }
+
+    #[test]
+    fn damaged_text_is_survived(
+        (_, text) in select(recorded()),
+        edits in vec((any::<Index>(), 0..9_usize, select("0f \n*:|'\"\\[]-/é“…".chars().collect::<Vec<_>>())), 1..5),
+    ) {
+        let mut text: Vec<_> = text.chars().collect();
+        for (at, len, c) in edits {
+            let at = at.index(text.len());
+            text.splice(at..text.len().min(at + len), [c]);
+        }
+        check(1, 0, String::from_iter(text).as_bytes());
+    }
+
+    #[test]
+    fn any_index_is_survived(option: u8, bytes in vec(prop_oneof![Just(0), Just(0), 0..3_u8, any::<u8>()], 0..300)) {
+        check(2, option, &bytes);
+    }
+}
+
+/// Runs the body of the fuzz target.
+fn check(kind: u8, option: u8, bytes: &[u8]) {
+    inputs::check(&[&[kind, option], bytes].concat(), &Path::new(env!("CARGO_TARGET_TMPDIR")).join("any-index"));
+}
+
+#[test]
+fn every_subcommand_reads_text_and_notices_a_forgotten_flag() {
+    let (frame, empty) = (hex::decode(HEARTBEAT).unwrap(), Temporary::new(b""));
+    for (args, bytes) in [
+        (&["explain", "-"][..], &frame[..]),
+        (&["conversation", "-", empty.path()], &frame),
+        (&["diff", "--request", "ApiVersions", "--version", "0", "--body", "-", empty.path()], &frame),
+        (&["json", "HeartbeatRequest", "--version", "4"], &frame[16..]),
+        (&["records", "-"], &span("m2-none-create-1")),
+    ] {
+        let (binary, text) = (kafka_view(args, bytes), print(8, bytes));
+        let pasted = kafka_view(&[args, &["--hex"]].concat(), text.as_bytes());
+        assert_eq!((pasted.status, pasted.text()), (binary.status, binary.text()));
+        assert!(!pasted.stdout.is_empty() && pasted.stderr.contains("a dump with offsets"), "{}", pasted.stderr);
+        let forgotten = kafka_view(args, text.as_bytes());
+        assert!(forgotten.status == 1 && forgotten.stderr.contains("add --hex"), "{}", forgotten.stderr);
+        assert!(!kafka_view(&[args, &["--from", "binary"]].concat(), text.as_bytes()).stderr.contains("--hex"));
+    }
+}
+
+#[test]
+fn the_message_decides_whether_zeros_are_an_offset() {
+    for text in ["0000   00 00 00 00 00 1b", "0000 00 00 00 00 00 1b", "00000000   00 1b", "00000000 001b", "AAAAAAAb"]
+    {
+        let output = kafka_view(&["json", "HeartbeatResponse", "--version", "1", "--hex"], text.as_bytes());
+        assert!(output.text().contains("\"errorCode\": 27"), "{text}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn hints() {
+    for (args, text, hint) in [
+        ("json HeartbeatResponse --version 1", "0000000a000000c800000000001b", "a header: remove its first 8 bytes"),
+        ("json HeartbeatRequest --version 4", &HEARTBEAT[8..], "--request Heartbeat --version 4 --unframed"),
+        ("explain --request Heartbeat --version 4 --body", HEARTBEAT, "a frame length and a header"),
+        ("explain --unframed", HEARTBEAT, "omit --unframed"),
+        ("json ConsumerProtocolSubscription --version 0", "000100000001000161ffffffff00000000", "use --version 1"),
+    ] {
+        let output = kafka_view(&args.split(' ').chain(["--hex", "-"]).collect::<Vec<_>>(), text.as_bytes());
+        assert!(output.stderr.contains(hint), "{args}: {}", output.stderr);
+    }
+}
+
+#[test]
+fn json_from_editors_and_web_pages() {
+    // The no-break space in the string is data.
+    let json = "{\"groupId\": \"a\u{a0}\"}";
+    for text in [
+        format!("\u{feff}{json}").into_bytes(),
+        utf16(json, u16::to_le_bytes),
+        format!("```json\n{json}\n```").into(),
+        json.replace('"', "&quot;").into(),
+        "{“groupId”:\u{a0}“a\u{a0}”}\u{200b}".into(),
+    ] {
+        let output = kafka_view(&["encode", "HeartbeatRequest", "--version", "0", "--hex"], &text);
+        assert_eq!(output.text(), "000361c2a0000000000000\n", "{}", output.stderr);
+    }
+    let lines = format!("\u{feff}{}", "{\"entry\":\"uvarint\",\"hex\":\"07\"}\r\n".repeat(2));
+    let output = kafka_view(&["json", "--lines"], &utf16(&lines, u16::to_le_bytes));
+    assert_eq!(output.text(), "{\"ok\":true,\"json\":7,\"rest\":0}\n".repeat(2));
+}
