@@ -9,6 +9,9 @@ const SHOWN: usize = 40;
 /// because such characters occur only inside its strings.
 #[must_use]
 pub fn safe(text: &str) -> String {
+    if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+        return text.to_owned();
+    }
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {
         let changes_direction =
@@ -26,6 +29,11 @@ pub fn safe(text: &str) -> String {
 #[must_use]
 pub fn quoted(bytes: &[u8]) -> String {
     let mut text = String::from("\"");
+    let is_plain = |byte: &u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\'' | b'\\');
+    if bytes.len() <= SHOWN && bytes.iter().all(is_plain) {
+        text.extend(bytes.iter().chain(b"\"").copied().map(char::from));
+        return text;
+    }
     let mut shown = 0_usize;
     for chunk in bytes.utf8_chunks() {
         let valid = chunk.valid().chars().map(|c| c.escape_debug().to_string());
