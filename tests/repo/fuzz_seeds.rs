@@ -49,6 +49,10 @@ fn make_seeds(folder: Option<PathBuf>) {
             &std::fs::read(s2c).expect("the file exists"),
         );
     }
+    let pastes = std::fs::read_to_string(project.join("cli/tests/data/pastes.txt")).expect("the file exists");
+    for (_, text) in pastes.split("=== ").filter_map(|part| part.split_once('\n')) {
+        seeds.add("inputs", &[&[1, 0], text.as_bytes()]);
+    }
     // These targets take choices from their input. They need no seeds, because any bytes are a good start.
     let unseeded = ["builder", "capture", "committed", "compress", "framed"];
     let targets = std::fs::read_to_string(project.join("fuzz/targets")).expect("the file exists");

@@ -29,9 +29,9 @@ fn search(text: &str) -> Parsed {
         let (list, after) = group.split_once(CLOSING).unzip();
         let is_last = text.as_bytes().as_ptr_range().end == group.as_bytes().as_ptr_range().end;
         let list = list.unwrap_or(group);
-        // Dates, times and addresses in brackets are not lists.
         let is_long = words(list).count() >= MIN_EMBEDDED;
-        if !is_long && !(is_alone && after.is_some_and(|after| !after.contains(char::is_alphanumeric))) {
+        let is_whole_text = is_alone && after.is_some_and(|after| !after.contains(char::is_alphanumeric));
+        if !is_long && !is_whole_text {
             has_short |= words(list).count() > 1 && !readings(list, true).is_empty();
             continue;
         }

@@ -130,10 +130,10 @@ impl<'a> Found<'a> {
         let body = span.start + stored.map_or(0, |stored| stored.body_start)..span.end;
         match (stored.and_then(|stored| Some((stored.message?, stored.version))), known_topic) {
             (Some((message, version)), Some(_)) => self.body(body, message, version),
-            (Some((message, version)), None) if key.is_none() => {
-                if first_error(message, version, self.bytes(body.clone())).is_none() {
-                    self.body(body, message, version);
-                }
+            (Some((message, version)), None)
+                if key.is_none() && first_error(message, version, self.bytes(body.clone())).is_none() =>
+            {
+                self.body(body, message, version);
             }
             // An unknown record may be a new version of one with credentials.
             (None, Some(Topic::ClusterMetadata)) if stored.is_some() || rules::looks_secret(self.bytes(span)) => {
@@ -205,7 +205,7 @@ impl<'a> Found<'a> {
                     is_metadata = id == METADATA_TOPIC_ID;
                     walked.values.push(last(size_of::<Uuid>()));
                 }
-                Event::Value(Value::Int(..0 | 1..) | Value::Bool(true)) if is_body && name != "ErrorCode" => {
+                Event::Value(Value::Int(..=-1 | 1..) | Value::Bool(true)) if is_body && name != "ErrorCode" => {
                     walked.values.push(start + step.start as usize..end);
                 }
                 Event::UnknownTag(field) => {
