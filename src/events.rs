@@ -82,7 +82,7 @@ impl OpenStructs {
     }
 
     /// Reads the next event. The result is only valid if the reader has not failed.
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn next<'a, E: ReadEvent<'a>, const MODE: u8>(&mut self, r: &mut Reader<'a>) -> Option<(E, PartEnd)> {
         // After the end of a struct, the next struct of its array begins, or the outer struct continues.
         while self.innermost.next_field == 0 {
@@ -135,7 +135,7 @@ impl<'a, M: Decode<'a>> Events<'a, M> {
 impl<'a, M: Decode<'a>> Iterator for Events<'a, M> {
     type Item = Result<M::Event, DecodeError>;
 
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn next(&mut self) -> Option<Self::Item> {
         if self.ended {
             return None;

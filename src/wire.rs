@@ -1,12 +1,12 @@
 //! Reads and writes the fields of messages. No other code touches their bytes.
 
-/// Inlines a function on 64 bits, and never on smaller machines, where flash is scarce.
+/// Inlines a function on hosts, and never on microcontrollers, where flash is scarce.
 ///
-/// On 64 bits, reading and writing are fastest when a whole message is one piece of code with the position in a register.
-macro_rules! inline_on_64_bit {
+/// On hosts, reading and writing are fastest when a whole message is one piece of code with the position in a register.
+macro_rules! inline_on_hosts {
     ($($function:tt)*) => {
-        #[cfg_attr(target_pointer_width = "64", inline)]
-        #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
+        #[cfg_attr(not(kafka_view_small), inline)]
+        #[cfg_attr(kafka_view_small, inline(never))]
         $($function)*
     };
 }

@@ -118,8 +118,8 @@ macro_rules! message_events {
             }
         }
         impl<'a> $crate::message::ReadEvent<'a> for $event<'a> {
-            #[cfg_attr(target_pointer_width = "64", inline(always))]
-            #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
+            #[cfg_attr(not(kafka_view_small), inline(always))]
+            #[cfg_attr(kafka_view_small, inline(never))]
             fn read_event<const MODE: u8>(
                 struct_id: u8, first: u8, r: &mut $crate::wire::Reader<'a>,
             ) -> (Self, $crate::message::PartEnd) {
@@ -209,7 +209,7 @@ macro_rules! define_struct {
                 };
                 const RUST_NAMES: &'static str = stringify!($view $($field)*);
 
-                #[cfg_attr(target_pointer_width = "64", inline(always))]
+                #[cfg_attr(not(kafka_view_small), inline(always))]
                 fn read_part<const MODE: u8>(r: &mut Reader<'a>, first: u8) -> (Part<Self>, PartEnd) {
                     let version = r.version;
                     let mut part = PartReader::new(first, MODE != WHOLE && Self::HAS_PARTS);
@@ -242,7 +242,7 @@ macro_rules! define_struct {
             impl Write for $name<'_> {
                 $( records_within!($field $declared $flags); )*
 
-                #[cfg_attr(target_pointer_width = "64", inline(always))]
+                #[cfg_attr(not(kafka_view_small), inline(always))]
                 fn write(&self, w: &mut Writer<'_>) {
                     let version = w.version;
                     let mut tagged = 0;

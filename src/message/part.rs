@@ -136,8 +136,8 @@ pub trait StructId {
 }
 
 impl<'a, T: MessageStruct<'a>> Read<'a> for T {
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
-    #[cfg_attr(not(target_pointer_width = "64"), inline)]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {
         T::read_part::<WHOLE>(r, 0).0.fields
     }

@@ -110,7 +110,7 @@ impl ChunkedRecords {
     }
 
     /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
-    #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
+    #[cfg_attr(kafka_view_small, inline(never))]
     pub(crate) fn next<'x>(
         &mut self,
         input: &mut Input<'x>,

@@ -77,7 +77,7 @@ impl<'a> RecordIter<'a> {
     /// Reads the next record and returns it with its size.
     ///
     /// The caller converts a fault into an error, because converting the result here would keep the record on the stack twice.
-    #[cfg_attr(all(target_pointer_width = "64", not(kafka_view_small)), cold)]
+    #[cfg_attr(not(kafka_view_small), cold)]
     #[inline(never)]
     fn any_record(&self) -> Result<(Record<'a>, usize), Fault> {
         let rest = self.rest();
@@ -94,7 +94,7 @@ impl<'a> RecordIter<'a> {
 impl<'a> Iterator for RecordIter<'a> {
     type Item = Result<Record<'a>, DecodeError>;
 
-    #[cfg_attr(all(target_pointer_width = "64", not(kafka_view_small)), inline(always))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn next(&mut self) -> Option<Self::Item> {
         if !SMALL {
             if let Some(record) = self.short_record() {

@@ -145,7 +145,7 @@ impl<const N: usize> ChunkedAcquiredReader<N> {
     /// # Errors
     /// Any [`ShareError`] but `Full`. You can continue with the next event after each, but see
     /// [`is_configuration`](ShareError::is_configuration). A truncated last batch is not an error.
-    #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
+    #[cfg_attr(kafka_view_small, inline(never))]
     pub fn observe<'x>(
         &mut self,
         events: &ChunkedEvents<ShareFetchResponseView<'_>>,

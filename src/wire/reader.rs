@@ -16,8 +16,8 @@ use zerocopy::{FromBytes, FromZeros};
 
 /// Whether code size matters more than speed, as on microcontrollers.
 ///
-/// `--cfg kafka_view_small` selects their code on a host, for tests.
-pub const SMALL: bool = cfg!(any(kafka_view_small, not(target_pointer_width = "64")));
+/// `build.rs` decides by the target. `--cfg kafka_view_small` selects their code on any target.
+pub const SMALL: bool = cfg!(kafka_view_small);
 
 /// The position after an error. No slice is that long.
 const FAILED: usize = usize::MAX / 2 + 1;
@@ -87,7 +87,7 @@ impl<'a> Reader<'a> {
         self.buf.get(self.pos..).unwrap_or(&[])
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// The bytes from `start` to the position; none after an error.
         pub fn since(&self, start: usize) -> &'a [u8] {
             self.buf.get(start..self.pos).unwrap_or(&[])
@@ -102,7 +102,7 @@ impl<'a> Reader<'a> {
         self.pos > self.buf.len()
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Keeps an error, unless there is an earlier one.
         pub fn fail(&mut self, kind: Kind, at: usize) {
             if !self.failed() {
@@ -162,7 +162,7 @@ impl<'a> Reader<'a> {
         self.pos = self.pos.wrapping_add(n);
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads a value of fixed size without a check; past the end it is the default.
         pub fn fixed<T: Fixed>(&mut self) -> T {
             let at = self.pos;
@@ -183,8 +183,13 @@ impl<'a> Reader<'a> {
             return self.advance_small(n.saturating_mul(width));
         }
         if n != 0 {
-            let n = n.wrapping_mul(width); // no overflow: a count has 32 bits, and a width is small
-            if self.pos.wrapping_add(n) > self.buf.len() { self.overrun(n) } else { self.skip_fixed(n) }
+            // A count has 32 bits and a width is small, so nothing overflows 64 bits.
+            let end = (self.pos as u64).wrapping_add((n as u64).wrapping_mul(width as u64));
+            if end > self.buf.len() as u64 {
+                self.overrun(n.saturating_mul(width));
+            } else {
+                self.skip_fixed(n.wrapping_mul(width));
+            }
         }
     }
 
@@ -193,7 +198,7 @@ impl<'a> Reader<'a> {
         if n > self.buf.len().wrapping_sub(self.pos) { self.overrun(n) } else { self.skip_fixed(n) }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads `n` bytes, whose length was just read.
         pub fn take(&mut self, n: usize) -> &'a [u8] {
             let at = self.pos;
@@ -231,7 +236,7 @@ impl<'a> Reader<'a> {
 
     // Numbers and lengths
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads an unsigned 32-bit varint. After it, the position is inside the bytes, or the reader has failed.
         pub fn uvarint(&mut self) -> u32 {
             clamp(self.uvarint_as_length())
@@ -268,7 +273,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads the length of a string. Null is an error unless it is allowed.
         pub fn short_length(&mut self, nullable: bool) -> Option<usize> {
             let at = self.pos;
@@ -282,7 +287,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads the length of bytes or the count of an array. Null is an error unless it is allowed.
         pub fn long_length(&mut self, nullable: bool) -> Option<usize> {
             let at = self.pos;
@@ -336,7 +341,7 @@ impl<'a> Reader<'a> {
 
     // Structs that may be null
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads the null marker of a struct: whether the struct follows. Any negative number is null.
         pub fn struct_follows(&mut self) -> bool {
             let marker = i8::read(self);
@@ -361,7 +366,7 @@ impl<'a> Reader<'a> {
 
     // Arrays
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads the count of an array, or `None` for null. An element has at least one byte, so a count above the
         /// bytes left is an error.
         pub fn count(&mut self, nullable: bool) -> Option<u32> {
@@ -424,7 +429,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Moves over an array of elements of `width` bytes each.
         pub fn skip_numbers(&mut self, width: usize, nullable: impl FnOnce() -> bool) {
             let at = self.pos;
@@ -471,7 +476,7 @@ impl<'a> Reader<'a> {
         self.since(at)
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Reads the tag section of a struct that has no tagged fields in any version.
         pub fn unknown_tagged(&mut self) -> &'a [u8] {
             let at = self.pos;
@@ -489,7 +494,7 @@ impl<'a> Reader<'a> {
         if self.flexible { self.uvarint() } else { 0 }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Checks a number of tagged fields. Each takes at least two bytes, its tag and its size.
         pub fn tags_fit(&mut self, count: u32) {
             let least = (count as usize).saturating_mul(2);
@@ -578,7 +583,7 @@ fn after_short_structs(
 show!(Reader<'_>, |r| { position: r.pos, end: r.buf.len(), error: r.error });
 
 impl<'a> Read<'a> for &'a [u8] {
-    inline_on_64_bit! {
+    inline_on_hosts! {
         fn read_nullable(r: &mut Reader<'a>, allowed: bool) -> Option<Self> {
             let n = r.long_length(allowed)?;
             Some(r.take(n))
@@ -587,7 +592,7 @@ impl<'a> Read<'a> for &'a [u8] {
 }
 
 impl<'a> Read<'a> for Str<'a> {
-    inline_on_64_bit! {
+    inline_on_hosts! {
         fn read_nullable(r: &mut Reader<'a>, allowed: bool) -> Option<Self> {
             let n = r.short_length(allowed)?;
             Some(r.take(n).into())

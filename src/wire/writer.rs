@@ -54,7 +54,7 @@ pub trait Write: Sized {
     }
 
     /// Writes the elements of an array.
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write_all(values: &[Self], w: &mut Writer<'_>) {
         for value in values {
             value.write(w);
@@ -108,7 +108,7 @@ impl<'b> Writer<'b> {
         self.at = FieldId { struct_id, field };
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Keeps an error, unless there is an earlier one.
         pub fn fail(&mut self, kind: Kind) {
             if !self.failed() {
@@ -154,7 +154,7 @@ impl<'b> Writer<'b> {
         if let State::Failed(error) = self.state { Err(error) } else { Ok(self.position()) }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Returns the next `n` bytes of the buffer. If it has fewer, they are counted, and so is everything after them.
         fn room(&mut self, n: usize) -> Option<&'b mut [u8]> {
             let free = core::mem::take(&mut self.free);
@@ -168,7 +168,7 @@ impl<'b> Writer<'b> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes bytes as they are.
         pub fn raw(&mut self, bytes: &[u8]) {
             if bytes.is_empty() {
@@ -217,7 +217,7 @@ impl<'b> Writer<'b> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes a value of fixed size.
         pub fn fixed(&mut self, wire: impl IntoBytes + Immutable) {
             if let Some(room) = self.room(size_of_val(&wire)) {
@@ -235,7 +235,7 @@ impl<'b> Writer<'b> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes an unsigned varint in its shortest form.
         pub fn uvarint(&mut self, mut value: u32) {
             while value >= 0x80 {
@@ -266,7 +266,7 @@ impl<'b> Writer<'b> {
         self.room(n).map(write)
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes the length of a string; `None` is null.
         pub fn short_length(&mut self, n: Option<usize>) {
             if self.flexible {
@@ -279,7 +279,7 @@ impl<'b> Writer<'b> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes the length of bytes, or the count of an array; `None` is null.
         pub fn long_length(&mut self, n: Option<usize>) {
             match n.map_or(Ok(-1), i32::try_from) {
@@ -348,7 +348,7 @@ impl<'b> Writer<'b> {
         self.flexible = flexible;
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Starts a tag section. `tags` are those of the struct's tagged fields, which are its last ones. `known` has a bit
         /// for each tag that the version has. `present` is the number of tagged fields that are written.
         pub fn tag_section<'t>(
@@ -395,7 +395,7 @@ impl<'b> Writer<'b> {
         UnknownTags(rest.next().map(|next| (next, rest)))
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Writes the tag section of a struct that has no tagged fields in the schema.
         pub fn unknown_tags(&mut self, unknown: &TaggedFields<'_>) {
             if self.flexible {
@@ -406,7 +406,7 @@ impl<'b> Writer<'b> {
         }
     }
 
-    inline_on_64_bit! {
+    inline_on_hosts! {
         /// Checks a struct in a version without tagged fields: it cannot have unknown ones.
         pub fn no_tag_section(&mut self, unknown: &TaggedFields<'_>) {
             if !unknown.is_empty() {
@@ -472,7 +472,7 @@ impl Transcode for Str<'_> {
     type Value<'a> = Str<'a>;
 }
 impl Write for Str<'_> {
-    inline_on_64_bit! {
+    inline_on_hosts! {
         fn write(&self, w: &mut Writer<'_>) {
             w.short_length(Some(self.len()));
             w.raw(self.as_bytes());
@@ -485,7 +485,7 @@ impl Write for Str<'_> {
 }
 
 impl Write for &[u8] {
-    inline_on_64_bit! {
+    inline_on_hosts! {
         fn write(&self, w: &mut Writer<'_>) {
             w.long_length(Some(self.len()));
             w.raw(self);
@@ -531,7 +531,7 @@ impl<T: Write, V> Items<'_, T, V> {
 }
 
 impl<T: Write, V> Write for Items<'_, T, V> {
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
     fn write(&self, w: &mut Writer<'_>) {
         match &self.0 {
             Elements::Slice(slice) => {

@@ -197,7 +197,7 @@ fn ratio() {
             // Our library for zstd finds fewer matches than libzstd.
             Codec::Zstd => 160,
             // Small targets search with a small table.
-            Codec::Snappy | Codec::Lz4 if cfg!(any(kafka_view_small, not(target_pointer_width = "64"))) => 120,
+            Codec::Snappy | Codec::Lz4 if cfg!(kafka_view_small) => 120,
             _ => 103,
         };
         assert!(ours * 100 <= theirs * most, "{codec}: {ours} bytes, {theirs} by its own library");
