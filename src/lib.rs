@@ -78,7 +78,7 @@
 //! | `storage` | the 85 records that brokers persist in internal topics, the metadata log and beside segments |
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
 //! | `defmt` | `defmt::Format` for messages, records, events and errors |
-//! | `crc-fast` | checksums with the processor's vector instructions; needs `std` and Rust 1.89 |
+//! | `crc-fast` | checksums with the processor's CRC instructions; needs `std` |
 //!
 //! # Guarantees
 //!

@@ -172,25 +172,6 @@ pub fn value_lengths(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
     sum
 }
 
-/// One byte at a time, with a table of 1 KB.
-pub fn crc32c(bytes: &[u8]) -> u32 {
-    static TABLE: [u32; 256] = {
-        let mut table = [0; 256];
-        let mut i = 0;
-        while i < 256 {
-            let (mut crc, mut bit) = (i as u32, 0);
-            while bit < 8 {
-                crc = (crc >> 1) ^ (0x82f6_3b78 & (crc & 1).wrapping_neg());
-                bit += 1;
-            }
-            table[i] = crc;
-            i += 1;
-        }
-        table
-    };
-    !bytes.iter().fold(!0, |crc: u32, byte| (crc >> 8) ^ TABLE[usize::from(crc as u8 ^ byte)])
-}
-
 pub fn read_share_fetch(bytes: &[u8], check: impl Fn(u32, &[u8])) -> u64 {
     let mut s = Slice(bytes);
     let mut sum = s.i32() + s.i16() + s.string() as u64 + s.i32();

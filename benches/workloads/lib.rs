@@ -4,6 +4,7 @@
 #![allow(clippy::len_without_is_empty, clippy::new_without_default, reason = "only the benchmarks use this crate")]
 
 pub mod allocations;
+pub mod checksum;
 pub mod codecs;
 pub mod floor;
 pub mod metadata;
@@ -20,6 +21,7 @@ pub fn all(more: impl IntoIterator<Item = Workload>) -> Vec<Workload> {
     all.extend(offset_fetch::workloads());
     all.extend(metadata::workloads());
     all.extend(records::workloads());
+    all.extend(checksum::workloads());
     all.extend(more);
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all

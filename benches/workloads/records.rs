@@ -1,29 +1,20 @@
-//! Reads records, in a large batch and inside other messages, and computes checksums.
+//! Reads records, in a large batch and inside other messages.
 
 use super::floor;
 use super::workload::Workload;
-use crc_fast::CrcAlgorithm;
 use kafka_view::Records;
 use kafka_view::records::{
-    BatchSettings, HEADER_LEN, NewRecord, Record, RecordBatch, RecordBatchBuilder, RecordHeader, crc32c,
+    BatchSettings, HEADER_LEN, NewRecord, Record, RecordBatch, RecordBatchBuilder, RecordHeader,
 };
 
 pub fn workloads() -> Vec<Workload> {
-    let (large, mebibyte) = (large_batch(), mebibyte());
+    let large = large_batch();
     vec![
         Workload::read("read records", "view", &large, |bytes| value_lengths(bytes, verify_crc)),
         Workload::read("read records", "floor", &large, |bytes| floor::value_lengths(bytes, floor::verify_crc)),
         Workload::read("read records, no CRC", "view", &large, |bytes| value_lengths(bytes, ignore_crc)),
         Workload::read("read records, no CRC", "floor", &large, |bytes| floor::value_lengths(bytes, floor::ignore_crc)),
-        // `view` is the crate's default, `crc-fast` the feature of that name.
-        Workload::read("checksum", "view", &mebibyte, |bytes| crc32c(bytes).into()),
-        Workload::read("checksum", "crc-fast", &mebibyte, |bytes| crc_fast::checksum(CrcAlgorithm::Crc32Iscsi, bytes)),
-        Workload::read("checksum", "floor", &mebibyte, |bytes| floor::crc32c(bytes).into()),
     ]
-}
-
-pub fn mebibyte() -> Vec<u8> {
-    (0..=u8::MAX).cycle().take(1 << 20).collect()
 }
 
 pub fn large_batch() -> Vec<u8> {

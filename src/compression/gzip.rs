@@ -10,7 +10,7 @@ use super::output::Output;
 use super::payload::Halt;
 #[cfg(feature = "alloc")]
 use super::sink::Sink;
-use crate::checksum::{Checksum, crc32};
+use crate::checksum::{append_crc32, crc32};
 use crate::window::Input;
 use miniz_oxide::inflate::TINFLStatus as Status;
 use miniz_oxide::inflate::core::inflate_flags::{TINFL_FLAG_HAS_MORE_INPUT, TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF};
@@ -35,7 +35,7 @@ const TRAILER: usize = 8;
 
 pub(super) struct Gzip {
     inflate: DecompressorOxide,
-    crc: Checksum,
+    crc: u32,
     /// The size of the member's content so far.
     size: u64,
     next: Next,
@@ -53,7 +53,7 @@ impl Gzip {
     #[inline(always)]
     pub(super) fn new() -> Self {
         // `default` would be inlined and build the state on the stack twice.
-        Gzip { inflate: DecompressorOxide::new(), crc: Checksum::crc32(), size: 0, next: Next::Member }
+        Gzip { inflate: DecompressorOxide::new(), crc: 0, size: 0, next: Next::Member }
     }
 
     /// Same as `new`, as a part of a `Decompressor`.
@@ -66,7 +66,7 @@ impl Gzip {
         fn inflate() -> DecompressorOxide {
             DecompressorOxide::new()
         }
-        Gzip { inflate: inflate(), crc: Checksum::crc32(), size: 0, next: Next::Member }
+        Gzip { inflate: inflate(), crc: 0, size: 0, next: Next::Member }
     }
 
     #[inline(never)]
@@ -83,7 +83,7 @@ impl Gzip {
                     let size = header(input)?;
                     input.advance(size);
                     self.inflate.init();
-                    self.crc = Checksum::crc32();
+                    self.crc = 0;
                     self.size = 0;
                     self.next = Next::Content;
                 }
@@ -109,7 +109,7 @@ impl Gzip {
         let flags = TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF | more;
         let (status, used, written) = decompress(&mut self.inflate, input.bytes(), tail, at, flags);
         let new = tail.get(at..).and_then(|new| new.get(..written)).unwrap_or_default();
-        self.crc.update(new);
+        self.crc = append_crc32(self.crc, new);
         self.size += written as u64;
         output.written(written);
         input.advance(used);
@@ -131,7 +131,7 @@ impl Gzip {
     fn trailer(&mut self, input: &mut Input<'_>) -> Result<(), Halt> {
         let crc = u32::from_le_bytes(input.peek_at(0)?);
         let size = u32::from_le_bytes(input.peek_at(4)?);
-        if crc != self.crc.value() {
+        if crc != self.crc {
             return Err(input.error(Kind::ChecksumMismatch));
         }
         // The trailer contains the lowest 32 bits.

@@ -1,0 +1,25 @@
+//! Computes the CRC-32C of inputs from one small record to a large batch.
+//!
+//! The floor is the `crc` crate with 16 tables, the usual choice in portable Rust.
+
+use crate::workload::Workload;
+use crc::{CRC_32_ISCSI, Crc, Table};
+
+static SIXTEEN_TABLES: Crc<u32, Table<16>> = Crc::<u32, Table<16>>::new(&CRC_32_ISCSI);
+
+pub fn workloads() -> Vec<Workload> {
+    let mut all = of_each_size("view", kafka_view::records::crc32c);
+    all.extend(of_each_size("floor", |bytes| SIXTEEN_TABLES.checksum(bytes)));
+    all
+}
+
+/// The workloads for one implementation. The library changes its method at 1,024 bytes.
+pub fn of_each_size(way: &'static str, crc32c: impl Fn(&[u8]) -> u32 + Copy + 'static) -> Vec<Workload> {
+    let sizes =
+        [("50 B", 50), ("300 B", 300), ("1 KiB", 1 << 10), ("4 KiB", 4 << 10), ("11 kB", 11_000), ("1 MiB", 1 << 20)];
+    let workload = |(size, len)| {
+        let bytes: Vec<u8> = (0..=u8::MAX).cycle().take(len).collect();
+        Workload::read(format!("checksum, {size}"), way, &bytes, move |bytes| crc32c(bytes).into())
+    };
+    sizes.map(workload).into()
+}

@@ -1,0 +1,98 @@
+//! Shortens a long input to a few hundred bytes with the same CRC-32C, which the tables then finish.
+//!
+//! A CRC is the remainder of a polynomial division, so it does not change if the input is first reduced by a multiple of the
+//! polynomial. With a multiple of only six terms, long division is cheap: each byte of the quotient is the XOR of one input byte
+//! and five earlier bytes of the quotient. That takes no lookups, and the compiler turns it into vector instructions.
+
+#![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the history")]
+
+/// The distances of the multiple's other terms from its leading term, in bytes.
+///
+/// x^437 + x^177 + x^176 + x^171 + x^58 + 1 is a multiple of the Castagnoli polynomial, and so is its eighth power, which has
+/// the same terms in bytes instead of bits. There are shorter multiples, but their first tap is so near that its load has to
+/// wait for the stores before it.
+const TAPS: [usize; 5] = [260, 261, 266, 379, 437];
+
+/// The bytes of one XOR. Builds that optimize for size do not vectorize loops, but they keep a `u128` in a vector register.
+const WORD: usize = size_of::<u128>();
+/// The bytes of one step.
+const BLOCK: usize = 64;
+/// The length of the remainder, and of the part of the quotient that a step looks back at.
+const SPAN: usize = TAPS[4].next_multiple_of(BLOCK);
+/// The bytes of the quotient that fit into the history before it has to slide.
+pub(crate) const SLIDE: usize = 1536;
+
+/// The shortest input for which folding is faster than the tables alone.
+pub(crate) const MIN_LEN: usize = 1024;
+
+/// The latest bytes of the quotient, aligned so that no store crosses a cache line.
+#[repr(align(64))]
+struct History([u8; SPAN + SLIDE]);
+
+/// Returns the same as `table(state, bytes)`, for at least [`MIN_LEN`] bytes.
+// Not inlined, so that short inputs do not pay for the history's stack.
+#[inline(never)]
+pub(crate) fn update(state: u32, mut bytes: &[u8], table: impl Fn(u32, &[u8]) -> u32) -> u32 {
+    let History(history) = &mut History([0; SPAN + SLIDE]);
+    // The state is XORed into the first four bytes. The last tap does that, as no other reaches this far back.
+    store(history, SPAN - TAPS[4], state.to_le_bytes());
+    let (mut at, mut state) = (0, 0);
+    while let Some((block, rest)) = bytes.split_first_chunk() {
+        let Some((earlier, next)) = split(history, at) else {
+            let latest: [u8; SPAN] = load(history, SLIDE);
+            store(history, 0, latest);
+            at = 0;
+            continue;
+        };
+        divide(block, earlier, next);
+        if rest.len() < SPAN {
+            // The quotient has ended, so this block belongs to the remainder.
+            state = table(state, next);
+            *next = [0; BLOCK];
+        }
+        (at, bytes) = (at + BLOCK, rest);
+    }
+    table(state, bytes)
+}
+
+/// Returns what the step at this position reads and writes, or `None` if the history is full.
+#[inline(always)]
+fn split(history: &mut [u8], at: usize) -> Option<(&[u8; SPAN], &mut [u8; BLOCK])> {
+    let (earlier, free) = history.get_mut(at..)?.split_first_chunk_mut()?;
+    Some((earlier, free.first_chunk_mut()?))
+}
+
+/// One step of the long division.
+#[inline(always)]
+fn divide(block: &[u8; BLOCK], earlier: &[u8; SPAN], next: &mut [u8; BLOCK]) {
+    let [a, b, c, d, e] = TAPS;
+    let mut at = 0;
+    while at < BLOCK {
+        let sum = word(block, at)
+            ^ word(earlier, at + SPAN - a)
+            ^ word(earlier, at + SPAN - b)
+            ^ word(earlier, at + SPAN - c)
+            ^ word(earlier, at + SPAN - d)
+            ^ word(earlier, at + SPAN - e);
+        store(next, at, sum.to_ne_bytes());
+        at += WORD;
+    }
+}
+
+/// XOR treats all bytes alike, so their order in the word does not matter.
+#[inline(always)]
+fn word(bytes: &[u8], at: usize) -> u128 {
+    u128::from_ne_bytes(load(bytes, at))
+}
+
+#[inline(always)]
+fn load<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
+    *bytes.get(at..).and_then(<[u8]>::first_chunk).unwrap_or(&[0; N])
+}
+
+#[inline(always)]
+fn store<const N: usize>(bytes: &mut [u8], at: usize, value: [u8; N]) {
+    if let Some(place) = bytes.get_mut(at..).and_then(<[u8]>::first_chunk_mut) {
+        *place = value;
+    }
+}
