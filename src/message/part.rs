@@ -4,7 +4,7 @@ use super::visitor::{Debug, FieldValue, Fields, Visit, Visitor};
 use crate::error::clamp;
 use crate::schema::{Field, FieldType, StructInfo};
 use crate::show::debug_struct;
-use crate::wire::{Read, Reader, TaggedFields};
+use crate::wire::{FlatLayout, Read, Reader, TaggedFields};
 use core::{fmt, ops::Range};
 
 /// A struct of a message in an event of the cursor: the whole struct, or the fields since its last event.
@@ -136,6 +136,8 @@ pub trait StructId {
 }
 
 impl<'a, T: MessageStruct<'a>> Read<'a> for T {
+    const FLAT: Option<FlatLayout> = Field::flat_layout(T::FIELDS);
+
     #[cfg_attr(not(kafka_view_small), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {

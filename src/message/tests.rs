@@ -396,3 +396,46 @@ fn messages_can_move_between_threads() {
     check(Everything::default());
     check(EverythingView::decode(&encoded(&Everything::default(), 2), 2).unwrap());
 }
+
+message! {
+    data Rows, RowsView, RowsEvent: versions 0..=3, flexible 1.. { Rows rows: [Row, RowView]; }
+    struct Row, RowView {
+        Removed removed: [string] @(..=1);
+        Added added: int8 @(1..);
+        Name name: string nullable;
+        Numbers numbers: [int16];
+        Flag flag: bool;
+    } tagged {
+        0 => Extra extra: int8 @(1..);
+    }
+}
+
+/// A view skips flat structs on the fast path, and `Events` reads them one by one.
+#[test]
+fn flat_structs_are_skipped_as_they_are_read() {
+    use proptest::prelude::RngCore;
+    use proptest::test_runner::{RngAlgorithm, TestRng};
+
+    assert_eq!(<RowView<'_> as crate::wire::Read<'_>>::FLAT.map(|layout| layout.since), Some(2));
+    let mut rng = TestRng::deterministic_rng(RngAlgorithm::XorShift);
+    let mut below = |n: usize| rng.next_u32() as usize % n;
+    let mut valid = 0;
+    for version in (0..=3).cycle().take(10_000) {
+        let mut rows = Vec::new();
+        for _ in 0..3 {
+            let name = [1; 127].get(..[0, 1, 1, 2, 126, 127, usize::MAX][below(7)]).map(crate::Str::from);
+            let (numbers, extra) = ([0, 1][..below(3)].into(), (version > 0 && below(8) == 0).into());
+            rows.extend(vec![Row { name, numbers, extra, ..Default::default() }; below(4)]);
+        }
+        let mut bytes = encoded(&Rows { rows: rows[..].into(), ..Default::default() }, version);
+        let at = below(bytes.len());
+        match below(4) {
+            0 => bytes.truncate(at),
+            _ => bytes[at] = [0, 1, 2, 3, 0x7f, 0x80][below(6)],
+        }
+        let wanted = Events::<RowsView>::new(&bytes, version).unwrap().find_map(Result::err);
+        assert_eq!(RowsView::decode(&bytes, version).err(), wanted, "{version} {bytes:?}");
+        valid += usize::from(wanted.is_none());
+    }
+    assert!((2000..8000).contains(&valid), "{valid}");
+}

@@ -2,7 +2,7 @@
 
 use super::entity::Entity;
 use crate::error::DecodeErrorKind;
-use crate::wire::Reader;
+use crate::wire::{FlatLayout, Reader};
 
 macro_rules! field_types {
     ($( $(#[doc = $about:literal])* $field_type:ident $($declared:ident)?: $kafka_name:literal, $width:literal; )*) => {
@@ -232,6 +232,29 @@ impl Field {
     #[must_use]
     pub fn nullable_versions(&self) -> Option<(i16, Option<i16>)> {
         (!self.nullable.is_empty()).then_some(self.nullable.bounds())
+    }
+
+    /// The layout of a struct with these fields in its newest versions, if it is flat there.
+    pub(crate) const fn flat_layout(mut fields: &[Field]) -> Option<FlatLayout> {
+        let mut layout = FlatLayout::EMPTY;
+        // Tagged fields come last.
+        while let [field @ Field { tag: NONE, versions: Versions(first, last), .. }, rest @ ..] = fields {
+            fields = rest;
+            let is_removed = *last != NONE;
+            let since = if is_removed { last.saturating_add(1) } else { *first } as i16;
+            if since > layout.since {
+                layout.since = since;
+            }
+            match (field.field_type, field.is_array(), field.field_type.width()) {
+                _ if is_removed => {}
+                (_, false, width @ 1..) => layout.push_fixed(width),
+                _ if layout.is_full() => return None,
+                (_, true, width @ 1..) => layout.push_array(width),
+                (FieldType::String | FieldType::Bytes, false, _) => layout.push_array(1),
+                _ => return None,
+            }
+        }
+        Some(layout)
     }
 
     /// Reads the null marker of a struct, if there is one, and returns whether the struct follows. There is a marker in versions

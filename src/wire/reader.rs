@@ -8,10 +8,10 @@
 //!
 //! A caller that creates a reader also calls [`Reader::finish`] or [`Reader::check`].
 
+use super::short_structs::{FlatLayout, after_short_structs};
 use super::{Array, Fixed, Str, TaggedField};
 use crate::error::{DecodeError, DecodeErrorKind as Kind, clamp};
 use crate::varint;
-use heapless::Vec;
 use zerocopy::{FromBytes, FromZeros};
 
 /// Whether code size matters more than speed, as on microcontrollers.
@@ -43,6 +43,8 @@ pub struct Reader<'a> {
 pub trait Read<'a>: Sized + Default {
     /// The size in bytes if all values have the same size, otherwise 0.
     const WIDTH: usize = 0;
+    /// The layout of a struct whose arrays can be skipped on the [fast path](super::short_structs).
+    const FLAT: Option<FlatLayout> = None;
 
     /// Reads a value that must not be null.
     #[inline]
@@ -179,23 +181,20 @@ impl<'a> Reader<'a> {
     /// position of the next length.
     #[inline]
     fn advance(&mut self, n: usize, width: usize) {
-        if SMALL {
-            return self.advance_small(n.saturating_mul(width));
+        if SMALL || usize::BITS < 64 {
+            return self.advance_narrow(n.saturating_mul(width));
         }
         if n != 0 {
-            // A count has 32 bits and a width is small, so nothing overflows 64 bits.
-            let end = (self.pos as u64).wrapping_add((n as u64).wrapping_mul(width as u64));
-            if end > self.buf.len() as u64 {
-                self.overrun(n.saturating_mul(width));
-            } else {
-                self.skip_fixed(n.wrapping_mul(width));
-            }
+            let n = n.wrapping_mul(width); // no overflow in 64 bits: a count has 32, and a width is small
+            if self.pos.wrapping_add(n) > self.buf.len() { self.overrun(n) } else { self.skip_fixed(n) }
         }
     }
 
-    #[inline(never)]
-    fn advance_small(&mut self, n: usize) {
-        if n > self.buf.len().wrapping_sub(self.pos) { self.overrun(n) } else { self.skip_fixed(n) }
+    inline_on_hosts! {
+        /// Moves over `n` bytes, even if adding them to the position would overflow.
+        fn advance_narrow(&mut self, n: usize) {
+            if n > self.buf.len().wrapping_sub(self.pos) { self.overrun(n) } else { self.skip_fixed(n) }
+        }
     }
 
     inline_on_hosts! {
@@ -407,8 +406,25 @@ impl<'a> Reader<'a> {
         } else if SMALL {
             self.skip_all::<T>(count);
         } else {
-            self.go_on(self.after_all::<T>(count));
+            let left = self.skip_flat::<T>(clamp(count));
+            if left > 0 {
+                self.go_on(self.after_all::<T>(left as usize));
+            }
         }
+    }
+
+    /// Same as [`skip_short_structs`](Self::skip_short_structs), with code for the layout of `T`.
+    #[inline]
+    fn skip_flat<T: Read<'a>>(&mut self, mut count: u32) -> u32 {
+        #[inline(never)]
+        fn after<'a, T: Read<'a>>(bytes: &[u8], start: usize, count: u32) -> (usize, u32) {
+            let Some(layout) = &T::FLAT else { return (start, count) };
+            after_short_structs(bytes, start, count, layout.arrays(), layout.rest)
+        }
+        if self.flexible && T::FLAT.is_some_and(|layout| self.version >= layout.since) {
+            (self.pos, count) = after::<T>(self.buf, self.pos, count);
+        }
+        count
     }
 
     /// Nested arrays call each other's loops. So the code of an element is inlined in one place only.
@@ -441,8 +457,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Moves over structs in a flexible version as long as their arrays are short: each has a count of one byte and is not null,
-    /// and no tagged fields follow. Returns how many of the `count` structs are left.
+    /// Moves over structs as long as they are [short](super::short_structs). Returns how many of the `count` structs are left.
     ///
     /// `arrays` has the number of fixed-size bytes before each array and the size of its elements. `rest` bytes follow the last one.
     ///
@@ -450,16 +465,24 @@ impl<'a> Reader<'a> {
     #[inline]
     pub fn skip_short_structs(
         &mut self,
-        count: u32,
+        mut count: u32,
         arrays: impl Iterator<Item = (usize, usize)> + Clone,
         rest: usize,
     ) -> u32 {
-        if SMALL {
-            return count;
+        #[inline(never)]
+        fn after(
+            bytes: &[u8],
+            start: usize,
+            count: u32,
+            arrays: impl Iterator<Item = (usize, usize)> + Clone,
+            rest: usize,
+        ) -> (usize, u32) {
+            after_short_structs(bytes, start, count, arrays, rest)
         }
-        let (after, left) = after_short_structs(self.buf, self.pos, count, arrays, rest);
-        self.pos = after;
-        left
+        if !SMALL {
+            (self.pos, count) = after(self.buf, self.pos, count, arrays, rest);
+        }
+        count
     }
 
     // Tagged fields
@@ -541,45 +564,6 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// See [`Reader::skip_short_structs`]. Returns the position and the number of structs that are left.
-#[inline(never)]
-fn after_short_structs(
-    bytes: &[u8],
-    mut start: usize,
-    mut count: u32,
-    arrays: impl Iterator<Item = (usize, usize)> + Clone,
-    rest: usize,
-) -> (usize, u32) {
-    // Where each array of the last struct has its length, and the length.
-    let mut lengths = Vec::<(usize, u8), 4>::new();
-    'structs: while count > 0 {
-        // Nothing overflows: each number is small, and `at` was inside the bytes before it grew.
-        let mut at = start;
-        lengths.clear();
-        let mut are_known = true;
-        for (before, width) in arrays.clone() {
-            at = at.wrapping_add(before);
-            let Some(&length @ 1..0x80) = bytes.get(at) else { break 'structs };
-            are_known &= lengths.push((at.wrapping_sub(start), length)).is_ok();
-            at = at.wrapping_add(1).wrapping_add(usize::from(length).wrapping_sub(1).wrapping_mul(width));
-        }
-        at = at.wrapping_add(rest);
-        let Some(0) = bytes.get(at) else { break };
-        let size = at.wrapping_add(1).wrapping_sub(start);
-        (start, count) = (at.wrapping_add(1), count.wrapping_sub(1));
-        // Many arrays are as long as in the struct before. Then the next position is known without waiting for their lengths.
-        while count > 0 && are_known {
-            let Some(next) = bytes.get(start..start.wrapping_add(size)) else { break };
-            let is_alike = lengths.iter().all(|&(at, length)| next.get(at) == Some(&length));
-            if !is_alike || next.last() != Some(&0) {
-                break;
-            }
-            (start, count) = (start.wrapping_add(size), count.wrapping_sub(1));
-        }
-    }
-    (start, count)
-}
-
 show!(Reader<'_>, |r| { position: r.pos, end: r.buf.len(), error: r.error });
 
 impl<'a> Read<'a> for &'a [u8] {
@@ -601,7 +585,8 @@ impl<'a> Read<'a> for Str<'a> {
 }
 
 impl<'a, T: Read<'a>> Read<'a> for Array<'a, T> {
-    #[inline]
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {
         let count = r.element_count::<T>(false).unwrap_or(0);
         r.elements(count)
@@ -610,45 +595,5 @@ impl<'a, T: Read<'a>> Read<'a> for Array<'a, T> {
     fn read_nullable(r: &mut Reader<'a>, allowed: bool) -> Option<Self> {
         let count = r.element_count::<T>(allowed)?;
         Some(r.elements(count))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    extern crate std;
-
-    use super::after_short_structs;
-    use proptest::prelude::*;
-    use std::vec;
-    use std::vec::Vec;
-
-    proptest! {
-        /// Most structs have arrays as long as the one before. `odd` is the number of an array that is null or long, or 9 for a
-        /// tagged field.
-        #[test]
-        fn skips_structs_with_short_arrays(
-            arrays in prop::collection::vec((0usize..3, 1usize..5), 0..6),
-            kinds in prop::collection::vec((prop::collection::vec(1u8..4, 6), 0usize..30), 1..4),
-            order in prop::collection::vec(any::<prop::sample::Index>(), 0..12),
-            cut in 0usize..4,
-        ) {
-            let (mut bytes, mut ends) = (Vec::new(), vec![0]);
-            for (lengths, odd) in order.iter().map(|index| index.get(&kinds)) {
-                for (number, (&(before, width), &length)) in arrays.iter().zip(lengths).enumerate() {
-                    bytes.extend(vec![9; before]);
-                    bytes.push(if number == *odd { [0, 0x80][number % 2] } else { length });
-                    bytes.extend(vec![9; usize::from(length - 1) * width]);
-                }
-                bytes.extend([9, 9, u8::from(*odd == 9)]);
-                if *odd < arrays.len() || *odd == 9 {
-                    break;
-                }
-                ends.push(bytes.len());
-            }
-            bytes.truncate(bytes.len().saturating_sub(cut));
-            let skipped = ends.iter().rposition(|&end| end <= bytes.len()).unwrap();
-            let result = after_short_structs(&bytes, 0, 12, arrays.iter().copied(), 2);
-            prop_assert_eq!(result, (ends[skipped], 12 - skipped as u32));
-        }
     }
 }

@@ -400,7 +400,7 @@ impl rewrite::Editor for Shows<'_> {
 /// The names of all public types outside the messages.
 fn public_types() -> BTreeSet<String> {
     /// Types that only the crate itself can name.
-    const INTERNAL: [&str; 5] = ["Reader", "Writer", "UnknownTags", "PartEnd", "PartReader"];
+    const INTERNAL: [&str; 6] = ["Reader", "Writer", "UnknownTags", "PartEnd", "PartReader", "FlatLayout"];
     /// Needs the feature `embedded-io`. It holds a number, or the error of the socket.
     const OF_SOCKETS: &str = "IoError";
     fn sources(folder: &std::path::Path, all: &mut String) {
