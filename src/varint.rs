@@ -83,6 +83,7 @@ unsigned! {
 }
 
 /// A signed 32-bit number from the front of `bytes`, and its size.
+#[inline]
 pub(crate) fn varint(bytes: &[u8]) -> Result<(i32, usize), Kind> {
     uvarint(bytes).map(|(value, used)| (unzigzag(value), used))
 }
@@ -92,29 +93,61 @@ pub(crate) fn varlong(bytes: &[u8]) -> Result<(i64, usize), Kind> {
     uvarlong(bytes).map(|(value, used)| ((value >> 1) as i64 ^ -((value & 1) as i64), used))
 }
 
-/// The number at position `at`, and its size, if it has at most three bytes.
+/// The number at position `at`, and the position after it, if it has at most three bytes.
 ///
 /// This speeds up loops over records, where nearly every number is that short. It is inlined, and has a single exit for all
 /// other cases.
-#[inline]
-pub(crate) fn short_uvarint(bytes: &[u8], at: usize) -> Option<(u32, usize)> {
-    let byte = |n| bytes.get(at.wrapping_add(n)).copied().map(u32::from);
-    let a = byte(0)?;
-    if a < 0x80 {
-        return Some((a, 1));
+#[inline(always)]
+pub(crate) fn short_uvarint(bytes: &[u8], mut at: usize) -> Option<(u32, usize)> {
+    let mut value = u32::from(*bytes.get(at)?);
+    let mut shift = 7;
+    at += 1;
+    while value >> shift != 0 {
+        if shift == 21 {
+            return None;
+        }
+        // Subtracting 1 clears the continuation bit of the previous byte.
+        value = value.wrapping_add(u32::from(*bytes.get(at)?).wrapping_sub(1) << shift);
+        shift += 7;
+        at += 1;
     }
-    let b = byte(1)?;
-    if b < 0x80 {
-        return Some((a & 0x7f | b << 7, 2));
-    }
-    let c = byte(2).filter(|&c| c < 0x80)?;
-    Some((a & 0x7f | (b & 0x7f) << 7 | c << 14, 3))
+    Some((value, at))
 }
 
 /// Decodes a zigzag-encoded number.
 #[inline]
 pub(crate) const fn unzigzag(value: u32) -> i32 {
     (value >> 1) as i32 ^ ((value & 1) as i32).wrapping_neg()
+}
+
+/// Zigzag-encodes a 32-bit number.
+#[inline]
+pub(crate) const fn zigzag(value: i32) -> u32 {
+    (value << 1 ^ value >> 31) as u32
+}
+
+/// Zigzag-encodes a 64-bit number.
+#[inline]
+pub(crate) const fn zigzag_long(value: i64) -> u64 {
+    (value << 1 ^ value >> 63) as u64
+}
+
+/// The size of a signed 32-bit number in its shortest form.
+#[inline]
+pub(crate) const fn varint_size(value: i32) -> usize {
+    size_of_bits(u32::BITS - zigzag(value).leading_zeros())
+}
+
+/// The size of a signed 64-bit number in its shortest form.
+#[inline]
+pub(crate) const fn varlong_size(value: i64) -> usize {
+    size_of_bits(u64::BITS - zigzag_long(value).leading_zeros())
+}
+
+/// Equals `bits.div_ceil(7).max(1)` up to 64 bits, without a division.
+#[inline]
+const fn size_of_bits(bits: u32) -> usize {
+    (bits * 9 / 64 + 1) as usize
 }
 
 #[cfg(test)]
@@ -147,6 +180,17 @@ mod tests {
         assert_eq!(varlong(&longest), Err(Kind::InvalidVarint));
         assert_eq!(varlong(&[0x80; 10]), Err(Kind::InvalidVarint));
         assert_eq!(varlong(&[0x80; 9]), Err(Kind::Incomplete));
+    }
+
+    #[test]
+    fn sizes() {
+        for value in (0..63).flat_map(|bit| [(1i64 << bit) - 1, 1 << bit]).flat_map(|value| [value, !value]) {
+            let size = (1..10).find(|size| zigzag_long(value) >> (7 * size) == 0).unwrap_or(10);
+            assert_eq!(varlong_size(value), size, "{value}");
+            if let Ok(value) = i32::try_from(value) {
+                assert_eq!((varint_size(value), unzigzag(super::zigzag(value))), (size, value));
+            }
+        }
     }
 
     #[test]

@@ -88,6 +88,7 @@ impl<'w> Window<'w> {
     /// The unread bytes as [`Input`] whose next byte has position `at`, and which ends at position `end`.
     ///
     /// Also returns the start of the unread bytes, so that the caller can release bytes while results still borrow from them.
+    #[inline]
     pub(crate) fn input(&mut self, at: usize, end: usize) -> (Input<'_>, &mut usize) {
         let capacity = self.memory.len();
         let unread = self.memory.get(self.start..self.end).unwrap_or_default();

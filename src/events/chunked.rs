@@ -94,8 +94,8 @@ type Halt = window::Halt<ReadError>;
 ///
 /// # State
 ///
-/// The state contains no bytes of the message and has a fixed size: at most 320 bytes on 64-bit targets, and 256 on 32-bit ones
-/// (more with `crc-fast`). As all received bytes are in the window, a cancelled `async` read loses nothing.
+/// The state contains no bytes of the message and has a fixed size: at most 320 bytes on 64-bit targets, and 256 on 32-bit ones.
+/// As all received bytes are in the window, a cancelled `async` read loses nothing.
 #[derive(Clone)]
 pub struct ChunkedEvents<M> {
     place: OpenStructs,
@@ -177,7 +177,7 @@ impl<E: defmt::Format> defmt::Format for Next<'_, E> {
 
 const _: () = {
     let most = if cfg!(target_pointer_width = "64") { 320 } else { 256 };
-    assert!(cfg!(feature = "crc-fast") || size_of::<ChunkedEvents<()>>() <= most);
+    assert!(size_of::<ChunkedEvents<()>>() <= most);
 };
 
 impl<M: WithLifetime> ChunkedEvents<M> {
@@ -327,12 +327,31 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         self.advance(window, Some(decompressor))
     }
 
+    /// Most events are records. They take a path that is inlined into the caller's loop, so that they are not copied.
+    #[inline(always)]
     fn advance<'x>(
         &mut self,
         window: &'x mut Window<'_>,
         decompressor: Option<&'x mut Decompressor<'_>>,
     ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
-        let (mut input, unread) = window.input(self.at, self.end);
+        let (input, unread) = window.input(self.at, self.end);
+        if let (true, Content::Records { start, .. }) = (Self::HAS_RECORDS, self.content) {
+            if let Some((record, size)) = self.records.short_record(input.bytes(), self.at - start) {
+                *unread += size;
+                (self.at, self.wanted) = (self.at + size, 0);
+                return Ok(Next::Records(Ok(BatchEvent::Record(record))));
+            }
+        }
+        self.any_event(input, unread, decompressor)
+    }
+
+    /// Reads the next event, and adds its size to `unread`, the position in the window.
+    fn any_event<'x>(
+        &mut self,
+        mut input: Input<'x>,
+        unread: &mut usize,
+        decompressor: Option<&'x mut Decompressor<'_>>,
+    ) -> Result<Next<'x, EventOf<'x, M>>, ReadError> {
         let here = input.bytes().len();
         let is_new = core::mem::replace(&mut self.seen, here) != here;
         if is_new && here < self.wanted.min(input.left()).min(input.capacity()) {
@@ -454,3 +473,76 @@ fn incomplete(needed: usize, body: &Input<'_>) -> DecodeError {
 }
 
 show!([M] ChunkedEvents<M>, |events| { at, end });
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Encode;
+    use crate::messages::share_fetch::{
+        PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
+    };
+    use crate::records::{BatchSettings, NewRecord, RecordBatchBuilder, RecordHeader};
+    use proptest::prelude::RngCore;
+    use proptest::test_runner::{RngAlgorithm, TestRng};
+
+    /// Writes a response with two batches of random records, and returns its length.
+    fn response(below: &mut impl FnMut(usize) -> usize, body: &mut [u8]) -> usize {
+        let (mut field, mut len) = ([0; 2000], 0);
+        let headers = [RecordHeader::new("h", None); 2];
+        for _ in 0..2 {
+            let mut builder = RecordBatchBuilder::new(&mut field[len..], BatchSettings::default()).unwrap();
+            for _ in 0..=below(6) {
+                let (value, headers) = ([7; 100].get(..below(110)), headers[..below(3)].into());
+                builder.push(&NewRecord { timestamp: 1 << below(23), value, headers, ..Default::default() }).unwrap();
+            }
+            len += builder.finish().unwrap().size();
+        }
+        let partitions = [PartitionData { records: Some(field[..len].into()), ..Default::default() }];
+        let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+        ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.encode(1, body).unwrap()
+    }
+
+    /// Each call has the same result with and without the fast path, whatever the window, chunks, damage and skipping.
+    #[test]
+    fn ways_agree() {
+        let mut rng = TestRng::deterministic_rng(RngAlgorithm::XorShift);
+        let mut below = |n: usize| rng.next_u32() as usize % n;
+        let (mut records, mut verified, mut errors) = (0, 0, 0);
+        for _ in 0..3000 {
+            let mut body = [0; 2100];
+            let len = response(&mut below, &mut body);
+            body[below(len)] ^= 1 << below(8);
+            let (mut memory, capacity, mut socket) = ([[0; 400]; 2], 61 + below(340), &body[..len]);
+            let mut windows = memory.each_mut().map(|memory| Window::new(&mut memory[..capacity]));
+            let mut fast = ChunkedEvents::<ShareFetchResponseView>::new(len, 1).unwrap();
+            let mut general = fast.clone();
+            loop {
+                let [fast_window, general_window] = &mut windows;
+                let (input, unread) = general_window.input(general.at, general.end);
+                let wanted = general.any_event(input, unread, None);
+                assert_eq!(fast.next(fast_window), wanted);
+                assert_eq!((fast.at, fast.follows_skip()), (general.at, general.follows_skip()));
+                match wanted {
+                    Ok(Next::End) | Err(_) => break,
+                    Ok(Next::More) => {
+                        let n = below(capacity).min(socket.len()).min(fast_window.space().len());
+                        for window in &mut windows {
+                            window.space()[..n].copy_from_slice(&socket[..n]);
+                            window.filled(n);
+                        }
+                        socket = &socket[n..];
+                    }
+                    Ok(Next::Records(Ok(BatchEvent::Record(_)))) => records += 1,
+                    Ok(Next::Records(Ok(BatchEvent::End))) => verified += 1,
+                    Ok(Next::Records(Err(_))) => errors += 1,
+                    Ok(_) => {}
+                }
+                if below(30) == 0 {
+                    fast.skip_batch();
+                    general.skip_batch();
+                }
+            }
+        }
+        assert!(records > 10_000 && verified > 2000 && errors > 2000, "{records} {verified} {errors}");
+    }
+}

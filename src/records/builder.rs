@@ -11,6 +11,7 @@ use super::new_record::NewRecord;
 use crate::checksum::crc32c;
 use crate::codec::Codec;
 use crate::compression::compress;
+use crate::varint::{varint_size, varlong_size};
 use crate::window::fill;
 use crate::wire::{Buffer, Writer};
 #[cfg(feature = "alloc")]
@@ -299,19 +300,33 @@ struct Deltas {
 ///
 /// These are two types, so that the messages of control records are only linked into programs that write them.
 trait Field: Copy {
+    /// The size of the field, including its length.
+    fn size(self) -> Result<usize, BuildError>;
+    /// Writes a field whose [`size`](Self::size) was accepted.
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError>;
 }
 
 impl Field for Option<&[u8]> {
+    #[inline(always)]
+    fn size(self) -> Result<usize, BuildError> {
+        self.map_or(Ok(1), |bytes| Ok(varint_size(length(bytes.len())?).wrapping_add(bytes.len())))
+    }
+
+    #[inline(always)]
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError> {
-        let length = self.map_or(Ok(-1), |bytes| i32::try_from(bytes.len()));
-        w.varint(length.map_err(|_| BuildError::TooLarge)?);
+        w.varint(self.map_or(Ok(-1), |bytes| length(bytes.len()))?);
         w.raw(self.unwrap_or_default());
         Ok(())
     }
 }
 
 impl Field for &ControlRecord<'_> {
+    fn size(self) -> Result<usize, BuildError> {
+        let mut counter = Writer::new(&mut [], 0, false);
+        self.write(&mut counter)?;
+        counter.count().map_err(|_| BuildError::TooLarge)
+    }
+
     fn write(self, w: &mut Writer<'_>) -> Result<(), BuildError> {
         self.write_value(w).map_err(BuildError::Message)
     }
@@ -643,15 +658,9 @@ impl Totals {
             timestamp: record.timestamp.wrapping_sub(base_timestamp),
             offset: delta(base_offset, offset)?,
         };
-        // The same code counts and writes.
-        let mut counter = Writer::new(&mut [], 0, false);
-        deltas.write(record, value, &mut counter)?;
-        let content = counter.count().unwrap_or(usize::MAX);
-        deltas.length = i32::try_from(content).map_err(|_| BuildError::TooLarge)?;
-        let mut counter = Writer::new(&mut [], 0, false);
-        counter.varint(deltas.length);
-        let prefix = counter.count().unwrap_or(usize::MAX);
-        let size = self.size.saturating_add(prefix).saturating_add(content);
+        let content = deltas.size(record, value)?;
+        deltas.length = length(content)?;
+        let size = self.size.saturating_add(varint_size(deltas.length)).saturating_add(content);
         batch_length(size)?;
         let totals = Totals {
             size,
@@ -667,14 +676,32 @@ impl Totals {
 }
 
 impl Deltas {
+    /// The number of bytes that [`write`](Self::write) writes.
+    fn size(&self, record: &NewRecord<'_>, value: impl Field) -> Result<usize, BuildError> {
+        let numbers = varlong_size(self.timestamp).wrapping_add(varint_size(self.offset)).wrapping_add(1);
+        let mut size = numbers.saturating_add(record.key.size()?).saturating_add(value.size()?);
+        if record.headers.len() == 0 {
+            return Ok(size.saturating_add(1));
+        }
+        size = size.saturating_add(varint_size(length(record.headers.len())?));
+        for header in record.headers.iter() {
+            size = size.saturating_add(Some(header.key.as_bytes()).size()?).saturating_add(header.value.size()?);
+        }
+        Ok(size)
+    }
+
     /// Writes a record without its length.
     fn write(&self, record: &NewRecord<'_>, value: impl Field, w: &mut Writer<'_>) -> Result<(), BuildError> {
-        w.raw(&[0]);
+        w.byte(0);
         w.varlong(self.timestamp);
         w.varint(self.offset);
         record.key.write(w)?;
         value.write(w)?;
-        w.varint(i32::try_from(record.headers.len()).map_err(|_| BuildError::TooLarge)?);
+        if record.headers.len() == 0 {
+            w.byte(0);
+            return Ok(());
+        }
+        w.varint(length(record.headers.len())?);
         for header in record.headers.iter() {
             Some(header.key.as_bytes()).write(w)?;
             header.value.write(w)?;
@@ -685,7 +712,13 @@ impl Deltas {
 
 /// The length in the header of a batch.
 fn batch_length(size: usize) -> Result<i32, BuildError> {
-    i32::try_from(size.saturating_sub(UNCOUNTED)).map_err(|_| BuildError::TooLarge)
+    length(size.saturating_sub(UNCOUNTED))
+}
+
+/// A length or count as it is written.
+#[inline]
+fn length(n: usize) -> Result<i32, BuildError> {
+    i32::try_from(n).map_err(|_| BuildError::TooLarge)
 }
 
 /// The delta of an offset.

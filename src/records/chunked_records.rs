@@ -7,7 +7,8 @@ use super::batch_event::{BatchEvent, RecordPart};
 use super::batch_header::{
     ATTRIBUTES_AT, Base, BatchHeader, COUNT_AT, CRC_AT, EntryPrefix, HEADER_LEN, MAGIC, MAGIC_AT,
 };
-use super::record::{Record, RecordNumbers, needed, record_size};
+use super::record::{Record, RecordNumbers, record_size};
+use super::record_fields::Short;
 use super::record_reader::RecordsToCome;
 use crate::checksum::Checksum;
 use crate::codec::Codec;
@@ -29,9 +30,10 @@ pub(crate) struct ChunkedRecords {
     start: usize,
     end: usize,
     records: RecordsToCome,
-    /// The checksum in the batch header, and the checksum of the bytes so far.
+    /// The checksum in the batch header, and the checksum of the bytes before position `summed`.
     stated_crc: u32,
     crc: Checksum,
+    summed: usize,
     large: Large,
     /// Whether records, or parts of one, were skipped after the latest event.
     has_skipped: bool,
@@ -90,6 +92,7 @@ impl ChunkedRecords {
             records: RecordsToCome { left: 0, base: Base::ZERO, payload: 0 },
             stated_crc: 0,
             crc: Checksum::crc32c(),
+            summed: 0,
             large: Large { end: 0, part_end: 0, headers: 0 },
             has_skipped: false,
             follows_skip: false,
@@ -107,6 +110,19 @@ impl ChunkedRecords {
             _ => return,
         };
         self.has_skipped = !is_read;
+    }
+
+    /// The fast path of [`next`](Self::next): returns the record at the front of `bytes` and its size, if it is complete, valid
+    /// and has short numbers. `at` is the position of `bytes` in the field.
+    #[inline(always)]
+    pub(crate) fn short_record<'x>(&mut self, bytes: &'x [u8], at: usize) -> Option<(Record<'x>, usize)> {
+        let (State::Record, 1..) = (self.state, self.records.left) else { return None };
+        let mut r = Short { bytes: bytes.get(..self.end - at).unwrap_or(bytes), at: 0 };
+        self.sum(r.bytes, at);
+        let record = Record::read_short(&mut r, &self.records.base)?;
+        self.records.left -= 1;
+        self.follows_skip = false;
+        Some((record, r.at))
     }
 
     /// Returns the next event, or `None` at the end of the field. After an error, it continues with the next readable entry.
@@ -186,12 +202,21 @@ impl ChunkedRecords {
         }
     }
 
-    /// Takes `n` bytes and adds them to the checksum, except for those it does not cover.
+    /// Takes `n` bytes, and makes sure that they are in the checksum.
     fn take<'x>(&mut self, n: usize, input: &mut Input<'x>) -> &'x [u8] {
-        let uncovered = (self.start + ATTRIBUTES_AT).saturating_sub(input.at());
-        let bytes = input.take(n);
-        self.crc.update(bytes.get(uncovered..).unwrap_or_default());
-        bytes
+        self.sum(input.bytes_to(self.end), input.at());
+        input.take(n)
+    }
+
+    /// Adds to the checksum what it lacks of `arrived`, the available bytes of the entry from position `at` on.
+    ///
+    /// The checksum runs ahead of the records, because it is much faster on long pieces.
+    #[inline(always)]
+    fn sum(&mut self, arrived: &[u8], at: usize) {
+        if let Some(new @ [_, ..]) = arrived.get(self.summed.wrapping_sub(at)..) {
+            self.crc.update(new);
+            self.summed += new.len();
+        }
     }
 
     fn skip_to(&mut self, end: usize, input: &mut Input<'_>) -> Result<(), Halt> {
@@ -229,7 +254,7 @@ impl ChunkedRecords {
             return Ok(None);
         }
         let header = BatchHeader::new(front(HEADER_LEN, input)?, self.start);
-        (self.stated_crc, self.crc) = (header.crc(), Checksum::crc32c());
+        (self.stated_crc, self.crc, self.summed) = (header.crc(), Checksum::crc32c(), self.start + ATTRIBUTES_AT);
         self.state = match RecordsToCome::new(&header) {
             Err(_) => State::Count,
             Ok(records) => {
@@ -265,16 +290,18 @@ impl ChunkedRecords {
     /// Reads a record, or the numbers of a record that is larger than the window.
     fn record<'x>(&mut self, input: &mut Input<'x>) -> Result<BatchEvent<'x>, Halt> {
         let bytes = input.bytes_to(self.end);
-        match Record::read(bytes, &self.records.base) {
-            Ok((record, size)) => {
-                self.take(size, input);
-                self.records.left -= 1;
-                return Ok(BatchEvent::Record(record));
-            }
-            Err((Kind::Incomplete, _)) => {}
-            Err((kind, at)) => return Err(self.fail(kind, input.at() + at)),
+        let (fields, needed) = match record_size(bytes) {
+            Ok(sizes) => sizes,
+            Err(Kind::Incomplete) => (0, bytes.len() + 1),
+            Err(kind) => return Err(self.fail(kind, input.at())),
+        };
+        if needed <= bytes.len() {
+            let (record, size) =
+                Record::read_any(bytes, &self.records.base).map_err(|(kind, at)| self.fail(kind, input.at() + at))?;
+            self.take(size, input);
+            self.records.left -= 1;
+            return Ok(BatchEvent::Record(record));
         }
-        let needed = needed(bytes);
         if needed > self.end - input.at() {
             return Err(self.fail(Kind::InvalidLength, input.at()));
         }
@@ -284,16 +311,15 @@ impl ChunkedRecords {
         if bytes.len() < RecordNumbers::MAX_SIZE {
             return Err(Halt::NeedsInput(RecordNumbers::MAX_SIZE));
         }
-        let (fields, size) = record_size(bytes).unwrap_or_default();
         let mut rest = bytes.get(fields..).unwrap_or_default();
         let numbers = RecordNumbers::read(&mut rest, &self.records.base);
         let used = bytes.len() - rest.len();
         match numbers {
             Ok(numbers) => {
-                self.large = Large { end: input.at() + size, part_end: 0, headers: 0 };
+                self.large = Large { end: input.at() + needed, part_end: 0, headers: 0 };
                 self.take(used, input);
                 self.state = State::Length(Some(RecordPart::Key));
-                Ok(BatchEvent::LargeRecord { size, numbers })
+                Ok(BatchEvent::LargeRecord { size: needed, numbers })
             }
             Err(kind) => Err(self.fail(kind, input.at() + used)),
         }

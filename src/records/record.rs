@@ -85,7 +85,17 @@ impl<'a> Record<'a> {
     /// Reads the record at the front of `bytes`, and returns it with its size.
     ///
     /// [`Incomplete`](Kind::Incomplete) means that `bytes` ends inside the record: see [`needed`].
+    #[inline]
     pub(super) fn read(bytes: &'a [u8], base: &Base) -> Result<(Self, usize), Fault> {
+        let mut r = Short { bytes, at: 0 };
+        match Self::read_short(&mut r, base) {
+            Some(record) => Ok((record, r.at)),
+            None => Self::read_any(bytes, base),
+        }
+    }
+
+    /// Same as [`read`](Self::read), without trying the fast path.
+    pub(super) fn read_any(bytes: &'a [u8], base: &Base) -> Result<(Self, usize), Fault> {
         let (start, size) = record_size(bytes).map_err(|kind| (kind, 0))?;
         let mut rest = bytes.get(start..size).ok_or((Kind::Incomplete, 0))?;
         match Self::read_fields(&mut rest, base) {
@@ -105,20 +115,22 @@ impl<'a> Record<'a> {
         Ok(numbers.with(key, value, headers))
     }
 
-    /// Reads the record at the front of `r`, if it is valid and has short numbers.
-    #[inline(always)]
-    pub(super) fn read_short(r: &mut Short<'a>, base: &Base) -> Option<Self> {
+    /// Reads the record at the front of `reader`, if it is valid and has short numbers.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[cfg_attr(kafka_view_small, inline(never))]
+    pub(super) fn read_short(reader: &mut Short<'a>, base: &Base) -> Option<Self> {
+        let r = &mut Short { ..*reader }; // a copy stays in registers
         let length = r.length()?;
         let end = r.at.wrapping_add(length);
-        // If the attributes are missing, the next number is missing as well.
-        let attributes = r.bytes.get(r.at).copied().unwrap_or(0);
+        r.bytes = r.bytes.get(..end)?;
+        let attributes = *r.bytes.get(r.at)?;
         r.at = r.at.wrapping_add(1);
         let timestamp_delta = i64::from(r.number()?);
         let offset_delta = r.number()?;
         let key = r.sized()?;
         let value = r.sized()?;
-        let headers = RecordHeaders::read_short(r, end)?;
-        r.at = end;
+        let headers = RecordHeaders::read_short(r)?;
+        reader.at = end;
         Some(RecordNumbers::new(attributes, timestamp_delta, offset_delta, base).with(key, value, headers))
     }
 }
@@ -165,7 +177,7 @@ impl RecordNumbers {
         Ok(Self::new(attributes, varlong(rest)?, varint(rest)?, base))
     }
 
-    #[inline]
+    #[inline(always)]
     fn new(attributes: u8, timestamp_delta: i64, offset_delta: i32, base: &Base) -> Self {
         RecordNumbers {
             attributes: i8::from_be_bytes([attributes]),

@@ -10,8 +10,6 @@ use crate::varint::{self, short_uvarint, unzigzag};
 pub(super) type Fault = (Kind, usize);
 
 /// Reads fields with short numbers.
-///
-/// `bytes` spans the whole batch. Whether a record ends where its length says is checked after its last field.
 pub(super) struct Short<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) at: usize,
@@ -19,10 +17,10 @@ pub(super) struct Short<'a> {
 
 impl<'a> Short<'a> {
     /// A zigzag-encoded number: the lowest bit is the sign.
-    #[inline]
+    #[inline(always)]
     fn zigzag(&mut self) -> Option<u32> {
-        let (value, used) = short_uvarint(self.bytes, self.at)?;
-        self.at = self.at.wrapping_add(used);
+        let (value, after) = short_uvarint(self.bytes, self.at)?;
+        self.at = after;
         Some(value)
     }
 

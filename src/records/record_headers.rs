@@ -58,25 +58,30 @@ impl<'a> RecordHeaders<'a> {
         if rest.is_empty() { Ok(RecordHeaders { bytes, count }) } else { Err(Kind::RecordSize) }
     }
 
-    /// Reads a count and that number of headers, up to position `end`, if they are valid and have short numbers.
+    /// Reads a count and that number of headers, if they fill `r`, are valid and have short numbers.
     #[inline(always)]
-    pub(super) fn read_short(r: &mut Short<'a>, end: usize) -> Option<Self> {
-        // Most records have none.
-        if r.bytes.get(r.at) == Some(&0) {
-            return (r.at.wrapping_add(1) == end).then_some(RecordHeaders::default());
+    pub(super) fn read_short(r: &Short<'a>) -> Option<Self> {
+        match *r.bytes.get(r.at..)? {
+            // Most records have none.
+            [0] => Some(RecordHeaders::default()),
+            // A non-negative count of one byte.
+            [count, ref bytes @ ..] if count & 0x81 == 0 => {
+                let headers = RecordHeaders { bytes, count: usize::from(count >> 1) };
+                headers.are_short().then_some(headers)
+            }
+            _ => None,
         }
-        let count = r.length()?;
-        let headers = RecordHeaders { bytes: r.bytes.get(r.at..end)?, count };
-        headers.are_short().then_some(headers)
     }
 
     #[inline(never)]
     fn are_short(self) -> bool {
         let mut r = Short { bytes: self.bytes, at: 0 };
         for _ in 0..self.count {
-            // The key, which is never null, and the value.
-            if r.sized().flatten().is_none() || r.sized().is_none() {
-                return false;
+            // The key, which is never null, and the value. A loop takes less flash than two inlined reads.
+            for field in 0..2 {
+                if r.sized().is_none_or(|bytes| bytes.is_none() && field == 0) {
+                    return false;
+                }
             }
         }
         r.at == r.bytes.len()

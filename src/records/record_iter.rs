@@ -86,7 +86,7 @@ impl<'a> RecordIter<'a> {
         } else if rest.is_empty() || self.left == 0 {
             Err((Kind::RecordCount, 0))
         } else {
-            Record::read(rest, &self.base)
+            Record::read_any(rest, &self.base)
         }
     }
 }
@@ -94,12 +94,10 @@ impl<'a> RecordIter<'a> {
 impl<'a> Iterator for RecordIter<'a> {
     type Item = Result<Record<'a>, DecodeError>;
 
-    #[cfg_attr(not(kafka_view_small), inline(always))]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
-        if !SMALL {
-            if let Some(record) = self.short_record() {
-                return Some(Ok(record));
-            }
+        if let Some(record) = self.short_record() {
+            return Some(Ok(record));
         }
         if self.left == 0 && self.at == self.bytes.len() {
             return None;
@@ -163,14 +161,14 @@ mod tests {
         let mut next = |below: u64| rng.next_u64() % below;
         let (mut records, mut headers) = (0, 0);
         for _ in 0..300_000 {
-            // Mostly small even bytes, so that many records are valid. The length of each record fits the bytes.
+            // Mostly small even bytes, so that many records are valid. Some records end before or after the bytes.
             let mut bytes = [0; 24];
             for byte in &mut bytes {
                 let any = next(256);
                 *byte = u8::try_from(if next(12) == 0 { any } else { any % 4 }).unwrap();
             }
             let len = 8 + usize::try_from(next(17)).unwrap();
-            bytes[0] = u8::try_from(2 * (len - 1)).unwrap();
+            bytes[0] = u8::try_from(2 * (len - [0, 1, 1, 1, 2, 3][next(6) as usize])).unwrap();
             let mut iter = RecordIter::new(&bytes[..len], 1, base, 61, count_error);
             let wanted = iter.any_record();
             if let Some(record) = iter.short_record() {

@@ -7,6 +7,7 @@ use super::{
     pieces::Position, tagged::knows,
 };
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
+use crate::varint::{zigzag, zigzag_long};
 use crate::window::fill;
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
@@ -226,6 +227,15 @@ impl<'b> Writer<'b> {
         }
     }
 
+    /// Writes one byte. Unlike [`fixed`](Self::fixed), this takes no calls on a microcontroller.
+    #[inline(always)]
+    pub(crate) fn byte(&mut self, byte: u8) {
+        match core::mem::take(&mut self.free) {
+            [first, free @ ..] => (*first, self.free) = (byte, free),
+            [] => self.over = self.over.saturating_add(1),
+        }
+    }
+
     /// Writes the elements of an array of fixed-size values.
     #[inline]
     pub fn fixed_all<T: Fixed>(&mut self, values: &[T]) {
@@ -239,26 +249,26 @@ impl<'b> Writer<'b> {
         /// Writes an unsigned varint in its shortest form.
         pub fn uvarint(&mut self, mut value: u32) {
             while value >= 0x80 {
-                self.fixed([value.to_le_bytes()[0] | 0x80]);
+                self.byte(value.to_le_bytes()[0] | 0x80);
                 value >>= 7;
             }
-            self.fixed([value.to_le_bytes()[0]]);
+            self.byte(value.to_le_bytes()[0]);
         }
     }
 
     /// Writes a signed 32-bit varint in its shortest form.
     pub fn varint(&mut self, value: i32) {
-        self.uvarint((value.wrapping_shl(1) ^ value.wrapping_shr(31)) as u32);
+        self.uvarint(zigzag(value));
     }
 
     /// Writes a signed 64-bit varint in its shortest form.
     pub fn varlong(&mut self, value: i64) {
-        let mut bits = (value.wrapping_shl(1) ^ value.wrapping_shr(63)) as u64;
+        let mut bits = zigzag_long(value);
         while bits >= 0x80 {
-            self.fixed([bits.to_le_bytes()[0] | 0x80]);
+            self.byte(bits.to_le_bytes()[0] | 0x80);
             bits >>= 7;
         }
-        self.fixed([bits.to_le_bytes()[0]]);
+        self.byte(bits.to_le_bytes()[0]);
     }
 
     /// Lets `write` fill the next `n` bytes, if the buffer has room for them.
