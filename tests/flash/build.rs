@@ -20,5 +20,7 @@ fn main() {
         "MEMORY { FLASH : ORIGIN = 0, LENGTH = 4M RAM : ORIGIN = 0x20000000, LENGTH = 4M }\n",
     )
     .expect("OUT_DIR is writable");
-    println!("cargo::rustc-link-arg-bin=count=-Tlink.x");
+    if env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "none") {
+        println!("cargo::rustc-link-arg-bin=count=-Tlink.x");
+    }
 }

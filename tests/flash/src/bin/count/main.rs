@@ -1,7 +1,8 @@
-//! Operations on records, for `measure` to count their instructions on an emulated Cortex-M3. It counts from each
+//! Operations on records, for the script `count` to count their instructions in an emulator. It counts from each
 //! `measure_start` to the next `measure_stop`. The program prints what it does in between, in the same order.
-#![no_std]
-#![no_main]
+#![cfg_attr(target_os = "none", no_std, no_main)]
+
+mod floor;
 
 use core::hint::black_box;
 use kafka_view::compression::{Codec, compress};
@@ -11,8 +12,11 @@ use kafka_view::messages::share_fetch::{
     AcquiredRecords, PartitionData, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{BatchEvent, BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::{Decode, Encode, Events, Records, Window, frame};
+use kafka_view::{Decode, DecodeError, Encode, Events, Records, Window, frame};
+#[cfg(target_os = "none")]
 use semihosting::{println, process};
+#[cfg(not(target_os = "none"))]
+use std::process;
 
 // The bodies differ because the compiler would merge equal ones.
 #[unsafe(no_mangle)]
@@ -42,7 +46,21 @@ fn region(what: &str, per: usize, run: impl FnOnce() -> usize) {
     }
 }
 
-#[cortex_m_rt::entry]
+/// Reads the same fields as the baseline, and returns the number of records.
+#[inline(never)]
+fn read_records(bytes: &[u8]) -> Result<usize, DecodeError> {
+    let mut count = 0;
+    for batch in Records::from(bytes).batches() {
+        for record in batch?.records()? {
+            let record = record?;
+            black_box((record.offset, record.timestamp, record.key, record.value, record.headers.len()));
+            count += 1;
+        }
+    }
+    Ok(count)
+}
+
+#[cfg_attr(target_os = "none", cortex_m_rt::entry)]
 fn main() -> ! {
     let mut batch = [0; 16 << 10];
     let mut builder = RecordBatchBuilder::new(&mut batch, BatchSettings::default()).expect("room");
@@ -64,14 +82,16 @@ fn main() -> ! {
         ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.encode(1, &mut body).expect("room");
     let body = black_box(body.get(..len).unwrap_or_default());
 
-    region("a record: iterator, without checksum", RECORDS, || {
+    region("a record: baseline, without checksum", RECORDS, || floor::read_records(batch).unwrap_or(0));
+    region("a record: for loop, without checksum", RECORDS, || read_records(batch).unwrap_or(0));
+    region("a record: flat_map, without checksum", RECORDS, || {
         let mut count = 0;
         for record in Records::from(batch).batches().flatten().flat_map(|batch| batch.records().into_iter().flatten()) {
             count += usize::from(black_box(record).is_ok());
         }
         count
     });
-    region("a byte: CRC-32C, 1 KB table", batch.len() - 21, || {
+    region("a byte: CRC-32C", batch.len() - 21, || {
         let good = Records::from(batch).batches().flatten().all(|batch| batch.verify_crc().is_ok());
         if good { batch.len() - 21 } else { 0 }
     });
