@@ -197,6 +197,8 @@ fn debug_of_all_other_types() {
                 match event {
                     BatchEvent::Begin(header) => {
                         events.push(("BatchHeader", vec![format!("{header:?}"), one_line(&header)]));
+                        let payload = ChunkedPayload::new(&header);
+                        events.push(("ChunkedPayload", vec![format!("{payload:?}"), one_line(&payload)]));
                     }
                     BatchEvent::LargeRecord { numbers, .. } => {
                         events.push(("RecordNumbers", vec![format!("{numbers:?}"), one_line(&numbers)]));
