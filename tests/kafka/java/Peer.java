@@ -15,6 +15,8 @@ public class Peer {
     static final long DEADLINE = System.currentTimeMillis() + 300_000;
 
     public static void main(String[] args) throws Exception {
+        // The producer warns about each retry.
+        System.setProperty("org.slf4j.simpleLogger.defaultLogLevel", "error");
         for (Scanner words = new Scanner(System.in); words.hasNext(); ) {
             String command = words.next();
             switch (command) {

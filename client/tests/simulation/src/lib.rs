@@ -8,7 +8,6 @@ pub mod trace;
 
 pub mod app;
 mod choose;
-pub mod hostile;
 mod incident;
 pub mod model;
 mod network;

@@ -3,8 +3,8 @@
 use client_simulation::schedule::{self, Client};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: simulate all|producer|consumer|share COUNT [FIRST_SEED]
-       simulate producer|consumer|share --trace SEED";
+const USAGE: &str = "usage: simulate all|producer|consumer|share|hostile COUNT [FIRST_SEED]
+       simulate producer|consumer|share|hostile --trace SEED";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
@@ -16,7 +16,11 @@ fn main() -> ExitCode {
 
 fn run(args: &[&str]) -> Option<ExitCode> {
     let (name, args) = args.split_first()?;
-    let clients: Vec<_> = Client::ALL.into_iter().filter(|client| [client.name(), "all"].contains(name)).collect();
+    let clients: Vec<_> = match *name {
+        "all" => Client::HONEST.into(),
+        "hostile" => vec![Client::Hostile],
+        _ => Client::HONEST.into_iter().filter(|client| client.name() == *name).collect(),
+    };
     let (count, first): (u64, u64) = match (&clients[..], args) {
         ([client], ["--trace", seed]) => {
             client_simulation::trace::enable();

@@ -2,10 +2,10 @@
 //! and allows no error.
 
 mod consumer;
+pub mod hostile;
 mod producer;
 mod runner;
 mod setting;
 mod share;
 
 pub use runner::{Client, Failure, run_all};
-pub(crate) use setting::world;

@@ -45,6 +45,8 @@ pub struct Faults {
     script: Vec<(ApiKey, Fault)>,
     /// The percentage of requests with a random fault.
     pub percent: usize,
+    /// Leaves out the errors after which a client may give up.
+    pub only_retriable: bool,
     /// Each schedule uses only some kinds, which makes long runs of one kind likely (swarm testing).
     kinds: Vec<usize>,
 }
@@ -53,7 +55,7 @@ impl Faults {
     pub(super) fn new(seed: u64) -> Self {
         let mut rng = Rng::new(!seed);
         let kinds = (0..2 + rng.below(8)).map(|_| rng.below(12)).collect();
-        Faults { rng, script: Vec::new(), percent: 0, kinds }
+        Faults { rng, script: Vec::new(), percent: 0, only_retriable: false, kinds }
     }
 
     /// Sets the faults of the next requests of an API.
@@ -75,7 +77,7 @@ impl Faults {
         if self.rng.below(if is_setup { 600 } else { 100 }) >= self.percent {
             return Fault::None;
         }
-        match self.rng.choose(&self.kinds) {
+        let fault = match self.rng.choose(&self.kinds) {
             0 => Fault::LoseRequest,
             1 => Fault::LoseResponse,
             2 => Fault::CutResponse,
@@ -87,6 +89,14 @@ impl Faults {
             9 | 10 => Fault::PartitionError(self.rng.below(partitions), self.code(api)),
             _ if api == ApiKey::PRODUCE => Fault::ErrorAfterAppend(self.rng.choose(&AFTER_APPEND)),
             _ => Fault::Corrupt,
+        };
+        match fault {
+            Fault::Error(code) | Fault::PartitionError(_, code) | Fault::ErrorAfterAppend(code)
+                if self.only_retriable && !code.is_retriable() =>
+            {
+                Fault::LoseResponse
+            }
+            _ => fault,
         }
     }
 

@@ -40,6 +40,7 @@ pub fn run(world: &mut World) {
                 }
                 5 => app.pause(partition, count < 4),
                 6 => app.consumer.commit().unwrap(),
+                7 if count < 4 => app.consumer.query_offsets(),
                 7..15 => app.writer.write_any(app.world),
                 _ => {
                     app.appetite = app.world.rng.choose(&[0, 1, 4, usize::MAX, usize::MAX, usize::MAX]);

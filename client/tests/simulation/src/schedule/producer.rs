@@ -34,13 +34,22 @@ pub fn run(world: &mut World) {
     world.cluster.partitions.iter_mut().for_each(|partition| partition.topic.log_append_time = config.log_append_time);
     let (size, backdates) = (setting::size(rng), rng.one_in(4));
 
+    // Under these conditions, no fault is an excuse for an outcome other than stored.
+    let is_patient = config.idempotent
+        && config.delivery_timeout_ms.is_none()
+        && (config.log_append_time || world.has_clock && !backdates)
+        && world.rng.one_in(2);
+    world.cluster.faults.only_retriable = is_patient;
+
     ProducerApp::with(world, &config, size, |app| {
         app.repeats = app.world.rng.choose(&[0, 0, 3]);
         for _ in 0..10 + app.world.rng.below(50) {
             let partition = any_partition(app.world);
             match app.world.rng.below(24) {
                 0 | 1 if is_stormy => setting::disturb(app.world),
-                2 if is_stormy && app.world.rng.one_in(3) => app.world.cause(Incident::Limit { partition, bytes: 140 }),
+                2 if is_stormy && !is_patient && app.world.rng.one_in(3) => {
+                    app.world.cause(Incident::Limit { partition, bytes: 140 })
+                }
                 3 => app.world.cause(Incident::SweepProducers),
                 4 => app.producer.flush(),
                 5 => offer(app, |app| app.try_send_batch(partition, 3)),
@@ -53,10 +62,13 @@ pub fn run(world: &mut World) {
         }
         setting::heal(app.world);
         app.settle();
+        if !is_stormy || is_patient && app.world.now() < 20 * HOUR as u64 {
+            let failed = app.sent.iter().position(|sent| !sent.is_stored() || sent.repeats > 0);
+            assert_eq!(failed, None, "a record failed without a cause");
+        }
         if is_stormy {
             (0..app.world.cluster.partitions.len()).for_each(|partition| check_recovery(app, partition));
         } else {
-            assert_eq!(app.sent.iter().position(|sent| !sent.is_stored()), None, "a record failed without a fault");
             assert_eq!(app.errors, []);
         }
     });

@@ -1,8 +1,8 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, producer, setting, share};
+use super::{consumer, hostile, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
-use crate::world::World;
+
 use std::ops::Range;
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -13,6 +13,8 @@ pub enum Client {
     Producer,
     Consumer,
     Share,
+    /// Any of them, in the fuzz target with random input.
+    Hostile,
 }
 
 pub struct Failure {
@@ -22,22 +24,20 @@ pub struct Failure {
 }
 
 impl Client {
-    pub const ALL: [Client; 3] = [Client::Producer, Client::Consumer, Client::Share];
+    pub const HONEST: [Client; 3] = [Client::Producer, Client::Consumer, Client::Share];
 
     pub fn name(self) -> &'static str {
-        ["producer", "consumer", "share"][self as usize]
+        ["producer", "consumer", "share", "hostile"][self as usize]
     }
 
     /// Runs one schedule, and panics if it fails.
     pub fn run(self, seed: u64) {
-        self.run_in(&mut setting::world(seed));
-    }
-
-    pub(crate) fn run_in(self, world: &mut World) {
+        let world = &mut setting::world(seed);
         match self {
             Client::Producer => producer::run(world),
             Client::Consumer => consumer::run(world),
             Client::Share => share::run(world),
+            Client::Hostile => hostile::run(&hostile::random_input(&mut world.rng)),
         }
     }
 }

@@ -38,7 +38,8 @@ pub fn run(world: &mut World) {
                 3 if is_stormy => app.world.cause(Incident::Rebalance(partition)),
                 4 | 5 => app.world.cause(Incident::Rival { partition, skip, accepts: !is_stormy || skip != 1 }),
                 6 | 7 => app.verdicts.extend((0..=skip).map(|_| app.world.rng.choose(&verdicts))),
-                8..15 => app.writer.write_any(app.world),
+                8 => app.consumer.flush(),
+                9..16 => app.writer.write_any(app.world),
                 _ => {
                     app.holds = (is_stormy || !app.holds) && app.world.rng.one_in(5);
                     setting::pass_time(app);

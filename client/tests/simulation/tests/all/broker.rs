@@ -87,13 +87,11 @@ cases! {
     }
 
     an_unknown_producer_starts_at_any_sequence(broker, PLAIN) {
-        assert_eq!(broker.produce(&batch(2, (0, 0, 1), broker.now, b"earlier")), Ok(0));
-        assert_eq!(broker.send((0, 7, 1)), Ok(1));
+        assert_eq!(broker.send((0, 7, 1)), Ok(0));
     }
 
     the_sequence_wraps_inside_a_batch(broker, PLAIN) {
-        assert_eq!(broker.produce(&batch(2, (0, 0, 1), broker.now, b"earlier")), Ok(0));
-        assert_eq!([(0, i32::MAX - 1, 3), (0, 0, 1), (0, 1, 1)].map(|it| broker.send(it)), [Ok(1), OUT_OF_ORDER, Ok(4)]);
+        assert_eq!([(0, i32::MAX - 1, 3), (0, 0, 1), (0, 1, 1)].map(|it| broker.send(it)), [Ok(0), OUT_OF_ORDER, Ok(3)]);
     }
 
     a_raised_epoch_fences_the_old_one(broker, PLAIN) {
