@@ -27,7 +27,7 @@
 //! |---|---|---|
 //! | `snappy`, `lz4` | without a heap | without a heap |
 //! | `gzip` | without a heap | only with the feature `alloc` |
-//! | `zstd` | with a heap | with a heap |
+//! | `zstd`, `zstd-native` | with a heap | with a heap |
 //!
 //! A program contains only what it calls, so one that never compresses does not get larger.
 //!
@@ -41,11 +41,13 @@
 //! | lz4 | one frame with independent blocks of 64 KiB | 2.58 (liblz4 2.59) | none |
 //! | gzip | one member | 4.27 (zlib 4.27) | 250 KB |
 //! | zstd | one frame | 3.03 (libzstd 4.28) | up to 3 MB |
+//! | zstd, with `zstd-native` | one frame at level 3, with a window of up to 512 KiB | within 3 % of libzstd | up to 2.2 MB |
 //!
 //! (Ratios are for one batch of 2,000 JSON events; the ones in brackets are another library's.)
 //!
-//! `ruzstd` has only a fast level for zstd, so gzip compresses better here. If your program contains libzstd, you can use it
-//! with [`RecordBatch::with_payload`](crate::records::RecordBatch::with_payload).
+//! The feature `zstd` uses `ruzstd`, which has only a fast level, so gzip compresses better. `zstd-native` replaces it with
+//! libzstd, under the same limits. For another level, compress the payload yourself and use
+//! [`RecordBatch::with_payload`](crate::records::RecordBatch::with_payload).
 //!
 //! Input that cannot be compressed gets longer by at most 0.1 % and 40 bytes.
 //!

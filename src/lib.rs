@@ -74,6 +74,7 @@
 //! | `snappy`, `lz4` | [compression and decompression](compression) without a heap |
 //! | `gzip` | decompression without a heap, and compression with the feature `alloc` |
 //! | `zstd` | compression and decompression with a heap; needs Rust 1.87 |
+//! | `zstd-native` | `zstd` with libzstd, which is faster and compresses better; needs a C compiler and Rust 1.87 |
 //! | `alloc` | encodes, decompresses and builds batches into a `Vec`, changes arrays while they are encoded, and compresses with gzip |
 //! | `storage` | the 85 records that brokers persist in internal topics, the metadata log and beside segments |
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
@@ -127,7 +128,7 @@
     )
 )]
 
-#[cfg(feature = "alloc")]
+#[cfg(any(feature = "alloc", feature = "zstd"))]
 extern crate alloc;
 
 #[macro_use]

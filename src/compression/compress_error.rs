@@ -16,6 +16,8 @@ pub enum CompressError {
         /// The exact length of the output.
         needed: usize,
     },
+    /// libzstd could not allocate memory. Only the feature `zstd-native` reports this.
+    OutOfMemory,
 }
 
 impl fmt::Display for CompressError {
@@ -29,6 +31,7 @@ impl fmt::Display for CompressError {
                 f.write_str("compressing with gzip needs the features `gzip` and `alloc`")
             }
             CompressError::Unavailable(codec) => write!(f, "{codec} needs the feature `{codec}`, which is off"),
+            CompressError::OutOfMemory => f.write_str("out of memory"),
         })
     }
 }

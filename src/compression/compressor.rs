@@ -20,7 +20,8 @@ use crate::codec::Codec;
 ///
 /// # Errors
 /// [`Unavailable`](CompressError::Unavailable) if the codec is unknown or a feature that it needs is disabled, and
-/// [`BufferTooSmall`](CompressError::BufferTooSmall) with the exact length of the output.
+/// [`BufferTooSmall`](CompressError::BufferTooSmall) with the exact length of the output. With the feature `zstd-native`, also
+/// [`OutOfMemory`](CompressError::OutOfMemory).
 ///
 /// ```
 /// # #[cfg(feature = "snappy")] {
@@ -47,7 +48,7 @@ pub fn compress(codec: Codec, input: &[u8], output: &mut [u8]) -> Result<usize, 
         #[cfg(feature = "lz4")]
         Codec::Lz4 => lz4::compress(input, &mut sink),
         #[cfg(feature = "zstd")]
-        Codec::Zstd => zstd::compress(input, &mut sink),
+        Codec::Zstd => zstd::compress(input, &mut sink)?,
         codec => return Err(CompressError::Unavailable(codec)),
     }
     sink.finish()

@@ -54,6 +54,8 @@ pub enum DecompressErrorKind {
     /// The [`Decompressor`](super::Decompressor) was used for another payload, or not passed in, before this one was finished. Or
     /// [`start`](super::Decompressor::start) was not called.
     Interrupted,
+    /// libzstd could not allocate memory. Only the feature `zstd-native` reports this.
+    OutOfMemory,
 }
 
 impl DecompressError {
@@ -80,6 +82,7 @@ impl fmt::Display for DecompressErrorKind {
                 Kind::ChecksumMismatch => "checksum mismatch in compressed data",
                 Kind::SizeMismatch => "decompressed size differs from the stated size",
                 Kind::Interrupted => "decompression was interrupted",
+                Kind::OutOfMemory => "out of memory",
                 Kind::TooLarge { needed } => {
                     return write!(f, "decompressed data above the limit: {needed} bytes or more");
                 }

@@ -5,7 +5,7 @@ use crate::window::fill;
 use crate::wire::SMALL;
 
 /// The output of a compressor. Bytes that do not fit into the buffer are only counted, so that the error has the exact length.
-pub(super) struct Sink<'o> {
+pub(crate) struct Sink<'o> {
     buffer: &'o mut [u8],
     /// The length of the output, even if the buffer is shorter. It cannot overflow: the input has at most half of the address
     /// space, and no codec doubles it.

@@ -1,81 +1,91 @@
-//! zstd frames (RFC 8878). `ruzstd` decompresses their blocks, and allocates.
+//! zstd frames (RFC 8878). A back end decompresses their blocks, and allocates: `ruzstd`, or libzstd with the feature
+//! `zstd-native`.
 //!
-//! This module reads the frame headers, and passes `ruzstd` a header with a smaller window, so that the limit on the output
-//! also limits its memory. It also checks all lengths, so that `ruzstd` never runs out of input.
+//! This module reads the frame headers and checks all lengths and checksums, so both back ends have the same limits. It gives
+//! them a smaller window than the frame asks for, so that the limit on the output also limits their memory.
+//!
+//! `--cfg kafka_view_portable` overrides the feature `zstd-native`, for tests whose other packages turn it on.
 
 #![expect(
     clippy::arithmetic_side_effects,
     reason = "a header has at most 18 bytes, the length of a block 21 bits, and sizes of content 64"
 )]
 
-extern crate alloc;
+mod block_decoder;
+mod format;
+#[cfg(all(feature = "zstd-native", any(test, not(kafka_view_portable))))]
+mod native;
+#[cfg(any(test, kafka_view_portable, not(feature = "zstd-native")))]
+mod portable;
+#[cfg(all(test, feature = "zstd-native"))]
+mod tests;
 
 use super::decompress_error::{DecompressError, DecompressErrorKind as Kind};
 use super::output::Output;
 use super::payload::Halt;
-use super::sink::Sink;
 use crate::window::Input;
 use alloc::boxed::Box;
-use alloc::vec::Vec;
-use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
-use ruzstd::encoding::{CompressionLevel, FrameCompressor};
-use ruzstd::io::Read as _;
+use block_decoder::BlockDecoder;
+use core::hash::Hasher as _;
+use format::{BLOCK, CHECKSUM, LAST_BLOCK, MAGIC, MAX_BLOCK, MAX_WINDOW, RESERVED, SINGLE_SEGMENT, body_len};
+#[cfg(all(feature = "zstd-native", not(kafka_view_portable)))]
+use native as back_end;
+#[cfg(any(kafka_view_portable, not(feature = "zstd-native")))]
+use portable as back_end;
 use twox_hash::XxHash64;
 
-const MAGIC: [u8; 4] = 0xfd2f_b528u32.to_le_bytes();
+pub(super) use back_end::compress;
 
-/// The maximum window of a frame: the default of libzstd, and therefore of Kafka.
-const MAX_WINDOW: u64 = 128 << 20;
-/// The maximum output of a block.
-const MAX_BLOCK: u64 = 128 << 10;
-/// The size of a block's header.
-const BLOCK: usize = 3;
-/// The flag in the first byte of a frame's last block.
-const LAST_BLOCK: u8 = 1;
+pub(super) type Zstd = Frames<back_end::Decoder>;
 
-/// The flags of a frame, in the byte after the magic.
-const CHECKSUM: u8 = 1 << 2;
-const RESERVED: u8 = 1 << 3;
-const SINGLE_SEGMENT: u8 = 1 << 5;
-
-pub(super) struct Zstd {
+/// Decompresses the frames of a payload.
+pub(super) struct Frames<D> {
+    decoder: Option<Box<D>>,
     frame: Option<Box<Frame>>,
 }
 
 struct Frame {
-    decoder: FrameDecoder,
-    has_checksum: bool,
+    /// The size of the window, reduced to the limit on the output.
+    history: u64,
+    /// The hash of the content so far, if the frame has a checksum.
+    hash: Option<XxHash64>,
+    /// The checksum that follows the last block.
+    checksum: u32,
     content_size: Option<u64>,
     /// The size of the content so far.
     size: u64,
+    has_more_blocks: bool,
 }
 
-impl Zstd {
+impl<D: BlockDecoder> Frames<D> {
     pub(super) const fn new() -> Self {
-        Zstd { frame: None }
+        Frames { decoder: None, frame: None }
     }
 
     #[inline(never)]
     pub(super) fn fill(&mut self, input: &mut Input<'_>, output: &mut Output<'_>) -> Result<bool, Halt> {
         loop {
-            let Some(frame) = &mut self.frame else {
+            let (Some(frame), Some(decoder)) = (&mut self.frame, self.decoder.as_deref_mut()) else {
                 // A payload has at least one frame.
                 if input.left() == 0 && input.at() > 0 {
+                    self.decoder = None;
                     return Ok(false);
                 }
                 if !input.skip_frame()? {
-                    self.frame = Some(Frame::new(input, output)?);
+                    let frame = self.frame.insert(Frame::new(input, output)?);
+                    self.decoder =
+                        Some(D::start(self.decoder.take(), frame.history).map_err(|kind| input.error(kind))?);
                 }
                 continue;
             };
-            if frame.decoder.can_collect() > 0 {
-                return frame.collect(input, output);
+            if decoder.ready() > 0 {
+                return frame.collect(decoder, input, output);
             }
-            if frame.decoder.is_finished() {
+            if frame.has_more_blocks {
+                frame.block(decoder, input)?;
+            } else {
                 frame.end(input)?;
                 self.frame = None;
-            } else {
-                frame.block(input)?;
             }
         }
     }
@@ -132,36 +142,44 @@ impl Frame {
         }
         // References never exceed the limit on the output.
         let history = history.or(content_size).unwrap_or(0).min(output.left()).clamp(MAX_BLOCK, MAX_WINDOW);
-        let mut decoder = FrameDecoder::new();
-        decoder.set_max_window_size(MAX_WINDOW);
-        decoder.reset(&header(flags & CHECKSUM, history)[..]).map_err(|_| input.error(Kind::InvalidHeader))?;
+        let hash = (flags & CHECKSUM != 0).then(XxHash64::default);
         input.advance(end);
-        Ok(Box::new(Frame { decoder, has_checksum: flags & CHECKSUM != 0, content_size, size: 0 }))
+        Ok(Box::new(Frame { history, hash, checksum: 0, content_size, size: 0, has_more_blocks: true }))
     }
 
-    /// Decodes a block. Its output stays in `ruzstd`.
-    fn block(&mut self, input: &mut Input<'_>) -> Result<(), Halt> {
+    /// Decodes a block. Its output stays in the decoder.
+    fn block(&mut self, decoder: &mut impl BlockDecoder, input: &mut Input<'_>) -> Result<(), Halt> {
         let header @ [flags, ..] = input.peek_at::<BLOCK>(0)?;
-        let mut end = BLOCK + body_len(header).ok_or_else(|| input.error(Kind::InvalidData))?;
-        if flags & LAST_BLOCK != 0 && self.has_checksum {
+        let len = BLOCK + body_len(header).ok_or_else(|| input.error(Kind::InvalidData))?;
+        let is_last = flags & LAST_BLOCK != 0;
+        let mut end = len;
+        if is_last && self.hash.is_some() {
+            self.checksum = u32::from_le_bytes(input.peek_at(len)?);
             end += 4;
         }
-        let mut bytes = input.peek(end)?;
-        let strategy = BlockDecodingStrategy::UptoBlocks(1);
-        self.decoder.decode_blocks(&mut bytes, strategy).map_err(|_| input.error(Kind::InvalidData))?;
+        decoder.decode(input.peek(len)?).map_err(|kind| input.error(kind))?;
         input.advance(end);
+        self.has_more_blocks = !is_last;
         Ok(())
     }
 
-    /// Writes the output that `ruzstd` no longer needs.
-    fn collect(&mut self, input: &Input<'_>, output: &mut Output<'_>) -> Result<bool, Halt> {
+    /// Writes the output that the decoder has ready.
+    fn collect(
+        &mut self,
+        decoder: &mut impl BlockDecoder,
+        input: &Input<'_>,
+        output: &mut Output<'_>,
+    ) -> Result<bool, Halt> {
         if output.room() == 0 {
             // A reader that wants a piece needs at most one more byte. Otherwise, ask for space for everything that is ready.
-            let step = if output.wanted > output.unread().len() { 1 } else { self.decoder.can_collect() };
+            let step = if output.wanted > output.unread().len() { 1 } else { decoder.ready() };
             output.make_room(0, 1, step).map_err(|kind| input.error(kind))?;
         }
         let (_, room) = output.split(0);
-        let n = self.decoder.read(room).map_err(|_| input.error(Kind::InvalidData))?;
+        let n = decoder.read(room).map_err(|kind| input.error(kind))?;
+        if let Some(hash) = &mut self.hash {
+            hash.write(room.get(..n).unwrap_or_default());
+        }
         output.written(n);
         self.size += n as u64;
         if self.content_size.is_some_and(|size| size < self.size) {
@@ -175,59 +193,9 @@ impl Frame {
         if self.content_size.is_some_and(|size| size != self.size) {
             return Err(input.error(Kind::SizeMismatch));
         }
-        if self.has_checksum && self.decoder.get_checksum_from_data() != self.decoder.get_calculated_checksum() {
+        if self.hash.as_ref().is_some_and(|hash| hash.finish() & 0xffff_ffff != u64::from(self.checksum)) {
             return Err(DecompressError::new(Kind::ChecksumMismatch, input.at() - 4).into());
         }
         Ok(())
-    }
-}
-
-/// The number of bytes after the header of a block. `None` for the reserved block type.
-fn body_len([a, b, c]: [u8; BLOCK]) -> Option<usize> {
-    let header = u32::from_le_bytes([a, b, c, 0]);
-    match header >> 1 & 3 {
-        0 | 2 => Some((header >> 3) as usize),
-        1 => Some(1),
-        _ => None,
-    }
-}
-
-/// The header of a frame with a window of at least `history` bytes, which are at least [`MAX_BLOCK`].
-fn header(checksum: u8, history: u64) -> [u8; 6] {
-    let [a, b, c, d] = MAGIC;
-    let exponent = history.next_power_of_two().trailing_zeros() - 10;
-    let [.., exponent] = exponent.to_be_bytes();
-    [a, b, c, d, checksum, exponent << 3]
-}
-
-/// Writes one frame with the only level that `ruzstd` has, which corresponds to level 1 of libzstd.
-///
-/// Each block is taken from a frame of its own. When `ruzstd` falls back to a raw block, it remembers the Huffman table that it
-/// did not send, and may use it for the next block of that frame. Its blocks share nothing else: no matches, repeated offsets or
-/// FSE tables.
-#[inline(never)]
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "a block has 128 KiB, and the checksum is the low half of the hash"
-)]
-pub(super) fn compress(input: &[u8], out: &mut Sink<'_>) {
-    let frame_header = header(CHECKSUM, MAX_BLOCK);
-    out.write(&frame_header);
-    let mut compressor = FrameCompressor::new(CompressionLevel::Fastest);
-    let mut rest = input;
-    loop {
-        let content;
-        (content, rest) = rest.split_at_checked(MAX_BLOCK as usize).unwrap_or((rest, &[]));
-        compressor.set_source(content);
-        compressor.set_drain(Vec::new());
-        compressor.compress();
-        let frame = compressor.take_drain().unwrap_or_default();
-        if let Some(&[a, b, c, ref body @ ..]) = frame.get(frame_header.len()..) {
-            out.write(&[a & !LAST_BLOCK | u8::from(rest.is_empty()), b, c]);
-            out.write(body_len([a, b, c]).and_then(|len| body.get(..len)).unwrap_or_default());
-        }
-        if rest.is_empty() {
-            return out.write(&(XxHash64::oneshot(0, input) as u32).to_le_bytes());
-        }
     }
 }

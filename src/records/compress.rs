@@ -51,7 +51,9 @@ impl<'a> RecordBatch<'a> {
             return Err(BuildError::NoRecords);
         }
         let (codec, len) = match compress(codec, plain, out.get_mut(HEADER_LEN..).unwrap_or_default()) {
-            Err(error @ CompressError::Unavailable(_)) => return Err(BuildError::Compress(error)),
+            Err(error @ (CompressError::Unavailable(_) | CompressError::OutOfMemory)) => {
+                return Err(BuildError::Compress(error));
+            }
             Ok(len) | Err(CompressError::BufferTooSmall { needed: len }) if len < plain.len() => (codec, len),
             _ => (Codec::None, plain.len()),
         };

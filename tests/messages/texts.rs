@@ -116,7 +116,9 @@ fn errors_have_texts() {
     assert_texts(["x".parse::<Uuid>().unwrap_err()]);
 
     let unavailable = [Codec::Gzip, Codec::Snappy, Codec::Unknown(5)].map(CompressError::Unavailable);
-    assert_texts(unavailable.into_iter().chain([CompressError::BufferTooSmall { needed: 9 }]));
+    assert_texts(
+        unavailable.into_iter().chain([CompressError::BufferTooSmall { needed: 9 }, CompressError::OutOfMemory]),
+    );
     use DecompressErrorKind as Z;
     assert_texts([
         Z::Unavailable(Codec::Zstd),
@@ -127,6 +129,7 @@ fn errors_have_texts() {
         Z::ChecksumMismatch,
         Z::SizeMismatch,
         Z::Interrupted,
+        Z::OutOfMemory,
     ]);
     assert_eq!(Z::Unavailable(Codec::Unknown(5)).to_string(), "unknown codec 5 cannot be decompressed");
 

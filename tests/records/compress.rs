@@ -186,7 +186,7 @@ fn ratio() {
         let mut gzip = flate2::read::GzEncoder::new(payload, flate2::Compression::default());
         std::io::copy(&mut gzip, &mut std::io::sink()).unwrap() as usize
     };
-    let by_zstd = zstd::bulk::compress(payload, 1).unwrap().len();
+    let by_zstd = zstd::bulk::compress(payload, 3).unwrap().len();
     let theirs =
         [(Codec::Snappy, by_snap.sum()), (Codec::Lz4, by_lz4.sum()), (Codec::Gzip, by_zlib), (Codec::Zstd, by_zstd)];
     for (codec, theirs) in theirs {
@@ -194,8 +194,8 @@ fn ratio() {
         let ratio = |len: usize| payload.len() as f64 / len as f64;
         println!("{codec}: {:.2}, its own library {:.2}", ratio(ours), ratio(theirs));
         let most = match codec {
-            // Our library for zstd finds fewer matches than libzstd.
-            Codec::Zstd => 160,
+            // ruzstd finds fewer matches than libzstd.
+            Codec::Zstd if cfg!(any(kafka_view_portable, not(feature = "zstd-native"))) => 160,
             // Small targets search with a small table.
             Codec::Snappy | Codec::Lz4 if cfg!(kafka_view_small) => 120,
             _ => 103,

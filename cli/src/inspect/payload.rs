@@ -93,7 +93,7 @@ fn decompress_into(batch: &RecordBatch<'_>, output: &mut [u8]) -> (usize, Option
 mod tests {
     use super::*;
 
-    /// A zstd frame whose last block is invalid: 32 MiB are decompressed and lost.
+    /// A zstd frame whose last block is invalid: 32 MiB are decompressed, and ruzstd does not return them.
     #[test]
     fn lost_output_is_charged() {
         let mut payload = vec![0x28, 0xb5, 0x2f, 0xfd, 0, 0x88];
@@ -105,8 +105,8 @@ mod tests {
         bytes.extend(payload);
         let batch = Batches::new(&bytes).next().unwrap().unwrap();
         let budget = Budget::with_limit(64 << 20, 0);
-        let (output, fault) = decompress(&batch, &budget);
-        assert!(output.is_empty() && fault.is_some());
+        let (_, fault) = decompress(&batch, &budget);
+        assert!(fault.is_some());
         assert!(budget.bytes() <= 32 << 20);
     }
 

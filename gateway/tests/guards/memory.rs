@@ -98,6 +98,34 @@ fn a_short_refusal_does_not_wait_for_the_pool() {
     stalled.receive();
 }
 
+/// libzstd allocates outside the pool, but only for two large requests at a time.
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn compressing_with_zstd_for_many_clients() {
+    const CLIENTS: usize = 24;
+    let (broker, batch) = (Broker::start(), batch(2_000_000));
+    let gateway = Gateway::start(&broker.address, "compress = \"zstd\"");
+    gateway.wait_for("the node has a new address");
+    let before = gateway.peak_memory().unwrap();
+    let produce = || {
+        let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
+        let topics =
+            [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
+        let request = ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() };
+        gateway.client().call(&request, 9, |_| ());
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..CLIENTS {
+            scope.spawn(produce);
+        }
+    });
+    let compressed = broker.requests_to(ApiKey::PRODUCE).iter().filter(|request| request.len() < 1000).count();
+    assert_eq!(compressed, CLIENTS);
+    // The default of `limits.memory`.
+    let growth = gateway.peak_memory().unwrap() - before;
+    assert!(growth < 24 << 10, "{growth} KB");
+}
+
 #[test]
 fn a_full_pool_still_compresses_what_shrinks_well() {
     let (broker, batch) = (Broker::start(), batch(65_000));

@@ -1,0 +1,106 @@
+//! The back end in C: libzstd. It allocates with `malloc`, not with Rust's global allocator.
+
+use super::block_decoder::BlockDecoder;
+use super::format::{LAST_BLOCK, MAX_BLOCK, header};
+use crate::compression::compress_error::CompressError;
+use crate::compression::decompress_error::DecompressErrorKind as Kind;
+use crate::compression::output::size;
+use crate::compression::sink::Sink;
+use alloc::boxed::Box;
+use zstd_safe::zstd_sys::{ZSTD_EndDirective, ZSTD_ErrorCode};
+use zstd_safe::{CCtx, CParameter, DCtx, ErrorCode, InBuffer, OutBuffer, ResetDirective};
+
+/// The default of libzstd and of Kafka's Java producer.
+const LEVEL: i32 = 3;
+/// A window of 512 KiB, a quarter of the level's default. It keeps the compressor's heap near 2 MB for any input.
+const WINDOW_LOG: u32 = 19;
+
+pub(crate) struct Decoder {
+    context: DCtx<'static>,
+    /// The next byte of output. Reading ahead is the only way to learn whether libzstd has more.
+    next: Option<u8>,
+}
+
+impl BlockDecoder for Decoder {
+    fn start(previous: Option<Box<Self>>, history: u64) -> Result<Box<Self>, Kind> {
+        // Without reuse, each tiny frame of a payload could map and unmap a large window.
+        let mut decoder = match previous {
+            Some(decoder) => decoder,
+            None => Box::new(Decoder { context: DCtx::try_create().ok_or(Kind::OutOfMemory)?, next: None }),
+        };
+        decoder.context.reset(ResetDirective::SessionOnly).map_err(error_kind)?;
+        decoder.feed(&header(0, history))?;
+        Ok(decoder)
+    }
+
+    fn decode(&mut self, block: &[u8]) -> Result<(), Kind> {
+        let (&[flags, b, c], body) = block.split_first_chunk().ok_or(Kind::InvalidData)?;
+        // In a last block, libzstd would leave one byte of input unread until all output has been taken.
+        self.feed(&[flags & !LAST_BLOCK, b, c])?;
+        self.feed(body)
+    }
+
+    fn ready(&self) -> usize {
+        if self.next.is_some() { size(MAX_BLOCK) } else { 0 }
+    }
+
+    fn read(&mut self, room: &mut [u8]) -> Result<usize, Kind> {
+        let (Some(next), Some((first, rest))) = (self.next, room.split_first_mut()) else { return Ok(0) };
+        *first = next;
+        let len = 1 + self.stream(&[], rest)?;
+        self.feed(&[])?;
+        Ok(len)
+    }
+}
+
+impl Decoder {
+    /// Passes on input, which reaches at most to the end of a block, and reads one byte ahead.
+    fn feed(&mut self, input: &[u8]) -> Result<(), Kind> {
+        let mut next = [0];
+        self.next = (self.stream(input, &mut next)? > 0).then_some(next[0]);
+        Ok(())
+    }
+
+    fn stream(&mut self, input: &[u8], output: &mut [u8]) -> Result<usize, Kind> {
+        let mut output = OutBuffer::around(output);
+        self.context.decompress_stream(&mut output, &mut InBuffer::around(input)).map_err(error_kind)?;
+        Ok(output.pos())
+    }
+}
+
+/// libzstd returns its error codes negated.
+fn error_kind(code: ErrorCode) -> Kind {
+    let is_memory = code.wrapping_neg() == ZSTD_ErrorCode::ZSTD_error_memory_allocation as usize;
+    if is_memory { Kind::OutOfMemory } else { Kind::InvalidData }
+}
+
+/// Writes one frame, with its content size and checksum.
+#[inline(never)]
+pub(crate) fn compress(input: &[u8], out: &mut Sink<'_>) -> Result<(), CompressError> {
+    // The parameters are valid and the output accepts everything, so only an allocation can fail.
+    let mut context = CCtx::try_create().ok_or(CompressError::OutOfMemory)?;
+    compress_with(&mut context, input, out).map_err(|_| CompressError::OutOfMemory)
+}
+
+pub(super) fn compress_with(context: &mut CCtx<'_>, input: &[u8], out: &mut Sink<'_>) -> Result<(), ErrorCode> {
+    context.set_parameter(CParameter::CompressionLevel(LEVEL))?;
+    context.set_parameter(CParameter::WindowLog(WINDOW_LOG))?;
+    context.set_parameter(CParameter::ChecksumFlag(true))?;
+    // With a buffer of its own, the frame does not depend on the space in `out`, and its length is known even if it does not fit.
+    let (mut input, mut buffer) = (InBuffer::around(input), [0; 4096]);
+    loop {
+        let mut piece = OutBuffer::around(&mut buffer[..]);
+        let left = context.compress_stream2(&mut piece, &mut input, ZSTD_EndDirective::ZSTD_e_end)?;
+        out.write(piece.as_slice());
+        if left == 0 {
+            return Ok(());
+        }
+    }
+}
+
+#[cfg(test)]
+impl Decoder {
+    pub(super) fn heap(&self) -> usize {
+        self.context.sizeof()
+    }
+}
