@@ -8,6 +8,8 @@
 //! 2. Batches are pipelined only while the broker must know the producer, so that it refuses one that overtakes another.
 //! 3. After a failure, the oldest unsettled batch, the head, is sent alone. Only the head is given up or split.
 //! 4. Sequence numbers are never reused. After a gap, the batches in doubt are settled, and then a new epoch starts.
+//! 5. The first attempt of a repeated batch may still be on its way. Old timestamps would make the broker forget that
+//!    batch, so they are sent with a new producer ID.
 
 use super::batch::Numbers;
 use super::config::ProducerConfig;
@@ -60,6 +62,8 @@ pub(super) struct Sequencer {
     confirmed: i64,
     needs_epoch: bool,
     needs_id: bool,
+    /// Whether a batch in doubt has been repeated with this producer ID.
+    has_repeated: bool,
 }
 
 impl Sequencer {
@@ -72,6 +76,7 @@ impl Sequencer {
         confirmed: i64::MIN,
         needs_epoch: true,
         needs_id: false,
+        has_repeated: false,
     };
 
     /// The index of the oldest batch that is not stored.
@@ -112,6 +117,18 @@ impl Sequencer {
         }
     }
 
+    /// Asks for a new producer ID if the resting head would make the broker forget a repeated batch.
+    pub fn protect_repeated(&mut self, pool: &mut Pool<'_>, head: usize, clock: &Clock) {
+        let Some((block, memory)) = pool.get(head).filter(|(block, _)| self.has_repeated && !block.is_in_doubt) else {
+            return;
+        };
+        let mut batch = block.batch;
+        batch.shorten(memory, self.max_len);
+        if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
+            (self.needs_epoch, self.needs_id, self.confirmed) = (true, true, i64::MIN);
+        }
+    }
+
     /// Starts a new epoch if one is needed and the resting head allows it. Takes `identity` if it is used up.
     pub fn renew(&mut self, pool: &mut Pool<'_>, head: usize, identity: &mut Option<(i64, i16)>) {
         if !self.needs_epoch || pool.blocks.get(head).is_none_or(|block| block.is_in_doubt) {
@@ -123,6 +140,7 @@ impl Sequencer {
             Some(epoch) if !self.needs_id => epoch,
             _ => return *identity = None,
         };
+        self.has_repeated &= producer_id == self.next.producer_id;
         (self.next, self.needs_epoch, self.needs_id) = (Numbers { producer_id, epoch, sequence: 0 }, false, false);
         let mut next = head;
         while let Some(block) = pool.blocks.get_mut(next) {
@@ -152,6 +170,7 @@ impl Sequencer {
     /// Closes a batch, and numbers it unless it has numbers.
     pub fn number(&mut self, block: &mut Block, memory: &[u8], clock: &Clock) -> Numbers {
         block.state = State::Waiting;
+        self.has_repeated |= block.is_in_doubt;
         if block.sequence.is_none() {
             block.batch.shorten(memory, self.max_len);
             (block.stamp, block.sequence) = (clock.stamp(block), Some(self.next.sequence));

@@ -87,6 +87,7 @@ impl Producer<'_> {
             partition.give_up(&mut self.pool, head, partition.error.unwrap_or(cause));
             self.cluster.wake_at(0);
         } else {
+            partition.protect_repeated(&mut self.pool, head, clock);
             partition.renew(&mut self.pool, head, &mut self.identity.current);
         }
         Some(())

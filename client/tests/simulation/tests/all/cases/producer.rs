@@ -219,6 +219,22 @@ fn a_batch_in_doubt_is_unknown_if_the_broker_may_have_forgotten_the_producer() {
 }
 
 #[test]
+fn old_timestamps_get_a_new_producer_id_after_a_repeated_batch() {
+    established(&[Fault::LoseResponse], |app| {
+        send_batches(app, 1);
+        for _ in 0..2 {
+            let mut record = app.record(0, 4);
+            record.entry.timestamp = 1000;
+            app.try_send(&record).unwrap();
+            app.settle();
+        }
+        assert_eq!(outcomes(app), "SSSS");
+        let ids = Vec::from_iter(app.world.cluster.partitions[0].log.batches.iter().map(|it| it.view().producer_id()));
+        assert!(ids[0] == ids[1] && ids[1] != ids[2] && ids[2] == ids[3], "{ids:?}");
+    });
+}
+
+#[test]
 fn log_append_time_makes_retries_safe_without_a_clock() {
     let (mut world, mut config) = (world(1), CONFIG);
     (world.has_clock, world.cluster.partitions[0].topic.log_append_time, config.log_append_time) = (false, true, true);
