@@ -42,7 +42,7 @@ const saslToken = (size) => {
   const json = JSON.stringify({ authBytes: Buffer.alloc(size, 'kafka').toString('base64') });
   return kafkaView(['encode', 'SaslAuthenticateRequest', '--version', '2'], json);
 };
-const explainToken = ['explain', '--request', 'SaslAuthenticate', '--version', '2', '--body', '-'];
+const explainToken = ['explain', '--request', 'SaslAuthenticate', '--version', '2', '--body', '--show-secrets', '-'];
 
 before(async () => {
   browser = await Browser.start();
@@ -240,7 +240,7 @@ test('a field as JSON is what `kafka-view json` prints', async () => {
       const shown = new Message(JSON.parse(json));
       return shown.json(shown.rows[1]);
     }, data);
-    const expected = kafkaView(['json', message, '--version', version, '--hex'], hex).toString();
+    const expected = kafkaView(['json', message, '--version', version, '--hex', '--redact'], hex).toString();
     assert.deepEqual(JSON.parse(copied), JSON.parse(expected), `${message} ${version}`);
     compared++;
   }
