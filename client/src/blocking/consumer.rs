@@ -23,7 +23,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 
     /// Waits for the next record. See [`adapters::Consumer::recv`].
-    #[inline]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if !self.is_ready() {
             block_on(self.0.wait(NEVER));
@@ -32,7 +32,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 
     /// Waits for the next record for a time. See [`adapters::Consumer::recv_timeout`].
-    #[inline]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout_ms: u64) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if !self.is_ready() {
             block_on(self.0.wait(timeout_ms));

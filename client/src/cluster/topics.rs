@@ -63,6 +63,7 @@ impl<'m> Topics<'m> {
         self.topics.len()
     }
 
+    #[inline]
     pub fn get(&self, slot: usize) -> Option<&Topic> {
         self.topics.get(slot)
     }
@@ -100,6 +101,7 @@ impl<'m> Topics<'m> {
         Ok(slot)
     }
 
+    #[inline]
     pub fn partitions(&self) -> &[Partition] {
         &self.partitions
     }

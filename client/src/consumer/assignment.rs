@@ -125,6 +125,7 @@ impl Consumer<'_> {
         self.query.take_if(|result| !is_pending || result.is_err())
     }
 
+    #[inline(never)]
     pub(super) fn assign_new_partitions(&mut self) -> Option<()> {
         for topic in 0..self.fetcher.cluster.topics.len() {
             let count = self.fetcher.cluster.topics.get(topic)?.partition_count;

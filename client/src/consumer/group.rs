@@ -53,6 +53,7 @@ impl Consumer<'_> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn ask_group(&mut self) -> Option<()> {
         let group = self.config.group.filter(|_| self.group_request.is_none())?;
         let api = if self.is_committing() { ApiKey::OFFSET_COMMIT } else { ApiKey::OFFSET_FETCH };
@@ -122,6 +123,7 @@ impl Consumer<'_> {
         self.fetcher.cluster.ticket(socket, sent)
     }
 
+    #[inline(never)]
     pub(super) fn read_group(&mut self) -> Option<()> {
         let (ticket, api) = self.group_request?;
         let (answers, mut has_failed) = (self.read_answers(ticket, api)?, false);

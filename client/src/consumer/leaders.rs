@@ -54,6 +54,7 @@ impl Consumer<'_> {
     }
 
     /// If a partition is ready for `api`, sends it for all such partitions of its leader.
+    #[inline(never)]
     fn ask_leader(&mut self, slot: usize, api: ApiKey) -> Option<()> {
         self.next_request(slot).filter(|next| *next == api)?;
         let cursor = self.fetcher.cursors.get(slot)?;
@@ -135,6 +136,7 @@ impl Consumer<'_> {
         self.fetcher.await_answers(socket, selection, sent)
     }
 
+    #[inline(never)]
     fn read_leader(&mut self, socket: usize) -> Option<()> {
         let (ticket, api) = (*self.requests.get(socket)?)?;
         if api == ApiKey::FETCH {

@@ -31,6 +31,7 @@ pub struct Memory<
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
+    #[inline]
     pub fn new(bytes: B) -> Self {
         Memory {
             tables: Tables::new(),
@@ -66,6 +67,7 @@ impl<'m> Consumer<'m> {
     /// # Errors
     ///
     /// A setting is invalid, or the memory is too small.
+    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
         config: &'m ConsumerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,

@@ -36,7 +36,7 @@ impl Consumer<'_> {
     ///
     /// A partition's error follows its earlier records, and the other partitions go on. Unless [`Reset`] applies, the position
     /// stays, and the consumer tries again after a backoff.
-    #[inline]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn poll(&mut self) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.is_ready() { self.take().map(Some) } else { Ok(None) }
     }

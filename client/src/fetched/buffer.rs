@@ -27,7 +27,8 @@ pub(crate) struct RecordBuffer<'m> {
     memory: &'m mut [u8],
     /// The entry that is being read.
     slot: usize,
-    header: [u8; HEADER_LEN],
+    last_offset: i64,
+    leader_epoch: i32,
     /// The positions of its next record and of its end.
     next: usize,
     entry_end: usize,
@@ -35,6 +36,7 @@ pub(crate) struct RecordBuffer<'m> {
     end: usize,
     /// Whether the entry had an invalid record, so that the later ones of its partition must not be read.
     is_poisoned: bool,
+    header: [u8; HEADER_LEN],
 }
 
 /// An entry whose batch is still arriving. It keeps as many records as fit, from the first wanted one on.
@@ -62,7 +64,17 @@ impl<'m> RecordBuffer<'m> {
     pub(crate) const MIN_LEN: usize = OVERHEAD + MAX_NUMBERS_LEN;
 
     pub(crate) fn new(memory: &'m mut [u8]) -> Self {
-        RecordBuffer { memory, slot: 0, header: [0; HEADER_LEN], next: 0, entry_end: 0, end: 0, is_poisoned: false }
+        RecordBuffer {
+            memory,
+            slot: 0,
+            last_offset: 0,
+            leader_epoch: 0,
+            header: [0; HEADER_LEN],
+            next: 0,
+            entry_end: 0,
+            end: 0,
+            is_poisoned: false,
+        }
     }
 
     pub(crate) fn capacity(&self) -> usize {
@@ -75,6 +87,7 @@ impl<'m> RecordBuffer<'m> {
         if self.next < self.entry_end { Some(self.slot) } else { self.next_entry() }
     }
 
+    #[inline(never)]
     fn next_entry(&mut self) -> Option<usize> {
         if core::mem::take(&mut self.is_poisoned) {
             self.discard(self.slot);
@@ -86,6 +99,8 @@ impl<'m> RecordBuffer<'m> {
             self.next = self.entry_end + OVERHEAD;
             self.entry_end = self.next + u32::from_ne_bytes(len) as usize;
             if [a, b, c, d] != DISCARDED {
+                let (header, _) = BatchHeader::decode_prefix(&self.header).ok()?;
+                (self.last_offset, self.leader_epoch) = (header.last_offset(), header.partition_leader_epoch());
                 return Some(self.slot);
             }
             self.next = self.entry_end;
@@ -95,8 +110,8 @@ impl<'m> RecordBuffer<'m> {
     /// The offset of the record that [`front`](Self::front) found, unless it is invalid.
     pub(crate) fn peek_offset(&self) -> Option<i64> {
         let (_, delta) = size_and_delta(self.memory.get(self.next..self.entry_end)?)?;
-        let (header, _) = BatchHeader::decode_prefix(&self.header).ok()?;
-        (0..=header.last_offset_delta().into()).contains(&delta).then(|| header.base_offset() + delta)
+        let offset = i64::from_be_bytes(*self.header.first_chunk()?).checked_add(delta)?;
+        (delta >= 0 && offset <= self.last_offset).then_some(offset)
     }
 
     /// Takes the record that [`front`](Self::front) found, with the leader epoch of its batch. Its offset must be at least
@@ -108,13 +123,13 @@ impl<'m> RecordBuffer<'m> {
         let records = self.memory.get(self.next..self.entry_end).unwrap_or_default();
         (self.next, self.is_poisoned) = (self.entry_end, true);
         let (header, _) = BatchHeader::decode_prefix(&self.header).map_err(|error| (error.into(), lowest))?;
-        let last_offset = header.last_offset();
+        let last_offset = self.last_offset;
         let (record, rest) = header.decode_record(records).map_err(|error| (error.into(), last_offset))?;
         if record.offset_delta < 0 || record.offset < lowest || record.offset > last_offset {
             return Err((Unreadable::Inconsistent, last_offset));
         }
         (self.next, self.is_poisoned) = (self.entry_end - rest.len(), false);
-        Ok((record, header.partition_leader_epoch()))
+        Ok((record, self.leader_epoch))
     }
 
     /// Drops the record that [`front`](Self::front) found, without decoding it.
@@ -126,6 +141,7 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Drops the verified records of a partition.
+    #[inline(never)]
     pub(crate) fn discard(&mut self, slot: usize) {
         if self.slot == slot {
             self.next = self.entry_end;
@@ -159,6 +175,7 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Adds the next bytes of the records. They are only looked at when memory runs out.
+    #[inline(never)]
     pub(super) fn extend(&mut self, draft: &mut Draft, mut bytes: &[u8]) {
         let capacity = self.capacity();
         let memory = self.memory.get_mut(self.end + OVERHEAD..).unwrap_or_default();

@@ -141,6 +141,7 @@ impl<'m> Fetcher<'m> {
     }
 
     /// Starts a round.
+    #[inline(never)]
     pub fn begin(&mut self, now: Time) {
         self.cluster.begin(now);
         self.check_topics();

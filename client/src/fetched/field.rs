@@ -91,6 +91,7 @@ impl<'m> FieldReader<'m> {
     }
 
     /// Reads a header. Returns whether to go on with the field.
+    #[inline(never)]
     fn begin_batch(&mut self, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
         let bytes = window.unread().get(..HEADER_LEN.min(self.left)).ok_or(Halt::Input)?;
         let header = match BatchHeader::decode_prefix(bytes) {
@@ -146,6 +147,7 @@ impl<'m> FieldReader<'m> {
     }
 
     /// Reads the payload and verifies it. Returns whether to go on with the field.
+    #[inline(never)]
     fn continue_batch(&mut self, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
         let Some(batch) = &mut self.batch else { return Ok(true) };
         while let Ok(Some(draft @ Draft { overflow: None, .. })) = &mut batch.draft {

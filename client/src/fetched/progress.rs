@@ -18,6 +18,7 @@ impl Progress {
     }
 
     /// Notes that a batch is unreadable from the current offset on. A record that is too large affects no other.
+    #[inline(never)]
     pub(crate) fn fail(&mut self, cause: Unreadable, last_offset: i64) {
         let is_single = matches!(cause, Unreadable::TooLarge { .. });
         self.failure = Some((cause, if is_single { self.offset } else { last_offset.max(self.offset) }));

@@ -4,7 +4,7 @@ use crate::cluster::{Partition, Topics};
 use crate::config::IS_HOST;
 
 /// The most partitions in one request.
-pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 128 } else { 8 };
+pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 128 } else { 4 };
 
 /// An upper bound for the bytes of a topic, without its name and partitions.
 const TOPIC_LEN: usize = 20;

@@ -7,6 +7,7 @@ use kafka_view::{ApiKey, Str};
 
 /// The result of acknowledging a range of offsets, which may include some without a record.
 ///
+/// The consumer adds its own: gaps for offsets without a record, and releases for records that have left their broker.
 /// Records whose locks expired before they were handed over appear as a failed release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
@@ -29,12 +30,14 @@ pub struct Acknowledged<'a> {
 impl ShareConsumer<'_> {
     /// Queues an acknowledgement. It is sent with the next fetch, or after at most 200 ms if none is in flight.
     ///
-    /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock.
+    /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
+    /// replaces one for the same offset that is still queued, and only the later one gets a result.
     ///
     /// # Errors
     ///
     /// `kind` is none of these four, or the broker cannot renew. If you hold several receipts or have left a result, it
     /// can also be [`Error::Full`]: advance the consumer, take the results, and repeat the call.
+    #[inline(never)]
     pub fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
         if !(AcknowledgeType::ACCEPT.0..=AcknowledgeType::RENEW.0).contains(&kind.0) {
             return Err(Invalid::AcknowledgeType.into());
@@ -60,6 +63,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Takes the next result. A session waits until all of its results have been taken.
+    #[inline(never)]
     pub fn acknowledged(&mut self) -> Option<Acknowledged<'_>> {
         let topics = &self.fetcher.cluster.topics;
         if let Some((Receipt { topic, partition, first_offset, last_offset, .. }, kind, error)) = self.unsent.take() {

@@ -3,6 +3,8 @@
 use crate::config::{Config, IS_HOST};
 use crate::fetched::DEFAULT_WINDOW_LEN;
 
+pub(super) const MAX_TOPICS: usize = if IS_HOST { 128 } else { 8 };
+
 /// The settings of a [`ShareConsumer`](super::ShareConsumer). Start with [`new`](Self::new), and assign to the fields.
 ///
 /// The first offset, the isolation level and the lock duration are settings of the group, on the broker.

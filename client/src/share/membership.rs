@@ -1,10 +1,10 @@
 //! Joins the group, sends heartbeats, follows the assignment, and leaves.
 
+use super::config::MAX_TOPICS;
 use super::state::{Member, ShareConsumer, SharePartition};
 use crate::cluster::{Backoff, Cluster, Coordinator, Partition, Ticket, Topics};
 use crate::connection::Status;
 use crate::error::{Error, Resource};
-use crate::fetched::Selection;
 use kafka_view::messages::share_group_heartbeat::{AssignmentView, ShareGroupHeartbeatRequest};
 use kafka_view::{ApiKey, ErrorCode, Str};
 
@@ -50,7 +50,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Starts to send the remaining acknowledgements, close the sessions and leave the group. The brokers release all other
-    /// records of this member.
+    /// records of this member. An outage is retried without limit, so set a deadline of your own.
     pub fn close(&mut self) {
         self.is_closing = true;
     }
@@ -83,7 +83,7 @@ impl ShareConsumer<'_> {
         }
         let socket = cluster.control_socket(node)?;
         let version = cluster.version(socket, API, 1..=1)?;
-        let mut topics = Selection::room::<Str<'_>>();
+        let mut topics = [Str::default(); MAX_TOPICS];
         topics.iter_mut().zip(self.config.topics).for_each(|(entry, name)| *entry = (*name).into());
         let request = ShareGroupHeartbeatRequest {
             group_id: self.config.group.into(),
@@ -99,6 +99,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Returns `None` until the request has ended.
+    #[inline(never)]
     fn read_heartbeat(&mut self, ticket: Ticket) -> Option<()> {
         let (member, cluster) = (&mut self.member, &mut self.fetcher.cluster);
         let is_lost = cluster.status(ticket) == Status::Lost;

@@ -1,10 +1,10 @@
 //! The memory of a share consumer.
 
-use super::config::ShareConfig;
+use super::config::{MAX_TOPICS, ShareConfig};
 use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
 use crate::cluster::Tables;
 use crate::error::{Error, Invalid};
-use crate::fetched::{Cursor, Fetcher, MAX_PARTITIONS};
+use crate::fetched::{Cursor, Fetcher};
 use kafka_view::Uuid;
 use zerocopy::FromBytes;
 
@@ -33,11 +33,12 @@ pub struct Memory<
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
+    #[inline]
     pub fn new(bytes: B) -> Self {
         Memory {
             tables: Tables::new(),
             cursors: [Cursor::NEW; P],
-            partitions: [const { SharePartition::new() }; P],
+            partitions: core::array::from_fn(|_| SharePartition::new()),
             sessions: [Session::default(); S],
             bytes,
             #[cfg(feature = "std")]
@@ -67,6 +68,7 @@ impl<'m> ShareConsumer<'m> {
     /// # Errors
     ///
     /// A setting is invalid, or the memory is too small.
+    #[inline(never)]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
         config: &'m ShareConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
@@ -75,7 +77,7 @@ impl<'m> ShareConsumer<'m> {
         if config.group.is_empty() {
             return Err(Invalid::Group.into());
         }
-        if !(1..=MAX_PARTITIONS).contains(&config.topics.len()) {
+        if !(1..=MAX_TOPICS).contains(&config.topics.len()) {
             return Err(Invalid::Subscription.into());
         }
         if config.max_records == 0 {

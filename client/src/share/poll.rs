@@ -58,6 +58,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Whether [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
+    #[inline(never)]
     pub fn is_ready(&mut self) -> bool {
         self.wants_records = !(self.prepare() || self.fetcher.has_error());
         !self.wants_records
@@ -69,6 +70,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Takes what [`is_ready`](Self::is_ready) found.
+    #[inline(never)]
     pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         let slot = self.fetcher.field.buffer.front().filter(|_| self.fetcher.error.is_none()).unwrap_or(usize::MAX);
         let range = self.next_range(slot).copied();

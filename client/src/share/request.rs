@@ -16,6 +16,7 @@ const PARTITION_LEN: usize = 46;
 const RANGE_LEN: usize = 19;
 
 impl ShareConsumer<'_> {
+    #[inline(never)]
     pub(super) fn send_request(&mut self, socket: usize) -> Option<()> {
         let (node, _) = self.sessions.get(socket).filter(|session| session.request.is_none())?.peer?;
         let mut purpose = self.next_purpose(socket)?;

@@ -14,6 +14,7 @@ const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 
 impl ShareConsumer<'_> {
     /// Reads what has arrived for a session. It never waits for the application, because heartbeats may follow.
+    #[inline(never)]
     pub(super) fn read_response(&mut self, socket: usize) -> Option<()> {
         let session = self.sessions.get_mut(socket)?;
         let (ticket, purpose) = session.request?;
@@ -105,6 +106,7 @@ impl ShareConsumer<'_> {
         Some(())
     }
 
+    #[inline(never)]
     fn start_partition(
         &mut self,
         socket: usize,
@@ -131,6 +133,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Returns `None` if the range is invalid, or was not asked for.
+    #[inline(never)]
     fn add_range(&mut self, first: i64, last: i64, delivery_count: i16) -> Option<()> {
         let previous_last = core::mem::replace(&mut self.response.last_offset, last);
         let partition = self.partitions.get_mut(self.fetcher.slot?)?;

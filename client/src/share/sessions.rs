@@ -7,6 +7,7 @@ use crate::machine::{Machine, Socket};
 use crate::time::Time;
 
 impl<'m> Machine<'m> for ShareConsumer<'m> {
+    #[inline(never)]
     fn advance(&mut self, now: Time) -> u64 {
         self.fetcher.begin(now);
         for socket in 0..self.sessions.len() {
@@ -63,6 +64,7 @@ impl ShareConsumer<'_> {
         Some(())
     }
 
+    #[inline(never)]
     fn detach(&mut self, slot: usize) -> Option<()> {
         let partition = self.partitions.get_mut(slot)?;
         (partition.socket, partition.is_in_session, partition.unread, partition.held) = (None, false, 0..0, 0);
@@ -83,6 +85,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Moves a partition out of a session that is done with it, and into that of its leader.
+    #[inline(never)]
     fn place(&mut self, slot: usize) -> Option<()> {
         let is_at_leader = self.is_at_leader(slot);
         let (partition, cluster) = (self.partitions.get_mut(slot)?, &mut self.fetcher.cluster);

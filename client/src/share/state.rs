@@ -2,6 +2,7 @@
 
 use super::config::ShareConfig;
 use crate::cluster::{Backoff, Coordinator, Ticket};
+use crate::config::IS_HOST;
 use crate::error::Error;
 use crate::fetched::{Fetcher, TopicName};
 use core::fmt;
@@ -14,7 +15,7 @@ use zerocopy::native_endian::{I16, I64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
 /// The ranges of acknowledgements per partition and request. More of them take more requests.
-pub(super) const ACK_RANGES: usize = 16;
+pub(super) const ACK_RANGES: usize = if IS_HOST { 16 } else { 8 };
 
 /// The result of an acknowledgement whose session has ended. The broker delivers the record again.
 pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::SHARE_SESSION_NOT_FOUND);
