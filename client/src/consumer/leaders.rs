@@ -17,7 +17,7 @@ const SHARED_WAIT_MS: u32 = 50;
 
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.fetcher.begin(now);
+        self.fetcher.begin(now, true);
         self.assign_new_partitions();
         self.read_group();
         self.ask_group();

@@ -140,24 +140,26 @@ impl<'m> Fetcher<'m> {
         })
     }
 
-    /// Starts a round.
+    /// Starts a round. Unless `has_chosen_partitions`, a slot may hold a revoked partition, which need not exist.
     #[inline(never)]
-    pub fn begin(&mut self, now: Time) {
+    pub fn begin(&mut self, now: Time, has_chosen_partitions: bool) {
         self.cluster.begin(now);
-        self.check_topics();
+        self.check_topics(has_chosen_partitions);
         for cursor in self.cursors.iter().take(self.cluster.topics.partitions().len()) {
             self.cluster.is_due(cursor.backoff.until);
         }
     }
 
     /// Looks for what the cluster lacks, and reports it unless it appears soon: it may just have been created.
-    fn check_topics(&mut self) {
+    fn check_topics(&mut self, has_chosen_partitions: bool) {
         const UNKNOWN: ErrorCode = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         let (cluster, mut missing) = (&mut self.cluster, None);
         for slot in 0..cluster.topics.len() {
             let Some(topic) = cluster.topics.get_mut(slot) else { break };
             let (count, error) = (topic.partition_count, topic.error);
-            let is_beyond = |found: &&Partition| found.topic == slot && (1..=found.index as usize).contains(&count);
+            let is_beyond = |found: &&Partition| {
+                has_chosen_partitions && found.topic == slot && (1..=found.index as usize).contains(&count)
+            };
             if error == Some(Error::Broker(ApiKey::METADATA, UNKNOWN)) {
                 missing = Some((slot, -1));
             } else {

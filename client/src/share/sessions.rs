@@ -9,7 +9,7 @@ use crate::time::Time;
 impl<'m> Machine<'m> for ShareConsumer<'m> {
     #[inline(never)]
     fn advance(&mut self, now: Time) -> u64 {
-        self.fetcher.begin(now);
+        self.fetcher.begin(now, false);
         for socket in 0..self.sessions.len() {
             self.read_response(socket);
             self.check_session(socket);

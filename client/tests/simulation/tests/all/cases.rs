@@ -2,6 +2,7 @@
 
 mod connection;
 mod consumer;
+mod limits;
 mod producer;
 mod share;
 
