@@ -18,7 +18,7 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
 pub(crate) const DEFAULT_WINDOW_LEN: usize = if IS_HOST { 256 << 10 } else { 512 };
 
 /// An upper bound for the bytes of a request without its client ID, group and topics.
-const REQUEST_LEN: usize = 72;
+pub(crate) const REQUEST_LEN: usize = 72;
 
 #[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub(crate) struct Fetcher<'m> {

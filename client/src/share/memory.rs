@@ -1,9 +1,10 @@
 //! The memory of a share consumer.
 
 use super::config::{MAX_TOPICS, ShareConfig};
+use super::request::MIN_REQUEST_LEN;
 use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
 use crate::cluster::Tables;
-use crate::error::{Error, Invalid};
+use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{Cursor, Fetcher};
 use kafka_view::Uuid;
 use zerocopy::FromBytes;
@@ -83,6 +84,8 @@ impl<'m> ShareConsumer<'m> {
         if config.max_records == 0 {
             return Err(Invalid::MaxRecords.into());
         }
+        let needed = MIN_REQUEST_LEN + config.client.client_id.len() + config.group.len();
+        Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
         #[cfg(feature = "std")]
         let codecs = memory.codecs.lend();
         #[cfg(not(feature = "std"))]

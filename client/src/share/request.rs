@@ -1,8 +1,8 @@
 //! Chooses and sends the next request of a session. ShareFetch also acknowledges and closes, which saves ShareAcknowledge's code.
 
-use super::state::{Purpose, ShareConsumer};
+use super::state::{ACK_RANGES, Purpose, ShareConsumer};
 use crate::cluster::{Lane, Ticket};
-use crate::fetched::{FETCH_PARTITION_LEN, Limits, Selection, signed};
+use crate::fetched::{FETCH_PARTITION_LEN, Limits, REQUEST_LEN, Selection, signed};
 use kafka_view::ApiKey;
 use kafka_view::messages::share_fetch::{
     FINAL_EPOCH, FetchPartition, FetchTopic, ForgottenTopic, ShareAcquireMode, ShareFetchRequest,
@@ -14,6 +14,9 @@ const LINGER_MS: u64 = 200;
 /// Upper bounds for the bytes of a partition that is also forgotten, and of a range of acknowledgements.
 const PARTITION_LEN: usize = 46;
 const RANGE_LEN: usize = 19;
+
+/// The request for a full queue of one partition, which cannot be split, without client ID and group.
+pub(super) const MIN_REQUEST_LEN: usize = REQUEST_LEN + PARTITION_LEN + ACK_RANGES * RANGE_LEN;
 
 impl ShareConsumer<'_> {
     #[inline(never)]

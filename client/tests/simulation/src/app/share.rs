@@ -19,6 +19,7 @@ pub struct ShareApp<'a, 'm> {
     pub holds: bool,
     /// How to acknowledge the next records. After these, it accepts.
     pub verdicts: VecDeque<AcknowledgeType>,
+    pub unreadable_verdict: AcknowledgeType,
     /// Partitions, offsets and delivery counts.
     pub received: Vec<(usize, i64, i16)>,
     pub acks: Vec<Ack>,
@@ -73,6 +74,7 @@ impl ShareApp<'_, '_> {
             consumer,
             writer: Writer::new(codec),
             holds: false,
+            unreadable_verdict: AcknowledgeType::RELEASE,
             verdicts,
             received,
             acks,
@@ -176,11 +178,11 @@ impl ShareApp<'_, '_> {
     }
 
     /// If the consumer is full, the lock is left to expire.
-    fn release_unreadable(&mut self, receipt: Receipt, error: ConsumeError) {
+    fn acknowledge_unreadable(&mut self, receipt: Receipt, error: ConsumeError) {
         let ConsumeError::Unreadable { topic, partition, first_offset, last_offset, .. } = error else {
             panic!("{error:?} comes with a receipt")
         };
-        let kind = AcknowledgeType::RELEASE;
+        let kind = self.unreadable_verdict;
         if self.consumer.acknowledge(receipt, kind).is_ok() && self.world.is_honest() {
             let partition = self.world.cluster.find(self.consumer.topic(&topic), partition).unwrap();
             let log = &self.world.cluster.partitions[partition].log;
@@ -209,7 +211,7 @@ impl ShareApp<'_, '_> {
                 event!("error", "{error:?}");
                 self.errors.push(error);
                 if let Some(receipt) = self.consumer.unreadable() {
-                    self.release_unreadable(receipt, error);
+                    self.acknowledge_unreadable(receipt, error);
                 }
             }
         }

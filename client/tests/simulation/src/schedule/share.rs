@@ -19,6 +19,7 @@ pub fn run(world: &mut World) {
     let topics: Vec<_> = TOPICS.into_iter().filter(|topic| world.cluster.find(*topic, 0).is_ok()).collect();
     let mut config = ShareConfig::new(BOOTSTRAP, "group", &topics);
     config.client = setting::config(world);
+    config.client.request_buffer_len = config.client.request_buffer_len.max(448);
     let rng = &mut world.rng;
     config.max_records = rng.choose(&[2, 10, 500]);
     config.max_wait_ms = rng.choose(&[500, 1500]);

@@ -7,13 +7,20 @@ use client_simulation::{App, BOOTSTRAP};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::consumer::{ConsumeError, ConsumerConfig, Reset, Start};
-use kafka_view_client::share::{AcknowledgeType, ShareConfig};
+use kafka_view_client::share::{AcknowledgeType, Memory, ShareConfig, ShareConsumer};
 use kafka_view_client::{Error, Resource};
 use std::collections::BTreeSet;
 
+/// Its request buffer is the smallest that the consumer accepts.
 fn share(partitions: i32, size: Size, codec: Codec, case: impl FnOnce(&mut ShareApp<'_, '_>)) {
     let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
-    config.window_len = 4096;
+    (config.window_len, config.client.request_buffer_len) = (4096, 128);
+    let too_small = config;
+    let mut memory: Memory<'_, _> = Memory::new(vec![0; 1 << 16]);
+    config.client.request_buffer_len = match ShareConsumer::new(&too_small, &mut memory, [0; 32]).err() {
+        Some(Error::TooSmall { resource: Resource::RequestBuffer, needed }) => needed,
+        error => panic!("{error:?}"),
+    };
     ShareApp::with(&mut world(partitions), &config, size, codec, case);
 }
 
@@ -38,7 +45,8 @@ fn scattered_rejects_in_a_large_batch_take_one_delivery() {
 fn an_oversized_record_costs_its_neighbors_no_delivery() {
     share(1, Size { buffer_len: 160, ..ROOMY }, Codec::Lz4, |app| {
         (0..6).for_each(|_| app.writer.write(app.world, 0, 10));
-        app.run_for(LOCK_MS);
+        app.unreadable_verdict = AcknowledgeType::REJECT;
+        app.catch_up();
         let mut offsets = BTreeSet::from_iter(app.errors.iter().map(|error| match *error {
             ConsumeError::Unreadable { first_offset, last_offset, .. } if first_offset == last_offset => first_offset,
             _ => panic!("{error}"),
