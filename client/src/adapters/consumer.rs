@@ -6,6 +6,7 @@ use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, Parti
 use crate::error::{Error, Resource};
 use crate::time::NEVER;
 use core::ops::{Deref, DerefMut};
+use kafka_view::ApiKey;
 
 /// An async consumer of assigned partitions. It works only during its calls.
 ///
@@ -48,7 +49,7 @@ impl<'m, N: Network> Consumer<'m, N> {
         self.machine.take()
     }
 
-    /// Same as [`recv`](Self::recv), but returns `None` after a time.
+    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
     ///
     /// # Errors
     ///
@@ -69,7 +70,12 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// There is no group, the broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.complete(|machine| machine.commit_result().or_else(|| machine.fetcher.cluster.take_error().map(Err))).await
+        self.complete(|machine| {
+            // The error of a topic does not hold up a commit. It comes again with the next metadata.
+            let is_relevant = |error: &Error| !matches!(error, Error::Broker(ApiKey::METADATA, _));
+            machine.commit_result().or_else(|| machine.fetcher.cluster.take_error().filter(is_relevant).map(Err))
+        })
+        .await
     }
 
     /// Looks up the committed offset and the end of each assigned partition. Canceling it loses nothing.

@@ -62,7 +62,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         if self.wait(NEVER).await { self.machine.take() } else { Err(Error::from(Invalid::Closed).into()) }
     }
 
-    /// Same as [`recv`](Self::recv), but returns `None` after a time.
+    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
     ///
     /// # Errors
     ///
@@ -153,7 +153,11 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
             return false;
         }
         let is_served = self.network.now().uptime() < self.machine.fetcher.cluster.now() + SERVICE_INTERVAL_MS;
-        self.machine.is_ready() && is_served || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+        if !is_served && self.machine.is_ready() {
+            // One round is not enough: acknowledgements leave only after the previous results have been taken.
+            self.run(0, |_| false).await;
+        }
+        self.machine.is_ready() || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
     }
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {

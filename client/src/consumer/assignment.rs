@@ -1,10 +1,10 @@
 //! Which partitions are read, and where they stand.
 
 use super::config::Start;
-use super::state::{Assigned, Consumer, WholeTopic};
+use super::state::{Assigned, Consumer};
 use crate::error::{Error, Invalid};
-use crate::fetched::signed;
-use kafka_view::Str;
+use crate::fetched::{Problem, signed};
+use kafka_view::{Str, Uuid};
 
 /// The offsets of an assigned partition, as far as the consumer knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Consumer<'_> {
             partition.is_explicit &= found.topic != topic;
         }
         if let Some(whole) = self.topics.get_mut(topic) {
-            *whole = WholeTopic { start: Some(start), count: 0 };
+            (whole.start, whole.count) = (Some(start), 0);
         }
         self.assign_new_partitions();
         Ok(())
@@ -132,7 +132,8 @@ impl Consumer<'_> {
             let whole = self.topics.get_mut(topic)?;
             let Some(start) = whole.start.filter(|_| whole.count < count) else { continue };
             let later = if start == Start::Committed { start } else { Start::Earliest };
-            for index in core::mem::replace(whole, WholeTopic { start: Some(later), count }).count..count {
+            whole.start = Some(later);
+            for index in core::mem::replace(&mut whole.count, count)..count {
                 let cluster = &mut self.fetcher.cluster;
                 let slot =
                     cluster.topics.add_partition(topic, signed(index)).map_err(|error| cluster.report(error)).ok()?;
@@ -140,6 +141,25 @@ impl Consumer<'_> {
                     self.restart(slot, start);
                 }
             }
+        }
+        Some(())
+    }
+
+    /// Treats the positions in a topic that was created anew as out of range. A Fetch by name would accept them.
+    pub(super) fn check_topic_ids(&mut self) -> Option<()> {
+        let (topics, now) = (&self.fetcher.cluster.topics, self.fetcher.cluster.now());
+        for (slot, found) in topics.partitions().iter().enumerate() {
+            let (old, new) = (self.topics.get(found.topic)?.id, topics.get(found.topic)?.id);
+            let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
+            if old != new && old != Uuid::ZERO && new != Uuid::ZERO && partition.start.is_none() {
+                (partition.is_orphaned, cursor.socket) = (true, None);
+            }
+            if partition.is_orphaned && !partition.is_paused && cursor.is_free(now) {
+                cursor.problem = Some(Problem::OutOfRange);
+            }
+        }
+        for slot in 0..topics.len() {
+            self.topics.get_mut(slot)?.id = topics.get(slot)?.id;
         }
         Some(())
     }

@@ -17,6 +17,8 @@ const PARTITION_LEN: usize = 64;
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
+    /// It leaves out partitions whose [`Start`] has not been looked up yet, and paused ones whose position is committed.
+    ///
     /// # Errors
     ///
     /// The configuration has no group.
@@ -25,7 +27,9 @@ impl Consumer<'_> {
         self.settle_positions();
         (self.commit, self.wants_records) = (Some(Ok(())), false);
         for partition in self.partitions.iter_mut().filter(|partition| partition.start.is_none()) {
-            partition.to_commit = Some(partition.position);
+            if !partition.is_paused || partition.position.0 != partition.committed || partition.to_commit.is_some() {
+                partition.to_commit = Some(partition.position);
+            }
         }
         Ok(())
     }
@@ -170,7 +174,9 @@ impl Consumer<'_> {
         let partition = self.partitions.get_mut(slot).filter(|_| !code.is_ok())?;
         let (cluster, error) = (&mut self.fetcher.cluster, Error::Broker(api, code));
         cluster.note(error);
-        if error.is_retriable() {
+        // Retrying for a deleted topic would hold up every later request.
+        let is_deleted = api == ApiKey::OFFSET_COMMIT && code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        if error.is_retriable() && !is_deleted {
             self.coordinator.forget(cluster);
         } else if api == ApiKey::OFFSET_COMMIT {
             (partition.to_commit, self.commit) = (None, Some(Err(error)));

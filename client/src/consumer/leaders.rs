@@ -18,6 +18,7 @@ const SHARED_WAIT_MS: u32 = 50;
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.fetcher.begin(now, true);
+        self.check_topic_ids();
         self.assign_new_partitions();
         self.read_group();
         self.ask_group();

@@ -5,7 +5,7 @@ use super::state::{Assigned, Consumer, WholeTopic};
 use crate::cluster::{Backoff, Coordinator, Tables, Ticket};
 use crate::error::{Error, Invalid};
 use crate::fetched::{Aborted, Cursor, Fetcher};
-use kafka_view::ApiKey;
+use kafka_view::{ApiKey, Uuid};
 
 /// The bytes and tables of one [`Consumer`].
 ///
@@ -37,7 +37,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             tables: Tables::new(),
             cursors: [Cursor::NEW; P],
             partitions: [Assigned::NEW; P],
-            topics: [WholeTopic { start: None, count: 0 }; T],
+            topics: [WholeTopic { start: None, count: 0, id: Uuid::ZERO }; T],
             requests: [None; S],
             bytes,
             #[cfg(feature = "std")]
@@ -49,6 +49,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]

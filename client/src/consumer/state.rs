@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::fetched::{Aborted, Fetcher, TopicName};
 use core::fmt;
 use kafka_view::compression::Decompressor;
-use kafka_view::{ApiKey, Str};
+use kafka_view::{ApiKey, Str, Uuid};
 
 /// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`](crate::Machine), and [`poll`](Self::poll) it.
 ///
@@ -50,6 +50,8 @@ pub(super) struct Assigned {
     /// When the partition last came first in a Fetch.
     pub turn: u32,
     pub is_paused: bool,
+    /// Whether the position belongs to an earlier topic of the same name.
+    pub is_orphaned: bool,
     /// Whether it was assigned on its own, which overrides the start of its topic.
     pub is_explicit: bool,
     /// What a query still lacks.
@@ -70,6 +72,7 @@ impl Assigned {
         committed: -1,
         turn: 0,
         is_paused: false,
+        is_orphaned: false,
         is_explicit: false,
         needs_committed: false,
         needs_end: false,
@@ -84,6 +87,8 @@ pub(super) struct WholeTopic {
     pub start: Option<Start>,
     /// The partitions below this index have been assigned.
     pub count: usize,
+    /// The latest ID in the metadata, or zero.
+    pub id: Uuid,
 }
 
 impl<'m> Consumer<'m> {
@@ -120,12 +125,10 @@ impl<'m> Consumer<'m> {
 
     #[inline(never)]
     pub(super) fn restart(&mut self, slot: usize, start: Start) {
-        if let Start::Offset(offset) = start {
-            return self.move_to(slot, offset, -1);
-        }
-        self.move_to(slot, 0, -1);
+        let (offset, start) = if let Start::Offset(offset) = start { (offset, None) } else { (0, Some(start)) };
+        self.move_to(slot, offset, -1);
         if let Some(partition) = self.partitions.get_mut(slot) {
-            partition.start = Some(start);
+            (partition.start, partition.is_orphaned) = (start, false);
         }
     }
 

@@ -19,7 +19,7 @@ pub enum ConsumeError {
     Partition { topic: TopicName, partition: i32, code: ErrorCode },
     /// The records from `first_offset` through `last_offset` cannot be read. Nothing is skipped until you say so.
     Unreadable { topic: TopicName, partition: i32, first_offset: i64, last_offset: i64, cause: Unreadable },
-    /// The log does not contain `offset`, for example because retention has deleted it.
+    /// The log does not contain `offset`, for example because retention has deleted it, or the topic was created anew.
     OutOfRange { topic: TopicName, partition: i32, offset: i64 },
     /// A new leader lacks the records from `end_offset` up to `position`, which were read from an earlier one.
     Truncated { topic: TopicName, partition: i32, position: i64, end_offset: i64 },

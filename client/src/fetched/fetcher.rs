@@ -80,6 +80,7 @@ impl Cursor {
     #[inline(never)]
     pub fn refused(&mut self, cluster: &mut Cluster<'_>, api: ApiKey, code: ErrorCode) -> bool {
         self.socket = None;
+        cluster.refresh();
         if code == ErrorCode::OFFSET_OUT_OF_RANGE && api == ApiKey::FETCH {
             self.problem = Some(Problem::OutOfRange);
             return true;
@@ -92,7 +93,6 @@ impl Cursor {
         if !may_pass {
             self.problem = Some(Problem::Refused(code));
         }
-        cluster.refresh();
         cluster.backoff(&mut self.backoff);
         !may_pass
     }

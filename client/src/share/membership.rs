@@ -28,6 +28,7 @@ impl Member {
             has_joined: false,
             is_leaving: false,
             request: None,
+            sent_at: 0,
             backoff: Backoff::NONE,
             coordinator,
             id,
@@ -94,7 +95,7 @@ impl ShareConsumer<'_> {
             ..Default::default()
         };
         member.request = Some(cluster.send(socket, &request, version, 0)?);
-        (member.has_joined, member.is_leaving) = (true, can_leave);
+        (member.has_joined, member.is_leaving, member.sent_at) = (true, can_leave, cluster.now());
         Some(())
     }
 
@@ -140,7 +141,8 @@ impl ShareConsumer<'_> {
             member.epoch = epoch;
             let is_settled =
                 matches!(assigned, Ok(true)) && self.partitions.iter().any(|partition| partition.is_assigned);
-            let due = cluster.now() + u64::from(interval_ms.max(1).unsigned_abs());
+            // A busy application reads the response late.
+            let due = member.sent_at + u64::from(interval_ms.max(1).unsigned_abs());
             if is_settled {
                 member.backoff.failures = 0;
             }

@@ -51,6 +51,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]
@@ -108,13 +109,14 @@ impl<'m> ShareConsumer<'m> {
             sessions,
             ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
             record_limit: config.max_records,
+            handed_over: 0,
             lock_ms: 0,
             member: Member::new(&mut fetcher.cluster),
             fetcher,
             unreadable: None,
             next_unreadable: None,
             unsent: None,
-            response: Response { topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
+            response: Response { is_throttled: false, topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
         })
     }
 }

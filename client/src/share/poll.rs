@@ -188,6 +188,7 @@ impl ShareConsumer<'_> {
         let session = self.sessions.get_mut(partition.socket?)?;
         (partition.held, session.held_until) =
             (partition.held.saturating_add(1), session.held_until.max(session.unread_until));
+        self.handed_over = self.handed_over.saturating_add(1);
         self.take_offsets(slot, last)
     }
 
@@ -218,9 +219,7 @@ impl ShareConsumer<'_> {
     fn expire(&mut self, slot: usize) -> Option<Step> {
         self.unsent.is_none().then_some(())?;
         self.unsent = Some((self.take_offsets(slot, i64::MAX)?, AcknowledgeType::RELEASE, EXPIRED));
-        if self.next_range(slot).is_none() {
-            self.record_limit = self.record_limit.div_ceil(2);
-        }
+        self.record_limit = self.record_limit.min(self.handed_over / 2).max(1);
         Some(Step::Again)
     }
 }

@@ -36,6 +36,9 @@ impl ShareConsumer<'_> {
         if selection.is_partial && purpose == Purpose::Acquire {
             purpose = Purpose::Update;
         }
+        if purpose == Purpose::Acquire {
+            self.handed_over = 0;
+        }
         let ticket = if purpose == Purpose::Reread {
             let max_wait_ms = self.config.max_wait_ms;
             let limits = Limits {

@@ -38,8 +38,10 @@ pub struct ShareConsumer<'m> {
     pub(super) sessions: &'m mut [Session],
     /// Each session has an equal part.
     pub(super) ranges: &'m mut [AcquiredRange],
-    /// How many records to acquire. It is halved when locks expire before their records were handed over.
+    /// How many records to acquire. When locks expire unread, it drops to half of what was handed over.
     pub(super) record_limit: u32,
+    /// The number of records since the latest request to acquire.
+    pub(super) handed_over: u32,
     pub(super) lock_ms: u32,
     pub(super) member: Member,
     pub(crate) fetcher: Fetcher<'m>,
@@ -59,6 +61,7 @@ pub(super) struct Member {
     /// Whether the latest heartbeat asked to leave.
     pub is_leaving: bool,
     pub request: Option<Ticket>,
+    pub sent_at: u64,
     /// When the next heartbeat is due.
     pub backoff: Backoff,
     pub coordinator: Coordinator,
@@ -68,6 +71,7 @@ pub(super) struct Member {
 
 /// The ShareFetch response that is being read.
 pub(super) struct Response {
+    pub is_throttled: bool,
     pub topic_id: Uuid,
     /// The free part of the session's ranges.
     pub free: Range<usize>,

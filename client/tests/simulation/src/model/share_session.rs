@@ -102,7 +102,8 @@ impl Cluster {
         request.reply(&ShareFetchResponse {
             throttle_time_ms: request.throttle_ms(),
             acquisition_lock_timeout_ms: LOCK_MS as i32,
-            responses: (&topics).into(),
+            // A throttled response is empty.
+            responses: if request.throttle_ms() > 0 { Default::default() } else { (&topics).into() },
             ..Default::default()
         })
     }

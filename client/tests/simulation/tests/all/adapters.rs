@@ -2,6 +2,7 @@
 
 mod embedded;
 mod host;
+mod slow_worker;
 
 use client_simulation::model::{Cluster, Connection, Served, Topic};
 

@@ -6,6 +6,7 @@ use client_simulation::model::Fault;
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
 use kafka_view_client::consumer::{ConsumeError, ConsumerConfig, Start, Unreadable};
 
 fn consume(world: &mut World, size: Size, case: impl FnOnce(&mut ConsumerApp<'_, '_>)) {
@@ -118,5 +119,35 @@ fn metadata_of_any_size_passes_a_small_window() {
         app.assign(700, Start::Earliest);
         app.catch_up();
         assert_eq!(app.received, [(700, 0)]);
+    });
+}
+
+#[test]
+fn a_recreated_topic_is_out_of_range() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Earliest);
+        app.catch_up();
+        app.appetite = 0;
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        app.world
+            .cluster
+            .faults
+            .script(ApiKey::FETCH, [Fault::PartitionError(0, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]);
+        app.run_for(5000);
+        assert!(matches!(app.consumer.poll(), Err(ConsumeError::OutOfRange { offset: 3, .. })));
+        assert_eq!(app.consumer.poll().unwrap().unwrap().offset, 0);
+    });
+}
+
+#[test]
+fn a_commit_ends_at_a_deleted_topic_and_leaves_a_paused_partition_alone() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        let (api, code) = (ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        app.assign(0, Start::Offset(0));
+        app.pause(0, true);
+        app.world.cluster.faults.script(api, [Fault::PartitionError(0, code)]);
+        assert_eq!([app.commit(), app.commit(), app.commit()], [Err(Error::Broker(api, code)), Ok(()), Ok(())]);
+        assert_eq!(app.world.cluster.partitions[0].commits.len(), 1);
     });
 }
