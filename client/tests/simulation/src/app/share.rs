@@ -194,7 +194,10 @@ impl ShareApp<'_, '_> {
     fn poll(&mut self) -> bool {
         match self.consumer.poll() {
             Ok(None) => return false,
-            Ok(Some(record)) if !self.world.is_honest() => self.held.push((0, record.offset, record.receipt)),
+            Ok(Some(record)) if !self.world.is_honest() => {
+                event!("record", "offset {}", record.offset);
+                self.held.push((0, record.offset, record.receipt));
+            }
             Ok(Some(record)) => {
                 let at = self.world.cluster.find(record.topic, record.partition).unwrap();
                 let (partition, offset, count) =
