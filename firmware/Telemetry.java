@@ -8,8 +8,12 @@
 // Telemetry BOOTSTRAP create: creates the topic for the firmware's readings, led by two brokers.
 //
 // Telemetry BOOTSTRAP read: prints the partition, offset, timestamp, key and value of each reading.
+//
+// Telemetry BOOTSTRAP sent FILE..: counts the repeated batches and the oversized ones in recorded requests.
 
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.Future;
@@ -18,11 +22,14 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.message.ProduceRequestData;
+import org.apache.kafka.common.protocol.*;
+import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.serialization.*;
 
 public class Telemetry {
     static final String TOPIC = "telemetry", GROUP = "devices", READINGS = "readings";
-    static final int PARTITIONS = 3;
+    static final int PARTITIONS = 3, MAX_BATCH = 600;
 
     public static void main(String[] args) throws Exception {
         Map<String, Object> common = Map.of("bootstrap.servers", args[0]);
@@ -30,9 +37,11 @@ public class Telemetry {
             create(common);
         } else if (args[1].equals("read")) {
             read(common);
+        } else if (args[1].equals("sent")) {
+            sent(Arrays.copyOfRange(args, 2, args.length));
         } else if (args[1].equals("produce")) {
             prepare(common);
-            // One record is larger than the firmware's window. docs/firmware.md explains the marked ones.
+            // One record is larger than the firmware's record buffer. docs/firmware.md explains the marked ones.
             List<String> plain = new ArrayList<>(values(300, 150));
             plain.set(20, "long ".repeat(4000));
             plain.set(40, "[reject] damaged");
@@ -132,13 +141,40 @@ public class Telemetry {
         }
     }
 
-    /** The limit is lower than the firmware's largest batches, so that it has to split one. */
+    /**
+     * When broker 2 stops, partition 1 moves, and partition 2 has to wait for it. The limit is lower than the firmware's
+     * largest batches, so that it has to split one.
+     */
     static void create(Map<String, Object> common) throws Exception {
         try (Admin admin = Admin.create(common)) {
-            Map<Integer, List<Integer>> brokers = Map.of(0, List.of(1, 2), 1, List.of(2, 1), 2, List.of(1, 2));
-            NewTopic topic = new NewTopic(READINGS, brokers).configs(Map.of("max.message.bytes", "1200"));
+            Map<Integer, List<Integer>> brokers = Map.of(0, List.of(1, 2), 1, List.of(2, 1), 2, List.of(2, 1));
+            NewTopic topic = new NewTopic(READINGS, brokers).configs(Map.of("max.message.bytes", String.valueOf(MAX_BATCH)));
             admin.createTopics(List.of(topic)).all().get();
+            var alone = Optional.of(new NewPartitionReassignment(List.of(2)));
+            admin.alterPartitionReassignments(Map.of(new TopicPartition(READINGS, 2), alone)).all().get();
         }
+    }
+
+    /** A request that was cut off does not count, so a broker has received each repeated batch before. */
+    static void sent(String[] files) throws Exception {
+        Set<Object> seen = new HashSet<>();
+        int repeated = 0, oversized = 0;
+        for (String file : files) {
+            ByteBuffer bytes = ByteBuffer.wrap(Files.readAllBytes(Path.of(file)));
+            while (bytes.remaining() >= 4 && bytes.getInt(bytes.position()) <= bytes.remaining() - 4) {
+                int end = bytes.getInt() + bytes.position();
+                RequestHeader header = RequestHeader.parse(bytes);
+                if (header.apiKey() == ApiKeys.PRODUCE) {
+                    var request = new ProduceRequestData(new ByteBufferAccessor(bytes), header.apiVersion());
+                    for (var partition : request.topicData().iterator().next().partitionData()) {
+                        repeated += seen.add(partition.records()) ? 0 : 1;
+                        oversized += partition.records().sizeInBytes() > MAX_BATCH ? 1 : 0;
+                    }
+                }
+                bytes.position(end);
+            }
+        }
+        System.out.println(repeated + " " + oversized);
     }
 
     static void read(Map<String, Object> common) {

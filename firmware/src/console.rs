@@ -1,7 +1,8 @@
 //! Input and output through the debugger.
 
 use core::fmt::{Arguments, Write};
-use semihosting::{experimental::env, println};
+use core::str::FromStr;
+use semihosting::{experimental::env, println, process};
 
 /// Prints a line.
 #[macro_export]
@@ -17,13 +18,11 @@ pub fn print(line: Arguments<'_>) {
     println!("{text}");
 }
 
-/// Returns the numbers on the command line, if there are at least `N`.
-pub fn arguments<const N: usize>() -> Option<[u32; N]> {
-    let args = env::args::<128>().ok()?;
-    let mut args = (&args).skip(1);
-    let mut numbers = [0; N];
-    for number in &mut numbers {
-        *number = args.next()?.ok()?.parse().ok()?;
-    }
-    Some(numbers)
+/// Parses an argument, counted from 1. If it is missing or invalid, this prints `usage` and exits.
+pub fn argument<T: FromStr>(position: usize, usage: &str) -> T {
+    let parse = || (&env::args::<256>().ok()?).nth(position)?.ok()?.parse().ok();
+    parse().unwrap_or_else(|| {
+        say!("usage: {usage}");
+        process::exit(1)
+    })
 }

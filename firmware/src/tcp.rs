@@ -1,151 +1,157 @@
-//! A TCP connection to the computer that runs QEMU. It can be made again after it breaks.
+//! One TCP socket of smoltcp, as the [`Connector`] of a client. It polls instead of using interrupts.
 
-use crate::clock::{self, Moment};
 use crate::nic::{MAC, Nic};
-use core::fmt;
-use cortex_m::{Peripherals, singleton};
+use crate::{clock, place, say};
+use core::cell::RefCell;
+use core::net::Ipv4Addr;
+use cortex_m::Peripherals;
+use embassy_futures::yield_now;
+use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
+use heapless::{String, format};
+use kafka_view_client::adapters::Connector;
+use kafka_view_client::{Address, NetworkError};
 use smoltcp::iface::{Config, Interface, SocketHandle, SocketSet, SocketStorage};
-use smoltcp::socket::tcp;
-use smoltcp::time::{Duration, Instant};
-use smoltcp::wire::{EthernetAddress, IpAddress, IpCidr};
+use smoltcp::socket::tcp::{Socket, SocketBuffer, State};
+use smoltcp::time::Instant;
+use smoltcp::wire::{EthernetAddress, IpCidr};
 
 /// The addresses of QEMU's user network: this guest, and the host with the services on its loopback interface.
-const GUEST: IpAddress = IpAddress::v4(10, 0, 2, 15);
-const HOST: IpAddress = IpAddress::v4(10, 0, 2, 2);
+const GUEST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 15);
+const HOST: Ipv4Addr = Ipv4Addr::new(10, 0, 2, 2);
 
-/// How long a call may wait, in milliseconds.
-const TIMEOUT: u32 = 15_000;
+const FIRST_LOCAL_PORT: u16 = 49_152;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Error {
-    Refused,
-    TimedOut,
-    Closed,
+/// The bootstrap list for a broker on the computer that runs QEMU.
+pub fn bootstrap(port: u16) -> String<24> {
+    format!("{HOST}:{port}").unwrap_or_default()
 }
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Refused => "connection refused",
-            Self::TimedOut => "timed out",
-            Self::Closed => "connection closed",
-        })
-    }
-}
+/// Connects to the computer that runs QEMU. There is no DNS, so only the port of an address counts.
+pub struct Tcp(&'static RefCell<Stack>);
 
-/// The connection.
-pub struct Tcp {
+/// The connection. At most one exists at a time.
+pub struct TcpStream(&'static RefCell<Stack>);
+
+struct Stack {
     nic: &'static mut Nic,
     iface: Interface,
     sockets: SocketSet<'static>,
     handle: SocketHandle,
     local_port: u16,
+    has_stream: bool,
 }
 
 impl Tcp {
     /// Starts the clock and the network controller. This works once. The buffers are for received and sent bytes.
+    #[inline(never)] // its temporaries must not stay on the stack
     pub fn start(rx: &'static mut [u8], tx: &'static mut [u8]) -> Self {
         clock::start(&mut Peripherals::take().expect("taken once").SYST);
         // SAFETY: this firmware is built for a board with this controller, and nothing else uses it.
-        let nic = singleton!(: Nic = unsafe { Nic::new() }).expect("taken once");
-        let storage = singleton!(: [SocketStorage<'static>; 1] = Default::default()).expect("taken once");
+        let nic = place!(Nic = unsafe { Nic::new() });
+        let storage = place!([SocketStorage<'static>; 1] = Default::default());
         let mut config = Config::new(EthernetAddress(MAC).into());
         config.random_seed = 0x1234_5678_9ABC_DEF0;
         let mut iface = Interface::new(config, nic, Instant::ZERO);
         iface.update_ip_addrs(|all| {
-            let _ = all.push(IpCidr::new(GUEST, 24)); // the list is empty, so this fits
+            let _ = all.push(IpCidr::new(GUEST.into(), 24)); // the list is empty, so this fits
         });
         let mut sockets = SocketSet::new(&mut storage[..]);
-        let mut socket = tcp::Socket::new(tcp::SocketBuffer::new(rx), tcp::SocketBuffer::new(tx));
-        socket.set_timeout(Some(Duration::from_millis(u64::from(TIMEOUT))));
+        let mut socket = Socket::new(SocketBuffer::new(rx), SocketBuffer::new(tx));
         socket.set_nagle_enabled(false); // a request is sent in several pieces
+        socket.set_ack_delay(None); // the receive buffer holds too few segments to wait for a second one
         let handle = sockets.add(socket);
-        Tcp { nic, iface, sockets, handle, local_port: 49_152 }
+        let stack = Stack { nic, iface, sockets, handle, local_port: FIRST_LOCAL_PORT, has_stream: false };
+        Tcp(place!(RefCell<Stack> = RefCell::new(stack)))
+    }
+}
+
+impl Connector for Tcp {
+    type Stream = TcpStream;
+
+    async fn connect(&mut self, _socket: usize, address: Address<'_>) -> Result<TcpStream, NetworkError> {
+        self.0.borrow_mut().open(address.port)?;
+        let stream = TcpStream(self.0);
+        loop {
+            let state = self.0.borrow_mut().poll().state();
+            match state {
+                State::SynSent => yield_now().await,
+                State::Closed => {
+                    say!("lost: connection refused");
+                    return Err(NetworkError::Refused);
+                }
+                _ => return Ok(stream),
+            }
+        }
+    }
+}
+
+impl Stack {
+    fn open(&mut self, port: u16) -> Result<(), NetworkError> {
+        if self.has_stream {
+            return Err(NetworkError::Other);
+        }
+        self.local_port = self.local_port.wrapping_add(1).max(FIRST_LOCAL_PORT);
+        let socket = self.sockets.get_mut::<Socket>(self.handle);
+        socket.connect(self.iface.context(), (HOST, port), self.local_port).map_err(|_| NetworkError::Other)?;
+        self.has_stream = true;
+        Ok(())
     }
 
-    /// Connects to a port of the host. An earlier connection is closed.
-    pub fn connect(&mut self, port: u16) -> Result<(), Error> {
-        self.poll().abort();
-        self.poll(); // sends the reset
-        self.local_port = self.local_port.wrapping_add(1).max(49_152);
-        let socket = self.sockets.get_mut::<tcp::Socket>(self.handle);
-        socket.connect(self.iface.context(), (HOST, port), self.local_port).map_err(|_| Error::Refused)?;
-        self.wait(|socket| match socket.state() {
-            tcp::State::Established => Some(Ok(())),
-            tcp::State::Closed => Some(Err(Error::Refused)),
-            _ => None,
-        })
-    }
-
-    fn poll(&mut self) -> &mut tcp::Socket<'static> {
-        let now = Instant::from_millis(i64::from(Moment::now().millis()));
-        self.iface.poll(now, self.nic, &mut self.sockets);
+    /// Sends and receives packets, and returns the socket.
+    fn poll(&mut self) -> &mut Socket<'static> {
+        self.iface.poll(Instant::from_millis(clock::uptime_ms().cast_signed()), self.nic, &mut self.sockets);
         self.sockets.get_mut(self.handle)
     }
+}
 
-    /// Polls the network until `ready` returns a result.
-    fn wait<T>(
-        &mut self,
-        mut ready: impl FnMut(&mut tcp::Socket<'static>) -> Option<Result<T, Error>>,
-    ) -> Result<T, Error> {
-        let start = Moment::now();
+impl TcpStream {
+    /// Repeats a read or write of up to `len` bytes until it moves some, or fails with `None`.
+    async fn transfer(
+        &self,
+        len: usize,
+        mut attempt: impl FnMut(&mut Socket<'_>) -> Option<usize>,
+    ) -> Result<usize, ErrorKind> {
         loop {
-            if let Some(result) = ready(self.poll()) {
-                return result;
+            let moved = attempt(self.0.borrow_mut().poll());
+            match moved {
+                Some(0) if len > 0 => yield_now().await,
+                Some(moved) => return Ok(moved),
+                None => {
+                    say!("lost: connection closed");
+                    return Err(ErrorKind::ConnectionReset);
+                }
             }
-            if start.elapsed() > TIMEOUT {
-                return Err(Error::TimedOut);
-            }
-        }
-    }
-
-    /// Waits, and keeps the connection alive.
-    pub fn idle(&mut self, millis: u32) {
-        let start = Moment::now();
-        while start.elapsed() < millis {
-            self.poll();
         }
     }
 }
 
-impl embedded_io::Error for Error {
-    fn kind(&self) -> embedded_io::ErrorKind {
-        match self {
-            Self::Refused => embedded_io::ErrorKind::ConnectionRefused,
-            Self::TimedOut => embedded_io::ErrorKind::TimedOut,
-            Self::Closed => embedded_io::ErrorKind::ConnectionReset,
-        }
+impl ErrorType for TcpStream {
+    type Error = ErrorKind;
+}
+
+impl Read for TcpStream {
+    async fn read(&mut self, buf: &mut [u8]) -> Result<usize, ErrorKind> {
+        self.transfer(buf.len(), |socket| socket.recv_slice(buf).ok()).await
     }
 }
 
-impl core::error::Error for Error {}
-
-impl embedded_io::ErrorType for Tcp {
-    type Error = Error;
-}
-
-impl embedded_io::Read for Tcp {
-    fn read(&mut self, buf: &mut [u8]) -> Result<usize, Error> {
-        self.wait(|socket| match socket.recv_slice(buf) {
-            Ok(0) => None,
-            Ok(n) => Some(Ok(n)),
-            Err(tcp::RecvError::Finished) => Some(Ok(0)),
-            Err(tcp::RecvError::InvalidState) => Some(Err(Error::Closed)),
-        })
-    }
-}
-
-impl embedded_io::Write for Tcp {
-    fn write(&mut self, buf: &[u8]) -> Result<usize, Error> {
-        self.wait(|socket| match socket.send_slice(buf) {
-            Ok(0) => None,
-            Ok(n) => Some(Ok(n)),
-            Err(tcp::SendError::InvalidState) => Some(Err(Error::Closed)),
-        })
+impl Write for TcpStream {
+    async fn write(&mut self, buf: &[u8]) -> Result<usize, ErrorKind> {
+        self.transfer(buf.len(), |socket| socket.send_slice(buf).ok()).await
     }
 
-    /// Does nothing: the bytes are sent while the caller waits for the response.
-    fn flush(&mut self) -> Result<(), Error> {
+    /// Starts to send. The rest goes out while the client waits for the response.
+    async fn flush(&mut self) -> Result<(), ErrorKind> {
+        self.0.borrow_mut().poll();
         Ok(())
+    }
+}
+
+impl Drop for TcpStream {
+    fn drop(&mut self) {
+        let mut stack = self.0.borrow_mut();
+        stack.poll().abort();
+        stack.poll(); // sends the reset
+        stack.has_stream = false;
     }
 }

@@ -4,82 +4,141 @@
 #![no_std]
 #![no_main]
 
-use cortex_m::singleton;
-use firmware::broker::{Broker, Error};
-use firmware::clock::Moment;
-use firmware::share::Member;
-use firmware::tcp::Tcp;
-use firmware::{console, retry, say, stack};
-use kafka_view::Window;
-use kafka_view::compression::Decompressor;
-use semihosting::process;
+use firmware::clock::{SysTickClock, uptime_ms};
+use firmware::console::argument;
+use firmware::tcp::{self, Tcp};
+use firmware::{board, place, say};
+use heapless::String;
+use kafka_view::Str;
+use kafka_view_client::Error;
+use kafka_view_client::adapters::EmbeddedNetwork;
+use kafka_view_client::blocking::ShareConsumer;
+use kafka_view_client::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, ShareConfig};
 
+const USAGE: &str = "PORT MILLISECONDS (how long to wait for another record)";
 const GROUP: &str = "devices";
 const TOPIC: &str = "telemetry";
-const MEMBER: &str = "S2Fma2EtVmlldy1EZXZpYw"; // a UUID in Kafka's base64; a real device would derive it from its serial number
 
-/// The size of the window for received bytes. It must hold the largest response that is read as a whole, and the
-/// largest compressed block of lz4. Records that do not fit are read in pieces.
-const WINDOW: usize = 6 << 10;
+/// The receive window, which must hold a compressed block of lz4.
+const WINDOW_LEN: usize = if cfg!(feature = "codecs") { 6 << 10 } else { 1 << 10 };
 
-/// The size of the buffer for decompressed bytes. Gzip refers to the last 32 KiB.
-const DECOMPRESSED: usize = if cfg!(feature = "codecs") { 33 << 10 } else { 0 };
+/// The window, about 1 KiB for requests and acquired ranges, and the record buffer. Gzip leaves little RAM for it.
+const MEMORY_LEN: usize = if cfg!(feature = "codecs") { 9 << 10 } else { 42 << 10 };
 
-/// Batches that are larger than this when decompressed are refused.
-const MAX_DECOMPRESSED: u64 = 1 << 20;
+/// How long to wait for the first assignment.
+const JOIN_TIMEOUT_MS: u64 = 60_000;
+
+/// The delivery in which a record that asks to be released is accepted. The broker archives it after the fifth.
+const LAST_DELIVERY: i16 = 4;
+
+type Consumer = ShareConsumer<'static, EmbeddedNetwork<Tcp, SysTickClock>>;
 
 #[cortex_m_rt::entry]
 fn main() -> ! {
-    process::exit(i32::from(!run()))
+    let (port, patience_ms) = (argument(1, USAGE), argument::<u32>(2, USAGE));
+    let tcp = Tcp::start(place!([u8; 1536]), place!([u8; 512]));
+    let consumer = create(tcp, port).map_err(ConsumeError::from);
+    board::exit(consumer.and_then(|consumer| consume(consumer, patience_ms.into())))
 }
 
-fn run() -> bool {
-    let Some([port, patience]) = console::arguments() else {
-        say!("usage: PORT MILLISECONDS (how long to wait for another record)");
-        return false;
-    };
-    let port = u16::try_from(port).unwrap_or_default();
+#[inline(never)] // its temporaries must not stay on the stack
+fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Error> {
+    let bootstrap = place!(String<24> = tcp::bootstrap(port));
+    let config = place!(ShareConfig<'static> = ShareConfig::new(bootstrap, GROUP, &[TOPIC]));
+    config.client.client_id = "firmware";
+    config.window_len = WINDOW_LEN;
+    config.max_records = 16;
+    config.max_wait_ms = 250;
 
-    let rx = singleton!(: [u8; 2048] = [0; 2048]).expect("taken once");
-    let tx = singleton!(: [u8; 1024] = [0; 1024]).expect("taken once");
-    let window = singleton!(: [u8; WINDOW] = [0; WINDOW]).expect("taken once");
-    let decompressed = singleton!(: [u8; DECOMPRESSED] = [0; DECOMPRESSED]).expect("taken once");
-    // This takes 11 KB with gzip. It stays on the stack, because moving it to a static would need the space twice.
-    let mut codecs = Decompressor::new(decompressed, MAX_DECOMPRESSED);
-
-    let mut broker = Broker::new(Tcp::start(rx, tx), Window::new(window));
-    let mut member = Member::new(GROUP, TOPIC, MEMBER);
-    // After a lost connection, records that were not acknowledged are delivered again.
-    let done = retry::until_done(&mut broker, |broker, failures| {
-        consume(broker, &mut member, &mut codecs, port, patience, failures)
-    });
-    let (free, used) = stack::sizes();
-    say!("stack: {used} of {free} bytes, {} ms", Moment::now().millis());
-    done
+    let network = EmbeddedNetwork::new(tcp, SysTickClock { start_unix_ms: None }, board::entropy());
+    let bytes = place!([u8; MEMORY_LEN]);
+    let memory = place!(Memory<'static, &mut [u8], 1> = Memory::new(bytes));
+    let consumer: Consumer = ShareConsumer::new(network, config, memory)?.on_acknowledged(print_result);
+    let consumer = place!(Consumer = consumer);
+    #[cfg(feature = "codecs")]
+    {
+        use kafka_view::compression::Decompressor;
+        let history = place!([u8; 33 << 10]); // gzip refers to the last 32 KiB
+        consumer.set_decompressor(place!(Decompressor<'static> = Decompressor::new(history, 1 << 20)));
+    }
+    Ok(consumer)
 }
 
-/// Connects, and consumes until no record has come for `patience` milliseconds.
-fn consume(
-    broker: &mut Broker,
-    member: &mut Member,
-    codecs: &mut Decompressor<'_>,
-    port: u16,
-    patience: u32,
-    failures: &mut u32,
-) -> Result<(), Error> {
-    broker.connect(port)?;
-    member.join(broker)?;
-    say!("joined");
-    *failures = 0;
-    let mut last = Moment::now();
-    while last.elapsed() < patience {
-        member.heartbeat_if_due(broker)?;
-        if member.fetch(broker, codecs)? > 0 {
-            last = Moment::now();
+/// Consumes until no record has come for `patience_ms`, and leaves the group.
+#[inline(never)]
+fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), ConsumeError> {
+    join(consumer)?;
+    let mut was_slow = false;
+    loop {
+        match consumer.recv_timeout(patience_ms) {
+            Ok(Some(record)) => {
+                let (receipt, verdict) = (record.receipt, process(&record));
+                if record.value.unwrap_or_default().starts_with(b"[slow]") && !was_slow {
+                    was_slow = true;
+                    let lock_ms = consumer.lock_timeout_ms().unwrap_or(0);
+                    say!("takes longer than the lock of {lock_ms} ms");
+                    consumer.run_for(u64::from(lock_ms) + 1000);
+                }
+                consumer.acknowledge(receipt, verdict)?;
+            }
+            Ok(None) => break,
+            Err(error) => {
+                // Another member may be able to read what this one cannot.
+                let receipt = consumer.unreadable().ok_or(error)?;
+                say!("error in {error}");
+                consumer.release(receipt)?;
+            }
         }
     }
-    member.close(broker, codecs)?;
-    member.leave(broker)?;
+    let _ = consumer.flush(); // `print_result` has shown the failures
+    consumer.close()?;
     say!("left");
     Ok(())
+}
+
+fn join(consumer: &mut Consumer) -> Result<(), Error> {
+    while consumer.assignment().next().is_none() {
+        let error = consumer.last_error().unwrap_or(Error::TimedOut);
+        if !error.is_retriable() || uptime_ms() > JOIN_TIMEOUT_MS {
+            return Err(error);
+        }
+        consumer.run_for(100);
+    }
+    consumer.assignment().for_each(|(_, partition)| say!("assigned: {partition}"));
+    say!("joined");
+    Ok(())
+}
+
+/// Prints a record. For the test, the start of its value determines how it is acknowledged.
+fn process(record: &Acquired<'_>) -> AcknowledgeType {
+    let (partition, offset, delivery) = (record.partition, record.offset, record.delivery_count);
+    let (key, value) = (Str::from(record.key.unwrap_or_default()), record.value.unwrap_or_default());
+    say!("record {partition} {offset} {key} {} {:08x}", value.len(), fnv1a(value));
+    say!("acquired {partition} {offset} {offset} delivery {delivery}");
+    if value.starts_with(b"[reject]") {
+        AcknowledgeType::REJECT
+    } else if value.starts_with(b"[release]") && delivery < LAST_DELIVERY {
+        AcknowledgeType::RELEASE
+    } else {
+        AcknowledgeType::ACCEPT
+    }
+}
+
+fn fnv1a(bytes: &[u8]) -> u32 {
+    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+}
+
+fn print_result(acknowledged: &Acknowledged<'_>) {
+    let Acknowledged { partition, first_offset: first, last_offset: last, kind, result, .. } = acknowledged;
+    let kind = match *kind {
+        AcknowledgeType::ACCEPT => "Accept",
+        AcknowledgeType::RELEASE => "Release",
+        AcknowledgeType::REJECT => "Reject",
+        _ => "Gap",
+    };
+    match result {
+        Ok(()) => say!("acknowledged {partition} {first} {last} {kind}"),
+        Err(Error::Broker(_, code)) => say!("refused {partition} {first} {last} {kind}: {code}"),
+        Err(error) => say!("unconfirmed {partition} {first} {last} {kind}: {error}"),
+    }
 }
