@@ -1,7 +1,9 @@
 //! What threads share, and work for other threads.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use tokio::sync::Semaphore;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::JoinHandle;
 
 /// Locks a mutex. None is held while something can panic.
@@ -35,9 +37,44 @@ pub async fn heavy<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static)
     tokio::task::spawn_blocking(work).await.ok()
 }
 
+/// Runs a future that mixes I/O with slow calculations. Each poll is [`heavy`]; while it waits, it holds no thread.
+pub async fn heavy_future<F: Future<Output: Send> + Send + 'static>(mut future: Pin<Box<F>>) -> Option<F::Output> {
+    struct Wakeups(Notify);
+    impl Wake for Wakeups {
+        fn wake(self: Arc<Self>) {
+            self.0.notify_one();
+        }
+    }
+    let wakeups = Arc::new(Wakeups(Notify::new()));
+    loop {
+        let waker = Waker::from(wakeups.clone());
+        match heavy(move || (future.as_mut().poll(&mut Context::from_waker(&waker)), future)).await? {
+            (Poll::Ready(output), _) => return Some(output),
+            (Poll::Pending, pending) => future = pending,
+        }
+        wakeups.0.notified().await;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// All of them have to wait at once, which they could not if each held a worker.
+    #[tokio::test]
+    async fn heavy_futures_run_elsewhere_and_wait_without_a_worker() {
+        let barrier = Arc::new(tokio::sync::Barrier::new(WORKERS + 1));
+        let tasks = [(); WORKERS + 1].map(|()| {
+            let barrier = barrier.clone();
+            tokio::spawn(heavy_future(Box::pin(async move {
+                barrier.wait().await;
+                std::thread::current().id()
+            })))
+        });
+        for task in tasks {
+            assert_ne!(task.await.unwrap().unwrap(), std::thread::current().id());
+        }
+    }
 
     #[test]
     fn a_panic_in_a_vital_task_ends_the_program() {

@@ -1,14 +1,16 @@
 //! Connections to the cluster.
 
+mod client;
+
 use crate::config::{self, Address, Limits};
 use crate::connection::{Connection, plain, set_up, wrapped};
-use crate::exchange::{CallError, call};
 use crate::sync::lock;
-use crate::{sasl, tls};
-use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use crate::tls;
+use client::Login;
+use kafka_view_client::NetworkError;
 use std::collections::{HashMap, HashSet};
 use std::net::SocketAddr;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
@@ -20,7 +22,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 pub struct Upstream {
     pub bootstrap: Vec<Address>,
     tls: Option<TlsConnector>,
-    pub login: Option<sasl::Login>,
+    pub login: Option<Arc<Login>>,
     limits: Limits,
     /// The ports that the gateway has opened. A broker may have one of them as its address by mistake.
     pub own_ports: Mutex<HashSet<SocketAddr>>,
@@ -48,7 +50,7 @@ impl Upstream {
         Ok(Upstream {
             bootstrap: config.bootstrap.clone(),
             tls: config.tls.as_ref().map(tls::connector).transpose()?,
-            login: config.login.as_ref().map(sasl::Login::new).transpose()?,
+            login: config.login.as_ref().map(Login::new).transpose()?.map(Arc::new),
             limits: limits.clone(),
             own_ports: Mutex::default(),
             first: AtomicUsize::new(0),
@@ -111,7 +113,7 @@ impl Upstream {
             }
         };
         if let Some(login) = &self.login {
-            login.run(&mut stream).await?;
+            stream = login.clone().run(stream).await?;
         }
         Ok(stream)
     }
@@ -126,29 +128,16 @@ impl Upstream {
 
     /// The nodes of the cluster. `None` if the cluster answers only clients that log in.
     pub async fn nodes(&self) -> Result<Option<Vec<(i32, Address)>>, String> {
-        /// A version that every supported broker has.
-        const VERSION: i16 = 9;
-        let (mut stream, address) = self.connect(&self.bootstrap).await?;
-        let no_topics: &[MetadataRequestTopic<'_>] = &[];
-        let request =
-            MetadataRequest { topics: Some(no_topics.into()), allow_auto_topic_creation: false, ..Default::default() };
-        let mut frame = Vec::new();
-        let asked = call(&mut stream, &request, VERSION, &mut frame);
-        let no_answer = || format!("{address}: no answer in {} s", self.limits.connect_seconds);
-        let answer = timeout(self.limits.connect(), asked).await;
-        if !matches!(answer, Ok(Ok(_))) {
+        let (stream, address) = self.connect(&self.bootstrap).await?;
+        let answer = timeout(self.limits.connect(), client::nodes(stream, MAX_NODES)).await;
+        if !matches!(answer, Ok(Ok(Some(_)))) {
             self.start_with_next();
         }
-        let metadata = match answer.map_err(|_| no_answer())? {
-            Ok(metadata) => metadata,
-            // Brokers close the connection if a client asks for something before it logs in.
-            Err(CallError::Closed) if self.login.is_none() => return Ok(None),
-            Err(error) => return Err(format!("{address}: {}", String::from(error))),
-        };
-        let nodes = metadata.brokers.iter().filter_map(|broker| {
-            let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
-            Some((broker.node_id, address))
-        });
-        Ok(Some(nodes.take(MAX_NODES).collect()))
+        match answer {
+            // Brokers close the connection if a client asks for something before it logs in. After a login, it is a failure.
+            Ok(Ok(None)) if self.login.is_some() => Err(format!("{address}: {}", NetworkError::Closed)),
+            Ok(nodes) => nodes.map_err(|reason| format!("{address}: {reason}")),
+            Err(_) => Err(format!("{address}: no answer in {} s", self.limits.connect_seconds)),
+        }
     }
 }
