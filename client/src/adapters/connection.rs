@@ -3,10 +3,10 @@
 use super::driver::drive;
 use super::network::Network;
 use crate::config::Config;
-use crate::connection;
-use crate::error::Error;
+use crate::connection::{self, Status};
+use crate::error::{Error, NetworkError, ProtocolError};
 use crate::time::NEVER;
-use kafka_view::Request;
+use kafka_view::{ChunkedEvents, Request, Window};
 
 /// An async connection to the first address of [`Config::bootstrap`], on socket 0.
 #[derive(Debug)]
@@ -78,6 +78,45 @@ impl<'m, N: Network> Connection<'m, N> {
         let id = *self.previous.insert(self.machine.start_call(request)?);
         drive(&mut self.network, &mut self.machine, NEVER, |machine| machine.has_result(id).then_some(())).await;
         self.machine.end_call::<R>(id)
+    }
+
+    /// Like [`call`](Self::call), for a response of any size. Read its events from the [`window`](Self::window), and
+    /// [`fill`](Self::fill) that when they ask for more. The next call skips the rest. Throttling is left to the broker.
+    ///
+    /// # Errors
+    ///
+    /// The connection fails, no version suits the request, or it does not fit into the memory.
+    pub async fn call_chunked<R: Request>(&mut self, request: &R) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
+        self.ready().await?;
+        let id = *self.previous.insert(self.machine.start_call(request)?);
+        let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
+        drive(&mut self.network, &mut self.machine, NEVER, check).await;
+        let Status::Arriving { version, len } = self.machine.status(id) else { return Err(self.failure()) };
+        ChunkedEvents::new(len, version).map_err(|_| ProtocolError::Malformed(R::API_KEY).into())
+    }
+
+    /// The received bytes of the response to [`call_chunked`](Self::call_chunked).
+    pub fn window(&mut self) -> &mut Window<'m> {
+        self.machine.window()
+    }
+
+    /// Waits until the window has more of that response, has all the rest, or is full. Canceling it loses nothing.
+    ///
+    /// # Errors
+    ///
+    /// The connection fails.
+    pub async fn fill(&mut self) -> Result<(), Error> {
+        let before = self.window().unread().len();
+        let check = |machine: &mut connection::Connection<'m>| {
+            let is_filled = machine.window().unread().len() > before || !machine.awaits_broker();
+            (is_filled || !machine.is_open()).then_some(())
+        };
+        drive(&mut self.network, &mut self.machine, NEVER, check).await;
+        if self.machine.is_open() { Ok(()) } else { Err(self.failure()) }
+    }
+
+    fn failure(&self) -> Error {
+        self.machine.error().unwrap_or(NetworkError::Closed.into())
     }
 
     /// The sans-IO connection, which has the broker's versions and the details of a failed login.

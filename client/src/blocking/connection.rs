@@ -4,7 +4,7 @@ use crate::adapters::{self, Network, block_on};
 use crate::config::Config;
 use crate::connection;
 use crate::error::Error;
-use kafka_view::Request;
+use kafka_view::{ChunkedEvents, Request, Window};
 
 /// A blocking connection to the first address of [`Config::bootstrap`].
 #[derive(Debug)]
@@ -29,6 +29,21 @@ impl<'m, N: Network> Connection<'m, N> {
     /// Sends a request, and returns the response. See [`adapters::Connection::call`].
     pub fn call<R: Request>(&mut self, request: &R) -> Result<R::Response<'_>, Error> {
         block_on(self.0.call(request))
+    }
+
+    /// Sends a request whose response may have any size. See [`adapters::Connection::call_chunked`].
+    pub fn call_chunked<R: Request>(&mut self, request: &R) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
+        block_on(self.0.call_chunked(request))
+    }
+
+    /// The received bytes of that response.
+    pub fn window(&mut self) -> &mut Window<'m> {
+        self.0.window()
+    }
+
+    /// Waits for more of it. See [`adapters::Connection::fill`].
+    pub fn fill(&mut self) -> Result<(), Error> {
+        block_on(self.0.fill())
     }
 
     /// The sans-IO connection, which has the broker's versions and the details of a failed login.

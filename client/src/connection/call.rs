@@ -15,6 +15,11 @@ impl Connection<'_> {
         self.send(request, version, 0)
     }
 
+    /// Whether more of a response has to arrive, and the window has room for it.
+    pub(crate) fn awaits_broker(&self) -> bool {
+        self.in_flight() > 0 && !self.incoming.awaits_reader()
+    }
+
     /// Decodes the response, and obeys its throttle time.
     pub(crate) fn end_call<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
         let body = self.body(id)?.unwrap_or_default();
