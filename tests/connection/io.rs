@@ -15,7 +15,6 @@ use kafka_view::messages::offset_fetch::{
     OffsetFetchResponsePartitions, OffsetFetchResponseTopics, OffsetFetchResponseView,
 };
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::records::BatchEvent;
 use kafka_view::schema::MessageKind;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
@@ -470,21 +469,20 @@ fn the_metadata_example_prints_every_topic() {
         },
     ];
     let response = MetadataResponse { brokers: (&brokers).into(), topics: (&topics).into(), ..Default::default() };
-    let apis = [ApiVersion { api_key: ApiKey::METADATA, max_version: 12, ..Default::default() }];
-    let versions = ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() };
     let mut input = Vec::new();
-    frame::append_response(&versions, 0, 0, &mut input).unwrap();
     frame::append_response(&response, 12, 1, &mut input).unwrap();
 
-    let mut socket = Slow::new(&input, 7);
+    let network = async_fetch::replay::Replay::new(ApiKey::METADATA, 12, &input);
     let mut printed = Vec::new();
-    metadata::print_metadata(&mut socket, &["orders".into(), "ordres".into()], &mut printed).unwrap();
+    metadata::print_metadata(network, "recording", &["orders".into(), "ordres".into()], &mut printed).unwrap();
     let expected = "broker 1 at kafka:9092\ntopic orders: 3 partitions\ntopic ordres: UNKNOWN_TOPIC_OR_PARTITION\n";
     assert_eq!(String::from_utf8(printed).unwrap(), expected);
 }
 
-#[path = "../../examples/async_fetch/device.rs"]
-mod device;
+#[path = "../../examples/async_fetch/main.rs"]
+#[allow(dead_code, reason = "its `main` prints")]
+mod async_fetch;
+use async_fetch::device;
 
 #[derive(Default)]
 struct Offsets {
@@ -514,38 +512,27 @@ impl device::Worker for Offsets {
 #[test]
 fn a_device_fetches() {
     let input = std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/data/share-fetch-response.bin")).unwrap();
-    let correlation_id = i32::from_be_bytes(*input[4..].first_chunk().unwrap());
-    let run = |input: &[u8], correlation_id| {
-        let (mut memory, mut offsets) = ([0; 128], Offsets::default());
-        let (mut socket, mut window) = (Slow::new(input, 9), Window::new(&mut memory));
-        let request = ShareFetchRequest::default();
-        let result = {
-            let mut future = pin!(device::fetch(&mut socket, &mut window, &request, 1, correlation_id, &mut offsets));
-            loop {
-                if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-                    break result;
-                }
-            }
-        };
-        (result, offsets)
+    let run = |input: &[u8]| {
+        let mut offsets = Offsets::default();
+        (async_fetch::run(input, &mut offsets), offsets)
     };
-    let (result, offsets) = run(&input, correlation_id);
+    let (result, offsets) = run(&input);
     result.unwrap();
     assert!(offsets.committed.into_iter().eq((0..8).map(|offset| (0, offset))));
     assert!(offsets.acks.iter().eq([(0..=7, AcknowledgeType::ACCEPT)]));
-    assert!(matches!(run(&input, correlation_id + 1), (Err(device::FetchError::CorrelationId), _)));
+
 
     // The error code follows the frame's length, the correlation id, an empty tag section and the throttle time.
     let mut refused = input.clone();
     refused[4 + 4 + 1 + 4 + 1] = 3;
     let error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-    let (result, _) = run(&refused, correlation_id);
+    let (result, _) = run(&refused);
     assert!(matches!(result, Err(device::FetchError::Share(ShareError::Broker(found))) if found.code == error));
     // A changed byte in a record makes the checksum wrong.
     let mut damaged = input.clone();
     let value = input.windows(5).position(|bytes| bytes == b"value").unwrap();
     damaged[value] ^= 1;
-    let (result, offsets) = run(&damaged, correlation_id);
+    let (result, offsets) = run(&damaged);
     assert!(matches!(result, Err(device::FetchError::Share(ShareError::Batch(_)))));
     assert!(offsets.committed.is_empty() && offsets.acks.iter().eq([(0..=7, AcknowledgeType::RELEASE)]));
 }

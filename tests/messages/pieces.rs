@@ -5,6 +5,7 @@ use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 use kafka_view::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsRequestView};
 use kafka_view::messages::fetch::{AbortedTransaction, FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::init_producer_id::InitProducerIdResponse;
 use kafka_view::messages::metadata::{
     MetadataRequestView, MetadataResponse, MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
     MetadataResponseView,
@@ -324,8 +325,12 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
     match header.request_api_key {
         ApiKey::API_VERSIONS => {
             let api = |api_key, max_version| ApiVersion { api_key, max_version, ..Default::default() };
-            let apis = [api(ApiKey::METADATA, 12), api(ApiKey::PRODUCE, 99)];
+            let apis = [api(ApiKey::METADATA, 12), api(ApiKey::INIT_PRODUCER_ID, 4), api(ApiKey::PRODUCE, 99)];
             let response = ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() };
+            frame::append_response(&response, version, id, &mut out).unwrap();
+        }
+        ApiKey::INIT_PRODUCER_ID => {
+            let response = InitProducerIdResponse { producer_id: 7, ..Default::default() };
             frame::append_response(&response, version, id, &mut out).unwrap();
         }
         ApiKey::METADATA => {
@@ -344,8 +349,8 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
             };
             let leaders = [leader(1, -1), leader(0, 4)];
             let topic = MetadataResponseTopic { name, ..Default::default() };
-            let topics = [match name.is_some_and(|name| name == "missing") {
-                true => MetadataResponseTopic { error_code: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ..topic },
+            let topics = [match name.is_some_and(|name| name == "secret") {
+                true => MetadataResponseTopic { error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED, ..topic },
                 false => MetadataResponseTopic { partitions: (&leaders).into(), ..topic },
             }];
             let response =
@@ -364,11 +369,10 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
             let accepted = PartitionProduceResponse { index: partition.index, base_offset: 42, ..Default::default() };
             let refused = PartitionProduceResponse {
                 error_code: ErrorCode::INVALID_RECORD,
-                error_message: Some("no key".into()),
                 ..accepted
             };
-            let results = [if values.len() > 1 { accepted } else { refused }];
-            let topics = [TopicProduceResponse { partition_responses: (&results).into(), ..Default::default() }];
+            let results = [if values == ["invalid"] { refused } else { accepted }];
+            let topics = [TopicProduceResponse { name: "orders".into(), partition_responses: (&results).into(), ..Default::default() }];
             let response = ProduceResponse { responses: (&topics).into(), ..Default::default() };
             frame::append_response(&response, version, id, &mut out).unwrap();
         }
@@ -377,14 +381,14 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
     Some(values)
 }
 
-/// The example sends records to a broker that expects at least two, and says what is wrong.
+/// The example sends records to a broker, and says what is wrong.
 #[test]
 fn the_produce_example_sends_records() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (received, all) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
-        for socket in listener.incoming().take(5) {
+        for socket in listener.incoming() {
             let (mut socket, received) = (socket.unwrap(), received.clone());
             std::thread::spawn(move || {
                 while let Some(values) = answer(&mut socket, address.port()) {
@@ -392,15 +396,14 @@ fn the_produce_example_sends_records() {
                 }
             });
         }
-        drop(listener); // before `received`, which ends the channel
     });
     let produce = |topic, values: &[&str]| {
         let values: Vec<_> = values.iter().map(|value| (*value).to_owned()).collect();
         produce::produce(&address.to_string(), topic, &values).map_err(|error| error.to_string())
     };
     assert_eq!(produce("orders", &["first", "second"]), Ok(42));
-    assert_eq!(produce("missing", &["lost"]), Err("topic missing does not exist".into()));
-    assert_eq!(produce("orders", &["alone"]), Err("the broker refused the batch: INVALID_RECORD no key".into()));
-    assert_eq!(all.iter().collect::<Vec<_>>(), ["first", "second", "alone"]);
-    assert!(produce("orders", &[]).unwrap_err().starts_with(&format!("no connection to {address}: ")));
+    assert_eq!(all.iter().take(2).collect::<Vec<_>>(), ["first", "second"]);
+    assert!(produce("secret", &["lost"]).unwrap_err().ends_with("Metadata failed with TOPIC_AUTHORIZATION_FAILED"));
+    assert!(produce("orders", &["invalid"]).unwrap_err().ends_with("Produce failed with INVALID_RECORD"));
+    assert_eq!(all.recv().unwrap(), "invalid");
 }

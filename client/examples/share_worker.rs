@@ -1,0 +1,31 @@
+//! Prints jobs as a member of a share group, until Ctrl-C. Start several, and they share the work.
+//!
+//! `cargo run --example share_worker -- localhost:9092 workers jobs`
+
+use kafka_view_client::adapters::{ShareConsumer, TokioNetwork};
+use kafka_view_client::share::{Memory, ShareConfig};
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let args: Vec<_> = std::env::args().skip(1).collect();
+    let [broker, group, topic] = args.as_slice() else { return Err("usage: share_worker BROKER GROUP TOPIC".into()) };
+    let topics = [topic.as_str()];
+    let config = ShareConfig::new(broker, group, &topics);
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut worker = ShareConsumer::new(TokioNetwork::new()?, &config, &mut memory)?;
+
+    let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
+    loop {
+        let job = tokio::select! {
+            job = worker.recv() => job?,
+            _ = &mut interrupt => return Ok(worker.close().await?),
+        };
+        let receipt = job.receipt;
+        if let Ok(text) = std::str::from_utf8(job.value.unwrap_or_default()) {
+            println!("{}-{} at {}: {text:?}", job.topic, job.partition, job.offset);
+            worker.accept(receipt).await?;
+        } else {
+            worker.reject(receipt).await?;
+        }
+    }
+}
