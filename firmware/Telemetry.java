@@ -52,7 +52,7 @@ public class Telemetry {
             produce(common, 1, "gzip", 120_000, values(700, 400));
             List<String> small = new ArrayList<>(values(300, 200));
             small.set(7, "[reject] damaged, too");
-            produce(common, 2, "lz4", 12_000, small);
+            produce(common, 2, "lz4", 4_000, small);
         } else {
             show(common);
         }

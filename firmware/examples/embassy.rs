@@ -13,7 +13,7 @@ pub async fn report(stack: Stack<'_>, entropy: [u8; 32], boot_unix_ms: i64) -> R
     let buffers = TcpClientState::<1, 1024, 1024>::new();
     let tcp = TcpClient::new(stack, &buffers);
     let connector = NalConnector::new(&tcp, DnsSocket::new(stack));
-    let network = EmbeddedNetwork::<_, _>::new(connector, EmbassyClock { boot_unix_ms }, entropy);
+    let network = EmbeddedNetwork::<_, _>::new(connector, EmbassyClock { boot_unix_ms }, entropy).unbuffered();
 
     let config = ProducerConfig::new("broker:9092");
     let mut memory = Memory::<_>::new([0; 4096]);

@@ -34,5 +34,6 @@ pub fn exit(result: Result<(), impl Display>) -> ! {
     }
     let (size, used) = stack::sizes();
     say!("stack: {used} of {size} bytes, {} ms", clock::uptime_ms());
+    assert!(used < size, "the stack has overflowed into the statics");
     process::exit(i32::from(result.is_err()))
 }

@@ -12,6 +12,7 @@ macro_rules! say {
 pub use say;
 
 /// Prints a line. What does not fit into 200 bytes is left out.
+#[inline(never)]
 pub fn print(line: Arguments<'_>) {
     let mut text = heapless::String::<200>::new();
     let _ = text.write_fmt(line);
@@ -19,6 +20,7 @@ pub fn print(line: Arguments<'_>) {
 }
 
 /// Parses an argument, counted from 1. If it is missing or invalid, this prints `usage` and exits.
+#[inline(never)] // its buffer must not stay on the stack
 pub fn argument<T: FromStr>(position: usize, usage: &str) -> T {
     let parse = || (&env::args::<256>().ok()?).nth(position)?.ok()?.parse().ok();
     parse().unwrap_or_else(|| {

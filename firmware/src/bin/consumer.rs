@@ -4,12 +4,13 @@
 #![no_std]
 #![no_main]
 
+use core::ptr::NonNull;
 use firmware::clock::{SysTickClock, uptime_ms};
 use firmware::console::argument;
 use firmware::tcp::{self, Tcp};
 use firmware::{board, place, say};
 use heapless::String;
-use kafka_view::Str;
+use kafka_view::{Str, compression::Decompressor};
 use kafka_view_client::Error;
 use kafka_view_client::adapters::EmbeddedNetwork;
 use kafka_view_client::blocking::ShareConsumer;
@@ -19,11 +20,21 @@ const USAGE: &str = "PORT MILLISECONDS (how long to wait for another record)";
 const GROUP: &str = "devices";
 const TOPIC: &str = "telemetry";
 
-/// The receive window, which must hold a compressed block of lz4.
-const WINDOW_LEN: usize = if cfg!(feature = "codecs") { 6 << 10 } else { 1 << 10 };
+/// The receive window, which must hold a compressed block of lz4, and the record buffer. They get what the codecs leave.
+const BUFFER_LENS: (usize, usize) = match (cfg!(feature = "gzip"), cfg!(feature = "lz4")) {
+    (true, _) => (2560, 1100),
+    (false, true) => (6 << 10, 8 << 10),
+    (false, false) => (1 << 10, 40 << 10),
+};
 
-/// The window, about 1 KiB for requests and acquired ranges, and the record buffer. Gzip leaves little RAM for it.
-const MEMORY_LEN: usize = if cfg!(feature = "codecs") { 9 << 10 } else { 42 << 10 };
+/// Both buffers, one for requests, and 16 acquired ranges.
+const MEMORY_LEN: usize = BUFFER_LENS.0 + BUFFER_LENS.1 + 512 + 16 * 18;
+
+const HAS_CODEC: bool = cfg!(any(feature = "gzip", feature = "lz4"));
+
+/// The buffer for decompressed bytes. Gzip refers to the last 32 KiB.
+const DECOMPRESSED_LEN: usize = if HAS_CODEC { 33 << 10 } else { 0 };
+const MAX_DECOMPRESSED_BATCH: u64 = 1 << 20;
 
 /// How long to wait for the first assignment.
 const JOIN_TIMEOUT_MS: u64 = 60_000;
@@ -36,9 +47,11 @@ type Consumer = ShareConsumer<'static, EmbeddedNetwork<Tcp, SysTickClock>>;
 #[cortex_m_rt::entry]
 fn main() -> ! {
     let (port, patience_ms) = (argument(1, USAGE), argument::<u32>(2, USAGE));
-    let tcp = Tcp::start(place!([u8; 1536]), place!([u8; 512]));
-    let consumer = create(tcp, port).map_err(ConsumeError::from);
-    board::exit(consumer.and_then(|consumer| consume(consumer, patience_ms.into())))
+    let tcp = Tcp::start(place!([u8; 1024]), place!([u8; 512]));
+    match create(tcp, port) {
+        Ok(consumer) => run(consumer, patience_ms.into()),
+        Err(error) => board::exit(Err(error)),
+    }
 }
 
 #[inline(never)] // its temporaries must not stay on the stack
@@ -46,22 +59,26 @@ fn create(tcp: Tcp, port: u16) -> Result<&'static mut Consumer, Error> {
     let bootstrap = place!(String<24> = tcp::bootstrap(port));
     let config = place!(ShareConfig<'static> = ShareConfig::new(bootstrap, GROUP, &[TOPIC]));
     config.client.client_id = "firmware";
-    config.window_len = WINDOW_LEN;
+    config.window_len = BUFFER_LENS.0;
     config.max_records = 16;
     config.max_wait_ms = 250;
 
     let network = EmbeddedNetwork::new(tcp, SysTickClock { start_unix_ms: None }, board::entropy());
-    let bytes = place!([u8; MEMORY_LEN]);
+    let bytes: &mut [u8] = place!([u8; MEMORY_LEN]);
     let memory = place!(Memory<'static, &mut [u8], 1> = Memory::new(bytes));
     let consumer: Consumer = ShareConsumer::new(network, config, memory)?.on_acknowledged(print_result);
-    let consumer = place!(Consumer = consumer);
-    #[cfg(feature = "codecs")]
-    {
-        use kafka_view::compression::Decompressor;
-        let history = place!([u8; 33 << 10]); // gzip refers to the last 32 KiB
-        consumer.set_decompressor(place!(Decompressor<'static> = Decompressor::new(history, 1 << 20)));
+    Ok(place!(Consumer = consumer))
+}
+
+/// Keeps the decompressor on the stack. With gzip it takes 11 KB, and moving it to a static would need that twice.
+#[inline(never)]
+fn run(consumer: &mut Consumer, patience_ms: u64) -> ! {
+    let mut decompressor = Decompressor::new(place!([u8; DECOMPRESSED_LEN]), MAX_DECOMPRESSED_BATCH);
+    if HAS_CODEC {
+        // SAFETY: this function neither returns nor uses the decompressor again, and a panic does not unwind.
+        consumer.set_decompressor(unsafe { NonNull::from(&mut decompressor).as_mut() });
     }
-    Ok(consumer)
+    board::exit(consume(consumer, patience_ms))
 }
 
 /// Consumes until no record has come for `patience_ms`, and leaves the group.

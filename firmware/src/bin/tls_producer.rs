@@ -4,7 +4,8 @@
 
 use firmware::{board, console::argument, place, readings::Readings, tcp::Tcp, tls::Tls};
 
-const USAGE: &str = "PORT READINGS MILLISECONDS (between two readings) SECONDS (since 1970) FINGERPRINT (SHA-256, in hex)";
+const USAGE: &str =
+    "PORT READINGS MILLISECONDS (between two readings) SECONDS (since 1970) FINGERPRINT (SHA-256, in hex)";
 
 #[cortex_m_rt::entry]
 fn main() -> ! {

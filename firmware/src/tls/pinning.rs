@@ -29,7 +29,10 @@ impl FromStr for Fingerprint {
 pub enum Verifier {
     Expecting(Fingerprint),
     /// It has sent the certificate, and still has to sign `message`.
-    Presented { key: VerifyingKey, message: Sha256 },
+    Presented {
+        key: VerifyingKey,
+        message: Sha256,
+    },
     Verified,
 }
 
@@ -54,7 +57,8 @@ impl TlsVerifier<Aes128GcmSha256> for Verifier {
         }
         // These bytes are trusted, so a search can replace an X.509 parser.
         let key = der.windows(KEY_PREFIX.len() + KEY_LEN).find_map(|bytes| bytes.strip_prefix(KEY_PREFIX));
-        let key = key.and_then(|key| VerifyingKey::from_sec1_bytes(key).ok()).ok_or(TlsError::InvalidSignatureScheme)?;
+        let key =
+            key.and_then(|key| VerifyingKey::from_sec1_bytes(key).ok()).ok_or(TlsError::InvalidSignatureScheme)?;
         // RFC 8446, section 4.4.3.
         let message = Sha256::new_with_prefix([b' '; 64])
             .chain_update(b"TLS 1.3, server CertificateVerify\0")
