@@ -5,7 +5,7 @@
 use kafka_view_client::producer::{Memory, ProducerConfig};
 use kafka_view_client::{Sasl, adapters::StdNetwork, blocking::Producer};
 use rustls::pki_types::{CertificateDer, ServerName, pem::PemObject};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned, crypto::ring};
 use std::{env, io, sync::Arc};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -16,7 +16,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for certificate in CertificateDer::pem_file_iter(ca).map_err(|error| format!("{ca}: {error}"))? {
         roots.add(certificate?)?;
     }
-    let tls = Arc::new(ClientConfig::builder().with_root_certificates(roots).with_no_client_auth());
+    let tls = ClientConfig::builder_with_provider(ring::default_provider().into());
+    let tls = Arc::new(tls.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth());
     let mut network = StdNetwork::with_streams(move |host, tcp| {
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         Ok(StreamOwned::new(ClientConnection::new(tls.clone(), name).map_err(io::Error::other)?, tcp))

@@ -521,7 +521,6 @@ fn a_device_fetches() {
     assert!(offsets.committed.into_iter().eq((0..8).map(|offset| (0, offset))));
     assert!(offsets.acks.iter().eq([(0..=7, AcknowledgeType::ACCEPT)]));
 
-
     // The error code follows the frame's length, the correlation id, an empty tag section and the throttle time.
     let mut refused = input.clone();
     refused[4 + 4 + 1 + 4 + 1] = 3;

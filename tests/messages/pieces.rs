@@ -367,12 +367,13 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
                 values.extend(records.map(|value| String::from_utf8(value).unwrap()));
             }
             let accepted = PartitionProduceResponse { index: partition.index, base_offset: 42, ..Default::default() };
-            let refused = PartitionProduceResponse {
-                error_code: ErrorCode::INVALID_RECORD,
-                ..accepted
-            };
+            let refused = PartitionProduceResponse { error_code: ErrorCode::INVALID_RECORD, ..accepted };
             let results = [if values == ["invalid"] { refused } else { accepted }];
-            let topics = [TopicProduceResponse { name: "orders".into(), partition_responses: (&results).into(), ..Default::default() }];
+            let topics = [TopicProduceResponse {
+                name: "orders".into(),
+                partition_responses: (&results).into(),
+                ..Default::default()
+            }];
             let response = ProduceResponse { responses: (&topics).into(), ..Default::default() };
             frame::append_response(&response, version, id, &mut out).unwrap();
         }

@@ -86,7 +86,10 @@ impl<'m, N: Network> Connection<'m, N> {
     /// # Errors
     ///
     /// The connection fails, no version suits the request, or it does not fit into the memory.
-    pub async fn call_chunked<R: Request>(&mut self, request: &R) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
+    pub async fn call_chunked<R: Request>(
+        &mut self,
+        request: &R,
+    ) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
         self.ready().await?;
         let id = *self.previous.insert(self.machine.start_call(request)?);
         let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
