@@ -37,8 +37,6 @@ extern "C" fn main() -> i32 {
     cursor();
     #[cfg(feature = "chunks")]
     chunks();
-    #[cfg(feature = "fetch")]
-    fetch::fetch();
     #[cfg(feature = "encode")]
     encode();
     #[cfg(feature = "pieces")]
@@ -182,64 +180,6 @@ fn chunks() {
             Ok(Next::End) | Err(_) => return,
             next => output(next),
         }
-    }
-}
-
-#[cfg(feature = "fetch")]
-#[path = "../../../examples/async_fetch/device.rs"]
-mod device;
-
-/// The example of an async device, on a socket that is unknown to the compiler.
-#[cfg(feature = "fetch")]
-mod fetch {
-    use super::{device, input, output};
-    use core::task::{Context, Waker};
-    use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
-    use kafka_view::records::BatchEvent;
-    use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange};
-    use kafka_view::{Uuid, Window, messages::share_fetch::ShareFetchRequest};
-
-    struct Socket;
-    impl ErrorType for Socket {
-        type Error = ErrorKind;
-    }
-    impl Read for Socket {
-        async fn read(&mut self, buf: &mut [u8]) -> Result<usize, ErrorKind> {
-            output(buf);
-            Ok(input().len())
-        }
-    }
-    impl Write for Socket {
-        async fn write(&mut self, buf: &[u8]) -> Result<usize, ErrorKind> {
-            output(buf);
-            Ok(input().len())
-        }
-        async fn flush(&mut self) -> Result<(), ErrorKind> {
-            Ok(())
-        }
-    }
-
-    struct Worker;
-    impl device::Worker for Worker {
-        fn stage(&mut self, event: BatchEvent<'_>) {
-            output(event);
-        }
-        fn commit(&mut self, partition: i32, range: AcquiredRange) -> AcknowledgeType {
-            output((partition, range));
-            core::hint::black_box(AcknowledgeType::ACCEPT)
-        }
-        fn finish(&mut self, topic_id: Uuid, partition: i32, acks: Acknowledgements<{ device::RANGES }>) {
-            output((topic_id, partition, &acks));
-        }
-    }
-
-    pub fn fetch() {
-        let mut memory = [0; 512];
-        let (mut window, request) = (Window::new(&mut memory), core::hint::black_box(ShareFetchRequest::default()));
-        let (mut socket, mut worker) = (Socket, Worker);
-        let future = device::fetch(&mut socket, &mut window, &request, 1, 1, &mut worker);
-        let mut future = core::pin::pin!(future);
-        output(future.as_mut().poll(&mut Context::from_waker(Waker::noop())));
     }
 }
 
