@@ -1127,3 +1127,15 @@ fn a_real_broker() {
     assert_eq!(a.client().call(&fetch, 17, |response| response.error_code), NONE);
     assert_eq!(b.client().call(&fetch, 17, |response| response.error_code), ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
 }
+
+/// The broker answers every SASL message with success and no bytes. That completes PLAIN, but is no SCRAM challenge.
+#[test]
+fn the_gateway_logs_in_before_it_relays() {
+    let broker = Broker::start();
+    let start = |mechanism| {
+        let login = format!("[upstream.login]\nmechanism = '{mechanism}'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'");
+        Gateway::start(&broker.address, &login)
+    };
+    assert_eq!(start("PLAIN").client().call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
+    start("SCRAM-SHA-256").wait_for("the SCRAM challenge is invalid");
+}

@@ -4,7 +4,7 @@ use embedded_io_adapters::std::FromStd;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::io::{self, IoError};
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
+use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::controlled_shutdown::ControlledShutdownRequest;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::messages::metadata::{
@@ -15,6 +15,7 @@ use kafka_view::messages::offset_fetch::{
     OffsetFetchResponsePartitions, OffsetFetchResponseTopics, OffsetFetchResponseView,
 };
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use kafka_view::messages::share_fetch::ShareFetchRequest;
 use kafka_view::records::BatchEvent;
 use kafka_view::schema::MessageKind;
 use kafka_view::share::{AcknowledgeType, Acknowledgements, AcquiredRange, ShareError};
