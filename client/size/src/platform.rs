@@ -16,7 +16,8 @@ pub const SASL: Option<Sasl<'_>> = match () {
 #[cfg(not(feature = "embedded"))]
 pub type Net = Device;
 #[cfg(feature = "embedded")]
-pub type Net = kafka_view_client::adapters::EmbeddedNetwork<Device, Device>;
+pub type Net =
+    kafka_view_client::adapters::EmbeddedNetwork<Device, Device, { if cfg!(feature = "share") { 2 } else { 1 } }>;
 
 pub fn network() -> Net {
     #[cfg(feature = "embedded")]

@@ -42,6 +42,7 @@ pub fn share() {
         black_box(&consumer.acknowledge(receipt, black_box(AcknowledgeType::ACCEPT)));
     }
     black_box(consumer.acknowledged());
+    black_box(consumer.lock_timeout_ms());
     black_box((consumer.member_id(), consumer.assignment().last(), consumer.last_error()));
     black_box((
         unknown::<Option<TopicName>>().map(|name| consumer.topic(&name)),
