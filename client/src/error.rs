@@ -194,6 +194,8 @@ pub enum Invalid {
     Timeout,
     /// An idempotent producer does not wait for all replicas.
     Acks,
+    /// `log_append_time` is set, but a broker kept the producer's timestamps.
+    LogAppendTime,
     /// `max_in_flight` is out of range.
     MaxInFlight,
     /// Kafka does not allow the name.
@@ -228,6 +230,7 @@ impl fmt::Display for Invalid {
             Invalid::Bootstrap => "bootstrap must be a list like host:9092,[::1]:9092",
             Invalid::Timeout => "timeouts must not be 0",
             Invalid::Acks => "idempotence needs Acks::All",
+            Invalid::LogAppendTime => "log_append_time is set, but a topic uses CreateTime",
             Invalid::MaxInFlight => "max_in_flight must be 1 to 5",
             Invalid::TopicName => "a topic name has 1 to 249 letters, digits, '.', '_' or '-'",
             Invalid::Partition => "a partition must not be negative",

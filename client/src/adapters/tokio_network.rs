@@ -18,6 +18,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 
+/// Tokio learns which sockets are ready, and renews a task's budget for I/O, only while the task is suspended.
+const YIELD_INTERVAL_MS: u64 = 2;
+
 type Attempt<S> = Pin<Box<dyn Future<Output = io::Result<S>> + Send>>;
 type Connect<S> = Box<dyn FnMut(Address<'_>, Duration) -> Attempt<S> + Send>;
 
@@ -26,6 +29,10 @@ pub struct TokioNetwork<S = TcpStream> {
     host: Host,
     connect: Connect<S>,
     links: Vec<Option<Link<S>>>,
+    /// The uptime at which a task that has not waited yields.
+    yield_at: u64,
+    /// Whether a yield may have used up the wake-up that `wait` needs.
+    has_yielded: bool,
 }
 
 struct Link<S> {
@@ -76,7 +83,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     }
 
     fn with_boxed(connect: Connect<S>) -> io::Result<Self> {
-        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new() })
+        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: 0, has_yielded: false })
     }
 
     /// The details of the latest [`NetworkError`], with the broker's address.
@@ -91,6 +98,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
             State::Connected(stream) => Some(stream),
             State::Connecting(_) => None,
         }
+    }
+
+    fn postpone_yield(&mut self) {
+        self.yield_at = self.now().uptime_ms + YIELD_INTERVAL_MS;
     }
 
     /// Polls a read or write once. If it is pending, the stream wakes the task, which ends `wait`.
@@ -138,6 +149,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        if self.now().uptime_ms >= self.yield_at {
+            self.has_yielded = true;
+            self.postpone_yield(); // in case the future is dropped
+            tokio::task::yield_now().await;
+            self.postpone_yield();
+        }
         self.transfer(socket, |mut stream, context| {
             let _ = stream.as_mut().poll_flush(context)?;
             let mut buffer = ReadBuf::new(buffer);
@@ -152,13 +169,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
 
     async fn wait(&mut self, deadline: u64) {
         let mut timer = pin!(sleep(self.host.time_until(deadline)));
-        let mut was_woken = false;
+        let mut was_woken = core::mem::take(&mut self.has_yielded);
         poll_fn(
             |context| {
                 if core::mem::replace(&mut was_woken, true) { Poll::Ready(()) } else { timer.as_mut().poll(context) }
             },
         )
         .await;
+        self.postpone_yield();
     }
 }
 

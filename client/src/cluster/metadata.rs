@@ -167,11 +167,14 @@ fn read_topic(part: &Part<MetadataResponseTopicView<'_>>, topics: &mut Topics<'_
         ErrorCode::NONE => topics.reserve(slot, count),
         code => Err(Error::Broker(API, code)),
     };
+    if matches!(part.error_code()?, ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+        topics.truncate(slot, count);
+    }
     let topic = topics.get_mut(slot)?;
     topic.error = result.err();
     match result {
         Ok(()) => (topic.id, topic.partition_count) = (part.topic_id()?, count),
-        // With the old count, keys would go to the wrong partitions.
+        // The old count would hide the new partitions.
         Err(Error::TooSmall { .. }) => topic.partition_count = 0,
         Err(_) => {}
     }

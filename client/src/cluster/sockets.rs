@@ -124,7 +124,8 @@ impl Cluster<'_> {
         }
         let mut update = |backoff: &mut Backoff| match error {
             Some(_) => backoff.extend(self.now, self.config, &mut self.random),
-            None => *backoff = Backoff::NONE,
+            None if backoff.failures > 0 => (*backoff, self.last_error) = (Backoff::NONE, None),
+            None => {}
         };
         if usage.is_probe {
             update(&mut self.probe.backoff);

@@ -104,7 +104,7 @@ impl Cluster<'_> {
         self.unreported_error.take()
     }
 
-    /// The latest error of any kind, which may have passed.
+    /// The latest error of any kind. It is cleared when a broker answers again after a failed connection.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
         self.last_error

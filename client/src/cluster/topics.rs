@@ -52,11 +52,13 @@ impl Partition {
 pub(crate) struct Topics<'m> {
     topics: Table<'m, Topic>,
     partitions: Table<'m, Partition>,
+    /// Whether a topic whose partitions do not all fit gets its slots on demand, instead of an error.
+    pub allows_sparse: bool,
 }
 
 impl<'m> Topics<'m> {
     pub(super) fn new(topics: &'m mut [Topic], partitions: &'m mut [Partition]) -> Self {
-        Topics { topics: Table::new(topics), partitions: Table::new(partitions) }
+        Topics { topics: Table::new(topics), partitions: Table::new(partitions), allows_sparse: false }
     }
 
     pub fn len(&self) -> usize {
@@ -136,11 +138,22 @@ impl<'m> Topics<'m> {
         Ok(slot)
     }
 
+    /// Forgets the leaders of a topic's partitions from index `count` on, which no longer exist.
+    pub(super) fn truncate(&mut self, topic: usize, count: usize) {
+        for partition in self.partitions.iter_mut() {
+            if partition.topic == topic && partition.index as usize >= count {
+                partition.leader = -1;
+            }
+        }
+    }
+
     /// Gives slots to all `count` partitions of a topic that wants them, or to no further one.
     pub(super) fn reserve(&mut self, topic: usize, count: usize) -> Result<(), Error> {
         if self.get(topic).is_some_and(|topic| topic.has_all_partitions) {
             let others = self.partitions.iter().filter(|partition| partition.topic != topic).count();
-            Resource::Partitions.check(self.partitions.capacity(), others.saturating_add(count))?;
+            if let Err(error) = Resource::Partitions.check(self.partitions.capacity(), others.saturating_add(count)) {
+                return if self.allows_sparse { Ok(()) } else { Err(error) };
+            }
             for index in 0..i32::try_from(count).unwrap_or(0) {
                 self.add_partition(topic, index)?;
             }

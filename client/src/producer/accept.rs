@@ -87,7 +87,7 @@ impl Producer<'_> {
             return Err(Error::Full);
         }
         let partition = partition.or_else(|| self.partition_for(topic, key));
-        let slot = partition.and_then(|partition| self.cluster.topics.find_partition(topic, partition));
+        let slot = self.slot_for(topic, partition).transpose()?;
         Ok(Destination { topic, partition, slot })
     }
 

@@ -19,8 +19,18 @@ impl Producer<'_> {
     pub(super) fn partition_for(&mut self, topic: usize, key: Option<&[u8]>) -> Option<i32> {
         match key {
             Some(key) => partition_for_key(key, self.partition_count(topic)),
-            None => self.topics.get(topic)?.sticky.or_else(|| self.next_sticky(topic)),
+            None => {
+                let exists = |index: &i32| (*index as usize) < self.partition_count(topic);
+                self.topics.get(topic)?.sticky.filter(exists).or_else(|| self.next_sticky(topic))
+            }
         }
+    }
+
+    /// Finds or takes the slot of a partition, if the topic has that partition.
+    #[inline]
+    pub(super) fn slot_for(&mut self, topic: usize, partition: Option<i32>) -> Option<Result<usize, Error>> {
+        let partition = partition.filter(|partition| (*partition as usize) < self.partition_count(topic))?;
+        Some(self.cluster.topics.add_partition(topic, partition))
     }
 
     /// Moves records without a key to the next partition with a leader and the shortest queue, to avoid a stuck one.
@@ -28,18 +38,22 @@ impl Producer<'_> {
     pub(super) fn next_sticky(&mut self, topic: usize) -> Option<i32> {
         let count = self.partition_count(topic);
         let state = self.topics.get_mut(topic)?;
-        let mut index = state.sticky.map_or_else(|| self.cluster.random() as usize, |index| index as usize);
-        let mut shortest = usize::MAX;
-        for _ in 0..count {
-            index = index.wrapping_add(1).checked_rem(count)?;
-            let slot = self.cluster.topics.find_partition(topic, index.try_into().ok()?)?;
-            let partition = self.cluster.topics.partitions().get(slot)?;
-            let len = match partition.leader {
-                0.. => self.pool.iter(self.partitions.get(slot)?.queue.first).count(),
-                _ => usize::MAX - 1,
-            };
-            if len < shortest {
-                (shortest, state.sticky) = (len, Some(partition.index));
+        let start = state
+            .sticky
+            .map_or_else(|| self.cluster.random() as usize, |index| index as usize + 1)
+            .checked_rem(count)?;
+        // This one gets a slot if the topic has none.
+        state.sticky = start.try_into().ok();
+        let mut best = (usize::MAX, 0);
+        for (partition, sequencer) in self.cluster.topics.partitions().iter().zip(&*self.partitions) {
+            let index = partition.index as usize;
+            if partition.topic == topic && index < count {
+                let len =
+                    if partition.leader < 0 { usize::MAX - 1 } else { self.pool.iter(sequencer.queue.first).count() };
+                let rank = (len, index.wrapping_sub(start));
+                if rank < best {
+                    (best, state.sticky) = (rank, Some(partition.index));
+                }
             }
         }
         state.sticky
@@ -67,13 +81,14 @@ impl Producer<'_> {
         let is_mixed = block.partition.is_none() && block.batch.can_split();
         let partition = block.partition.or_else(|| partition_for_key(block.batch.first(memory).key()?, count));
         let partition = partition.or_else(|| self.next_sticky(topic)).filter(|_| count > 0);
-        let Some(slot) = partition.and_then(|partition| self.cluster.topics.find_partition(topic, partition)) else {
+        let Some(slot) = self.slot_for(topic, partition) else {
             let error = self.cluster.topics.get(topic)?.error.or((count > 0).then_some(NO_SUCH_PARTITION));
             self.wait_or_refuse(first, error, is_current, count > 0);
             return None;
         };
         let index = match is_mixed {
-            true => self.extract(first, partition, count),
+            _ if slot.is_err() && !is_current => None,
+            true => self.extract(first, partition, count, slot.is_ok()),
             false => Some(first),
         };
         let Some(index) = index else {
@@ -87,19 +102,28 @@ impl Producer<'_> {
             }
         }
         self.pool.blocks.get_mut(index)?.partition = partition;
-        self.pool.push(&mut self.partitions.get_mut(slot)?.queue, index);
+        match slot {
+            Ok(slot) => self.pool.push(&mut self.partitions.get_mut(slot)?.queue, index),
+            Err(error) => {
+                self.pool.push_front(&mut self.topics.get_mut(topic)?.unassigned, index);
+                self.pool.give_up(index, error);
+                self.cluster.wake_at(0);
+            }
+        }
         Some(())
     }
 
-    /// Moves the records of one partition, and those without a key, into a new batch.
-    fn extract(&mut self, from: usize, partition: Option<i32>, count: usize) -> Option<usize> {
+    /// Moves the records of one partition, and optionally those without a key, into a new batch.
+    fn extract(&mut self, from: usize, partition: Option<i32>, count: usize, with_keyless: bool) -> Option<usize> {
         let to = self.pool.allocate(1, 0).ok()?;
         let mut rest = self.pool.blocks.get(from)?.batch;
         // With the same base timestamp, no record grows, so all fit.
         let mut moved = Batch::new(rest.base_timestamp);
         let [source, target] = self.pool.pair(from, to)?;
+        // The first record always moves, so the new batch is not empty.
+        let with_keyless = with_keyless || rest.first(source).key().is_none();
         rest.retain(source, &mut |entry| {
-            if entry.key().is_some_and(|key| partition_for_key(key, count) != partition) {
+            if entry.key().map_or(!with_keyless, |key| partition_for_key(key, count) != partition) {
                 return true;
             }
             let place = moved.push(target, usize::MAX, entry.id, entry.timestamp, entry.content.len());

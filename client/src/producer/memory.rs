@@ -18,7 +18,7 @@ const MIN_BLOCK_LEN: usize = 96;
 /// | parameter | counts |
 /// |---|---|
 /// | `SOCKETS` | connections at a time; if there are more leaders, they take turns |
-/// | `PARTITIONS` | all partitions of all topics that it sends to |
+/// | `PARTITIONS` | the partitions of all topics; of a topic that does not fit, those that get records |
 /// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
 /// | `TOPICS` | all topics that it ever sends to |
 /// | `BROKERS` | the leaders of the partitions |
@@ -98,6 +98,8 @@ impl<'m> Producer<'m> {
         let block_len = bytes.len().checked_div(blocks).unwrap_or(0);
         let mut identity = Identity::NONE;
         identity.current = (!config.idempotent).then_some((-1, -1));
+        let mut cluster = Cluster::with_tables(&config.client, &mut memory.tables, for_sockets, entropy)?;
+        cluster.topics.allows_sparse = true;
         Ok(Producer {
             config,
             pool: Pool::new(&mut memory.blocks, bytes, block_len),
@@ -106,7 +108,7 @@ impl<'m> Producer<'m> {
             splices: &mut memory.splices,
             due_at: NEVER,
             identity,
-            cluster: Cluster::with_tables(&config.client, &mut memory.tables, for_sockets, entropy)?,
+            cluster,
         })
     }
 }

@@ -171,6 +171,15 @@ impl<'m> Pool<'m> {
         queue.last = index;
     }
 
+    pub fn push_front(&mut self, queue: &mut Queue, index: usize) {
+        if queue.is_empty() {
+            queue.last = index;
+        }
+        if let Some(block) = self.blocks.get_mut(index) {
+            block.next = core::mem::replace(&mut queue.first, index);
+        }
+    }
+
     #[inline(never)]
     pub fn pop(&mut self, queue: &mut Queue) -> usize {
         let index = queue.first;

@@ -34,7 +34,7 @@ pub(super) struct Clock {
 
 impl Clock {
     pub fn new(config: &ProducerConfig<'_>, now: Time) -> Self {
-        // A response cannot tell which kind of topic it is: for a duplicate, Kafka always sets the log append time.
+        // This is a setting, because the first batch may be in doubt before any response shows the kind of topic.
         let append_time = config.log_append_time.then_some(now.uptime() as i64);
         let time = append_time.or(now.unix_ms.filter(|time| *time >= MIN_UNIX_MS)).filter(|_| config.idempotent);
         // The margins are for a clock that lags, and for the time until a request arrives.

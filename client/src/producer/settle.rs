@@ -5,7 +5,7 @@ use super::sequencer::{Clock, Sequencer};
 use super::state::Producer;
 use crate::cluster::Ticket;
 use crate::connection::Status;
-use crate::error::Error;
+use crate::error::{Error, Invalid};
 use crate::time::LATE_MS;
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{ApiKey, ErrorCode};
@@ -32,17 +32,19 @@ impl Producer<'_> {
                 return None;
             }
         };
-        let mut is_stale = false;
+        let (mut is_stale, mut has_create_time) = (false, false);
         for topic in response.responses {
             let topic_slot = topics.find(topic.name.as_bytes());
             for result in topic.partition_responses {
                 let slot = topic_slot.and_then(|topic| topics.find_partition(topic, result.index));
                 let Some(partition) = slot.and_then(|slot| self.partitions.get_mut(slot)) else { continue };
                 let is_sent = |state| matches!(state, State::InFlight(sent) if sent == ticket);
-                let Some((index, _)) = self.pool.iter(partition.queue.first).find(|(_, block)| is_sent(block.state))
+                let Some((index, block)) =
+                    self.pool.iter(partition.queue.first).find(|(_, block)| is_sent(block.state))
                 else {
                     continue;
                 };
+                has_create_time |= result.error_code.is_ok() && !block.is_in_doubt && result.log_append_time_ms == -1;
                 match result.error_code {
                     ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
                         partition.stored(&mut self.pool, index, Some(result.base_offset).filter(|offset| *offset >= 0));
@@ -58,6 +60,9 @@ impl Producer<'_> {
         connection.throttle(response.throttle_time_ms);
         // A batch that the response leaves out is lost from here on.
         connection.finish(ticket.id);
+        if has_create_time && self.config.log_append_time {
+            self.cluster.report(Invalid::LogAppendTime.into());
+        }
         if is_stale {
             self.cluster.refresh();
         }
@@ -82,8 +87,11 @@ impl Producer<'_> {
         let must_end = self.has_expired(head, u32::MAX) || !Sequencer::is_safe(&self.pool, head, clock);
         let partition = self.partitions.get_mut(slot)?;
         if must_end {
-            let is_leaderless = self.cluster.topics.partitions().get(slot)?.leader < 0;
-            let cause = if is_leaderless { NO_LEADER } else { self.cluster.cause() };
+            let known = self.cluster.topics.partitions().get(slot)?;
+            let cause = match known.leader {
+                0.. => self.cluster.cause(),
+                _ => self.cluster.topics.get(known.topic)?.error.unwrap_or(NO_LEADER),
+            };
             partition.give_up(&mut self.pool, head, partition.error.unwrap_or(cause));
             self.cluster.wake_at(0);
         } else {

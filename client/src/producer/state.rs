@@ -61,7 +61,7 @@ impl Producer<'_> {
         self.cluster.take_error()
     }
 
-    /// The latest error of a connection, which may have passed.
+    /// The latest error of a connection. It is cleared when a broker answers again after a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
         self.cluster.last_error()

@@ -5,11 +5,12 @@ use client_simulation::model;
 use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
 use embedded_nal_async::{AddrType, Dns, TcpConnect};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::adapters::{Clock, Cluster, Connection, EmbeddedNetwork, NalConnector, Producer, block_on};
 use kafka_view_client::cluster::Target;
 use kafka_view_client::producer::{Memory, Outcome, ProduceError, ProducerConfig, Record};
-use kafka_view_client::{Config, Error, NetworkError, Time};
+use kafka_view_client::{Config, Error, Invalid, NetworkError, Resource, Time};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::{pending, poll_fn};
@@ -238,6 +239,68 @@ fn undelivered_records_are_reported_once() {
         assert_eq!(outcomes, [Outcome::Refused(missing); 2]);
     });
     assert_stored(&stack.cluster.borrow(), 1);
+}
+
+#[test]
+fn only_records_for_partitions_that_do_not_fit_are_refused() {
+    let (stack, config) = (Stack::new(1, false), config("broker-0"));
+    let mut memory = Memory::<_, 1, 2>::new([0; 4096]);
+    let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
+    let key = |partition| (0..).map(|byte| [byte]).find(|key| partition_for_key(key, 3) == Some(partition)).unwrap();
+    for (number, partition) in [(0u32, Some(2)), (1, Some(0)), (99, Some(1)), (2, None), (3, Some(2))] {
+        let (value, key) = (number.to_be_bytes(), partition.map(key));
+        let record = Record::new(TOPIC, &value);
+        producer.try_send(&key.as_ref().map_or(record, |key| record.key(key))).unwrap();
+    }
+    let full = Error::TooSmall { resource: Resource::Partitions, needed: 3 };
+    assert!(
+        matches!(block_on(producer.flush()), Err(ProduceError::Undelivered { refused: 1, cause, .. }) if cause == full)
+    );
+    assert_eq!(producer.try_send(&Record::new(TOPIC, b"").partition(1)), Err(full));
+    for number in (4..200u32).map(u32::to_be_bytes) {
+        block_on(producer.send(TOPIC, None, &number)).unwrap();
+    }
+    block_on(producer.flush()).unwrap();
+    assert_stored(&stack.cluster.borrow(), 200);
+}
+
+#[test]
+fn records_for_a_deleted_topic_are_refused() {
+    let (stack, mut config) = (Stack::new(1, false), config("broker-0"));
+    config.delivery_timeout_ms = Some(3000);
+    let mut memory = Memory::<_>::new([0; 4096]);
+    let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
+    let mut send = || {
+        producer.try_send(&Record::new(TOPIC, b"")).unwrap();
+        block_on(producer.flush())
+    };
+    send().unwrap();
+    stack.cluster.borrow_mut().partitions.iter_mut().for_each(|partition| partition.topic.name = "other");
+    assert!(matches!(send(), Err(ProduceError::Undelivered { unknown: 1, .. })));
+    assert!(matches!(send(), Err(ProduceError::Undelivered { refused: 1, .. })));
+}
+
+#[test]
+fn a_false_promise_of_log_append_time_is_reported() {
+    let (stack, mut config) = (Stack::new(1, false), config("broker-0"));
+    config.log_append_time = true;
+    let mut memory = Memory::<_>::new([0; 4096]);
+    let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
+    producer.try_send(&Record::new(TOPIC, b"")).unwrap();
+    assert_eq!(block_on(producer.flush()), Err(ProduceError::Client(Invalid::LogAppendTime.into())));
+}
+
+#[test]
+fn the_last_error_ends_with_the_outage() {
+    let (stack, config) = (Stack::new(1, false), config("broker-0"));
+    let mut memory = Memory::<_>::new([0; 4096]);
+    let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
+    producer.try_send(&Record::new(TOPIC, b"")).unwrap();
+    for is_up in [false, true] {
+        stack.cluster.borrow_mut().nodes[0].is_up = is_up;
+        block_on(producer.run_for(3000)).unwrap();
+        assert_eq!(producer.machine().last_error().is_none(), is_up);
+    }
 }
 
 #[test]

@@ -76,6 +76,18 @@ async fn a_proxy_takes_the_socket_over_after_the_login() {
     assert_eq!(correlation_id, 77);
 }
 
+#[tokio::test]
+async fn a_loop_that_only_sends_lets_the_runtime_work() {
+    let address = listen(|_| Some(Vec::new()));
+    let (config, mut memory) = (ProducerConfig::new(&address), Memory::on_heap(1 << 20));
+    let mut producer = Producer::new(TokioNetwork::new().unwrap(), &config, &mut memory).unwrap();
+    let other_task = tokio::spawn(async {});
+    for _ in 0..2 {
+        producer.send(TOPIC, None, b"").await.unwrap();
+    }
+    assert!(other_task.is_finished());
+}
+
 /// The streams are narrow, and need flushing like TLS. The producer runs in a spawned task, so its futures are `Send`.
 #[tokio::test]
 async fn a_tokio_producer_survives_select() {
