@@ -24,7 +24,6 @@ pub struct Acknowledged<'a> {
     /// How they were acknowledged.
     pub kind: AcknowledgeType,
     /// After an error, expect the records to be delivered again. If only the response was lost, they are not.
-    /// `THROTTLING_QUOTA_EXCEEDED` means that the broker withheld the result, and has probably applied them.
     pub result: Result<(), Error>,
 }
 

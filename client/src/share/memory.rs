@@ -116,7 +116,7 @@ impl<'m> ShareConsumer<'m> {
             unreadable: None,
             next_unreadable: None,
             unsent: None,
-            response: Response { is_throttled: false, topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
+            response: Response { topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
         })
     }
 }

@@ -41,14 +41,8 @@ impl ShareConsumer<'_> {
             return self.end_session(socket, result.err().unwrap_or(SESSION_LOST));
         }
         self.sessions.get_mut(socket)?.request = None;
-        // Over its quota, a broker applies the acknowledgements, and leaves their results out.
-        let unanswered = if self.response.is_throttled {
-            Error::Broker(API, ErrorCode::THROTTLING_QUOTA_EXCEEDED)
-        } else {
-            MALFORMED
-        };
         for partition in self.partitions.iter_mut().filter(|partition| partition.socket == Some(socket)) {
-            partition.settle(Err(unanswered));
+            partition.settle(Err(MALFORMED)); // unless the response had a result
         }
         Some(())
     }
@@ -71,7 +65,6 @@ impl ShareConsumer<'_> {
                     let (code, lock_ms, throttle_time_ms) =
                         (part.error_code()?, part.acquisition_lock_timeout_ms()?, part.throttle_time_ms()?);
                     self.fetcher.cluster.throttle(socket, throttle_time_ms);
-                    self.response.is_throttled = throttle_time_ms > 0;
                     if !code.is_ok() {
                         return Some(Err(Error::Broker(API, code)));
                     }

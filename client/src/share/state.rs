@@ -71,7 +71,6 @@ pub(super) struct Member {
 
 /// The ShareFetch response that is being read.
 pub(super) struct Response {
-    pub is_throttled: bool,
     pub topic_id: Uuid,
     /// The free part of the session's ranges.
     pub free: Range<usize>,

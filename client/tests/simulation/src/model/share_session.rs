@@ -102,8 +102,7 @@ impl Cluster {
         request.reply(&ShareFetchResponse {
             throttle_time_ms: request.throttle_ms(),
             acquisition_lock_timeout_ms: LOCK_MS as i32,
-            // A throttled response is empty.
-            responses: if request.throttle_ms() > 0 { Default::default() } else { (&topics).into() },
+            responses: (&topics).into(),
             ..Default::default()
         })
     }

@@ -134,18 +134,3 @@ fn the_share_consumer_recovers_from_every_error_code() {
         });
     }
 }
-
-#[test]
-fn a_result_that_a_quota_withholds_is_named() {
-    join(&mut world(1), |app| {
-        hold_two_records(app);
-        app.run_for(100);
-        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Throttle(100)]);
-        app.holds = false;
-        app.catch_up();
-        assert_eq!(
-            app.acks[0].result,
-            Some(Err(Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::THROTTLING_QUOTA_EXCEEDED)))
-        );
-    });
-}
