@@ -10,6 +10,12 @@ mod readme {}
 #[doc = include_str!("../../docs/architecture.md")]
 mod architecture {}
 
+#[doc = include_str!("../../docs/captures.md")]
+mod captures {}
+
+#[doc = include_str!("../../docs/client.md")]
+mod client {}
+
 #[doc = include_str!("../../docs/command.md")]
 mod command {}
 
@@ -48,6 +54,12 @@ mod json {}
 
 #[doc = include_str!("../../docs/performance.md")]
 mod performance {}
+
+#[doc = include_str!("../../docs/performance/client.md")]
+mod performance_client {}
+
+#[doc = include_str!("../../docs/performance/client-sizes.md")]
+mod performance_client_sizes {}
 
 #[doc = include_str!("../../docs/performance/instructions.md")]
 mod performance_instructions {}
