@@ -61,6 +61,7 @@ struct Side {
     why: Why,
     /// The bytes since the last frame, while the place of the next one is unknown.
     gap: Option<Gap>,
+    search: Search,
     /// Whether the place of the frames is the result of a search, which may be wrong.
     is_guessed: bool,
     /// The number of bytes before the first frame.
@@ -77,7 +78,6 @@ struct Gap {
     lost: usize,
     /// The error, if it began with an invalid frame length.
     reason: Option<DecodeErrorKind>,
-    search: Search,
 }
 
 impl Connection {
@@ -86,7 +86,7 @@ impl Connection {
     #[must_use]
     pub fn new(c2s: usize, s2c: usize, is_new: bool) -> Self {
         let side = |at| Side { at, ..Side::default() };
-        let gap = (!is_new).then(|| Gap::new(s2c, Place::Boundary));
+        let gap = (!is_new).then(|| Gap::new(s2c));
         Connection {
             exchange: Exchange::default(),
             c2s: side(c2s),
@@ -99,13 +99,9 @@ impl Connection {
 
     /// Creates a connection that may speak another protocol, and may begin inside a message unless it `is_new`.
     pub(super) fn unidentified(is_new: bool) -> Self {
-        let gap = Some(Gap::new(0, if is_new { Place::Opening } else { Place::Boundary }));
-        Connection {
-            c2s: Side { gap, ..Side::default() },
-            is_new,
-            is_identified: false,
-            ..Connection::new(0, 0, false)
-        }
+        let mut connection = Connection { is_new, is_identified: false, ..Connection::new(0, 0, false) };
+        connection.c2s.search_from(if is_new { Place::Opening } else { Place::Boundary });
+        connection
     }
 
     /// Passes over the first bytes of a stream, which belong to another protocol.
@@ -169,6 +165,7 @@ impl Connection {
         room: usize,
         each: &mut Each<'_>,
     ) -> io::Result<()> {
+        self.side(dir).search.earn(bytes.len());
         if room < MAX_OF_MESSAGE {
             self.exchange.forget_stale(0, None);
         }
@@ -235,8 +232,7 @@ impl Connection {
         if count > 0 {
             let side = self.side(dir);
             let at = side.at;
-            let gap = side.gap.get_or_insert_with(|| Gap::new(at, Place::Boundary));
-            (gap.lost, gap.search) = (gap.lost.saturating_add(count), Search::new(Place::Boundary));
+            side.search_from(Place::Boundary).lost += count;
             side.at = at.saturating_add(side.buffer.len()).saturating_add(count);
             side.buffer.clear();
         }
@@ -355,10 +351,7 @@ impl Connection {
                     used = used.saturating_add(frame.len());
                 }
                 Err(error) if error.is_incomplete() => break,
-                Err(error) => {
-                    let side = self.side(dir);
-                    side.gap = Some(Gap { reason: Some(error.kind), ..Gap::new(side.at, Place::Inside) });
-                }
+                Err(error) => self.side(dir).search_from(Place::Inside).reason = Some(error.kind),
             }
         }
         Ok(used)
@@ -376,7 +369,7 @@ impl Connection {
             side.is_guessed && !is_raw && search::is_doubtful(judge, bytes)
         };
         if is_doubtful && side.gap.is_none() {
-            side.gap = Some(Gap::new(side.at, Place::Boundary));
+            side.search_from(Place::Boundary);
         }
     }
 
@@ -384,11 +377,11 @@ impl Connection {
     fn search(&mut self, dir: Dir, bytes: &[u8], end: End) -> Option<Found> {
         // Each response has its request before it.
         if dir == Dir::S2c && self.s2c.gap.is_some() && self.exchange.unanswered().next().is_none() {
-            self.s2c.gap.as_mut()?.search = Search::new(Place::Boundary);
+            self.s2c.search.restart(Place::Boundary);
             return Some(Found::NotBefore(bytes.len()));
         }
         let (side, judge) = self.side_and_judge(dir);
-        Some(side.gap.as_mut()?.search.find(judge, bytes, end))
+        side.gap.is_some().then(|| side.search.find(judge, bytes, end))
     }
 
     fn side_and_judge(&mut self, dir: Dir) -> (&mut Side, Judge<'_>) {
@@ -453,9 +446,17 @@ impl Connection {
     }
 }
 
+impl Side {
+    /// Begins a search at the next byte. Returns the gap, which may be open already.
+    fn search_from(&mut self, place: Place) -> &mut Gap {
+        self.search.restart(place);
+        self.gap.get_or_insert(Gap::new(self.at))
+    }
+}
+
 impl Gap {
-    fn new(from: usize, place: Place) -> Self {
-        Gap { from, lost: 0, reason: None, search: Search::new(place) }
+    const fn new(from: usize) -> Self {
+        Gap { from, lost: 0, reason: None }
     }
 }
 

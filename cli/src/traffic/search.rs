@@ -31,13 +31,14 @@ const MAX_NAME: usize = 255;
 const MIN_PRODUCE: usize = 61;
 
 /// A search through bytes that may still be arriving.
+#[derive(Default)]
 pub struct Search {
     /// The kind of place at which the bytes begin.
     place: Place,
     /// The number of offsets in the bytes that were tried.
     tried: usize,
-    /// The number of bytes that were ruled out before them.
-    dropped: usize,
+    /// The number of bytes that the stream has had, which limits the effort of all its searches.
+    received: usize,
     /// The number of bytes that the last call kept. The latest packet begins after them.
     kept: usize,
     candidates: Vec<Candidate>,
@@ -46,11 +47,12 @@ pub struct Search {
 }
 
 /// How likely a message is to begin at an offset, most likely first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd)]
 pub enum Place {
     /// The first byte of a connection: certain, unless it is another protocol.
     Opening,
     /// The first captured byte, the first after a gap, or the first after a frame: likely.
+    #[default]
     Boundary,
     /// The first byte of a later packet.
     Packet,
@@ -96,7 +98,17 @@ enum Verdict {
 
 impl Search {
     pub fn new(place: Place) -> Self {
-        Search { place, tried: 0, dropped: 0, kept: 0, candidates: Vec::new(), effort: Cell::default() }
+        Search { place, ..Search::default() }
+    }
+
+    /// Begins another search in the same stream.
+    pub fn restart(&mut self, place: Place) {
+        *self = Search { received: self.received, effort: self.effort.clone(), ..Search::new(place) };
+    }
+
+    /// Allows more effort, because the stream has grown.
+    pub fn earn(&mut self, count: usize) {
+        self.received = self.received.saturating_add(count);
     }
 
     /// Searches the bytes that the last call did not rule out, followed by those that have arrived since.
@@ -108,7 +120,7 @@ impl Search {
                 return Found::Message(candidate.at);
             }
         }
-        let max_effort = self.dropped.saturating_add(bytes.len()).saturating_mul(EFFORT_PER_BYTE).max(MIN_EFFORT);
+        let max_effort = self.received.max(bytes.len()).saturating_mul(EFFORT_PER_BYTE).max(MIN_EFFORT);
         let shortest = PREFIX + judge.kind().min_len();
         for (at, header) in bytes.windows(shortest).enumerate().skip(self.tried) {
             // This rules out nearly all offsets in text, and in encrypted or compressed data.
@@ -143,7 +155,6 @@ impl Search {
         }
         self.tried = self.tried.saturating_sub(count);
         self.kept -= count;
-        self.dropped = self.dropped.saturating_add(count);
         self.candidates.iter_mut().for_each(|candidate| candidate.at -= count);
         Found::NotBefore(count)
     }
@@ -353,5 +364,24 @@ impl Header {
     /// Whether the header alone identifies a request, where one is expected.
     fn is_plausible(&self) -> bool {
         self.client == Client::Named || (matches!(self.client, Client::Null | Client::Empty) && self.is_usual())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A stream that causes one search after another must not get a new allowance for each.
+    #[test]
+    fn searches_share_their_effort() {
+        let request = [&b"\0\x01\0\x0f\0\x24\0\0\0\0\0\x07\0\x01c\0\x01\0\0"[..], &[b'x'; 1 << 16]].concat();
+        let is_found = |search: &mut Search| {
+            search.restart(Place::Inside);
+            search.find(Judge::Request, &request, End::Open) == Found::Message(0)
+        };
+        let mut search = Search::default();
+        assert_eq!((0..100).filter(|_| is_found(&mut search)).count(), EFFORT_PER_BYTE + 1);
+        search.earn(2 * request.len());
+        assert!(is_found(&mut search));
     }
 }
