@@ -1,6 +1,6 @@
 //! Writes a large capture file, to measure `kafka-view pcap`: the recorded connections in `tests/data/captures`, again
-//! and again, from other ports and at later times. With `small` as the third argument, it writes one connection of a
-//! busy producer instead, with the requests of `cli/tests/data/busy-producer.pcap.zst`.
+//! and again, from other ports and at later times. With a number as the third argument, it writes one connection of a
+//! busy producer instead, with that many messages of `cli/tests/data/busy-producer.pcap.zst` in each packet.
 //!
 //! ```console
 //! $ cargo run --release -p kafka-view-cli --example large_capture -- 1000 /tmp/large.pcap
@@ -16,19 +16,19 @@ use test_support::capture::{Link, Recording, Segment, pcap_header, pcap_packet};
 
 fn main() -> std::io::Result<()> {
     let args: Vec<_> = std::env::args().collect();
-    let (megabytes, path, is_small) = match args.as_slice() {
-        [_, megabytes, path] => (megabytes, path, false),
-        [_, megabytes, path, small] if small == "small" => (megabytes, path, true),
+    let (megabytes, path, per_packet) = match args.as_slice() {
+        [_, megabytes, path] => (megabytes, path, None),
+        [_, megabytes, path, count] => (megabytes, path, Some(count.parse().expect("the count is a number"))),
         _ => {
-            eprintln!("usage: large_capture MEGABYTES FILE [small]");
+            eprintln!("usage: large_capture MEGABYTES FILE [MESSAGES_PER_PACKET]");
             std::process::exit(2);
         }
     };
     let size = megabytes.parse::<usize>().expect("the size is a number") * 1_000_000;
     let mut file = BufWriter::new(File::create(path)?);
     file.write_all(&pcap_header(Link::Ethernet))?;
-    if is_small {
-        return write_small(size, &mut file);
+    if let Some(per_packet) = per_packet {
+        return write_small(size, per_packet, &mut file);
     }
 
     let all = segments();
@@ -51,9 +51,9 @@ fn main() -> std::io::Result<()> {
     file.flush()
 }
 
-/// Writes a packet full of Produce requests and a packet with their responses, again and again.
-fn write_small(size: usize, file: &mut impl Write) -> std::io::Result<()> {
-    const PER_PACKET: u32 = 200;
+/// Writes a packet of Produce requests and a packet with their responses, again and again.
+fn write_small(size: usize, per_packet: u32, file: &mut impl Write) -> std::io::Result<()> {
+    assert!((1..=200).contains(&per_packet), "a packet holds 1 to 200 requests");
     let recorded = zstd::decode_all(&include_bytes!("../tests/data/busy-producer.pcap.zst")[..])?;
     // The first Produce request and its response, by their lengths and first fields.
     let messages = [(b"\0\0\x01\x3e\0\0\0\x07", 322), (b"\0\0\0\x35\0\0\0\x03", 57)]
@@ -61,7 +61,7 @@ fn write_small(size: usize, file: &mut impl Write) -> std::io::Result<()> {
     let (mut next, mut written, mut first_id) = ([0_u32; 2], 0, 0);
     while written < size {
         for (dir, id_at) in [(0, 8), (1, 4)] {
-            let mut payload = messages[dir].repeat(PER_PACKET as usize);
+            let mut payload = messages[dir].repeat(per_packet as usize);
             for (message, id) in payload.chunks_mut(messages[dir].len()).zip(first_id..) {
                 message[id_at..id_at + 4].copy_from_slice(&u32::to_be_bytes(id));
             }
@@ -72,7 +72,7 @@ fn write_small(size: usize, file: &mut impl Write) -> std::io::Result<()> {
             file.write_all(&packet)?;
             written += packet.len();
         }
-        first_id += PER_PACKET;
+        first_id += per_packet;
     }
     file.flush()
 }
