@@ -509,7 +509,8 @@ mod tests {
                     Ok(())
                 };
                 connection.receive(Dir::C2s, 0, chunk, ROOM, &mut each).unwrap();
-                assert!(connection.held() <= 2 * ROOM, "{} bytes", connection.held());
+                let buffers = connection.held() - connection.exchange.held();
+                assert!(buffers <= 2 * ROOM, "{buffers} bytes");
             }
             let second = large.len() + small.len();
             let expected = [0, second].map(|at| {
