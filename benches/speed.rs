@@ -14,7 +14,7 @@ fn speed(c: &mut Criterion) {
         assert_eq!(checksum, expected, "{name} by {way} returns another result");
         // Only the zstd decoder needs a heap, and some of the libraries that serve as the floor.
         let is_library = way == "floor" && ["compress snappy", "decompress gzip"].contains(&&*name);
-        let may_allocate = name == "decompress zstd" || is_library;
+        let may_allocate = (name == "decompress zstd" && way == "view") || is_library;
         assert_eq!(workload.allocations() > 0, may_allocate, "allocations of {name} by {way}");
 
         let mut group = c.benchmark_group(&name);

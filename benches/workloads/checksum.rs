@@ -9,8 +9,12 @@ static SIXTEEN_TABLES: Crc<u32, Table<16>> = Crc::<u32, Table<16>>::new(&CRC_32_
 
 pub fn workloads() -> Vec<Workload> {
     let mut all = of_each_size("view", kafka_view::records::crc32c);
-    all.extend(of_each_size("floor", |bytes| SIXTEEN_TABLES.checksum(bytes)));
+    all.extend(of_each_size("floor", by_sixteen_tables));
     all
+}
+
+pub fn by_sixteen_tables(bytes: &[u8]) -> u32 {
+    SIXTEEN_TABLES.checksum(bytes)
 }
 
 /// The workloads for one implementation. The library changes its method at 1,024 bytes.

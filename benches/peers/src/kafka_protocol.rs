@@ -14,7 +14,7 @@ const WAY: &str = "kafka-protocol";
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in share_fetch::responses() {
-        all.push(read(format!("{name}, hardware CRC"), &bytes, share_fetch_response));
+        all.push(read(name, &bytes, share_fetch_response));
     }
     let offsets = encoded(&offset_fetch::response(), 9);
     all.push(read("read OffsetFetch", &offsets, |mut bytes| {
@@ -39,12 +39,10 @@ pub fn workloads() -> Vec<Workload> {
             led
         }));
     }
-    all.push(read("read records, hardware CRC", &records::large_batch(), |mut bytes| {
+    all.push(read("read records", &records::large_batch(), |mut bytes| {
         let sets = RecordBatchDecoder::decode_all(&mut bytes).unwrap();
         sets.iter().flat_map(|set| &set.records).map(|r| r.value.as_ref().map_or(0, Bytes::len) as u64).sum()
     }));
-    // kafka-protocol uses this crate.
-    all.push(Workload::read("checksum, hardware CRC", WAY, &records::mebibyte(), |bytes| crc32c::crc32c(bytes).into()));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode(&mut Bytes::from(request.clone()), 1).unwrap();
     all.push(write("write ShareFetch", &request, move |buf| value.encode(buf, 1).unwrap()));

@@ -8,14 +8,14 @@ use krabka_protocol::records::{RecordsPayloadBorrowed, validate_one_v2_batch};
 use krabka_protocol::{DecodeBorrow, Encode};
 use workloads::floor::{PROXY_HOST, PROXY_PORT, TOPIC_PREFIX};
 use workloads::workload::{Workload, encoded};
-use workloads::{metadata, offset_fetch, records, share_fetch};
+use workloads::{checksum, metadata, offset_fetch, records, share_fetch};
 
 const WAY: &str = "krabka";
 
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
     for (name, bytes) in share_fetch::responses() {
-        all.push(Workload::read(format!("{name}, hardware CRC"), WAY, &bytes, share_fetch_response));
+        all.push(Workload::read(name, WAY, &bytes, share_fetch_response));
     }
     let offsets = encoded(&offset_fetch::response(), 9);
     all.push(Workload::read("read OffsetFetch", WAY, &offsets, |mut bytes| {
@@ -41,16 +41,14 @@ pub fn workloads() -> Vec<Workload> {
         }));
     }
     // krabka's fastest way to read records: it allocates no `Vec` for their headers.
-    all.push(Workload::read("read records, hardware CRC", WAY, &records::large_batch(), |bytes| {
+    all.push(Workload::read("read records", WAY, &records::large_batch(), |bytes| {
         let mut sum = 0;
         let batch = validate_one_v2_batch(bytes).unwrap();
         let add = |record: &krabka_protocol::records::RecordSummary<'_>| sum += record.value.map_or(0, <[u8]>::len);
         batch.validate_record_summaries_with(Default::default(), add).unwrap();
         sum as u64
     }));
-    all.push(Workload::read("checksum, hardware CRC", WAY, &records::mebibyte(), |bytes| {
-        krabka_protocol::records::crc32c(bytes).into()
-    }));
+    all.extend(checksum::of_each_size(WAY, krabka_protocol::records::crc32c));
     let request = encoded(&share_fetch::request(), 1);
     let value = ShareFetchRequest::decode_borrow(&mut &*request.clone().leak(), 1).unwrap();
     all.push(Workload::write("write ShareFetch", WAY, request.len(), move |buf| write(&value, buf, 1)));

@@ -1,0 +1,117 @@
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Locale;
+import java.util.function.ToLongFunction;
+import org.apache.kafka.common.message.OffsetFetchResponseData;
+import org.apache.kafka.common.message.ShareFetchResponseData;
+import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+
+/**
+ * Times Kafka's own readers on the files in its arguments, which are named after their workloads.
+ *
+ * <p>It does the work of benches/workloads. Each line of output has the workload, the way, the best time in nanoseconds, and
+ * the result.
+ */
+final class Readers {
+    private static final int ROUNDS = 160;
+    private static final long MIN_ROUND_NANOS = 1_000_000;
+    private static final long WARM_UP_NANOS = 4_000_000_000L;
+
+    /** Keeps the JIT compiler from removing the work. */
+    private static volatile long sink;
+
+    public static void main(String[] paths) throws IOException {
+        for (String path : paths) {
+            byte[] message = Files.readAllBytes(Path.of(path));
+            String name = Path.of(path).getFileName().toString();
+            ToLongFunction<byte[]> read = name.contains("ShareFetch") ? Readers::shareFetch : Readers::offsetFetch;
+            for (long start = System.nanoTime(); System.nanoTime() - start < WARM_UP_NANOS; ) {
+                bestTime(read, message);
+            }
+            String result = Long.toUnsignedString(read.applyAsLong(message));
+            System.out.printf(Locale.ROOT, "%s\tJava\t%.2f\t%s%n", name, bestTime(read, message), result);
+        }
+    }
+
+    private static double bestTime(ToLongFunction<byte[]> read, byte[] message) {
+        double best = Double.POSITIVE_INFINITY;
+        for (int round = 0, operations = 1; round < ROUNDS; ) {
+            long sum = 0;
+            long start = System.nanoTime();
+            for (int i = 0; i < operations; i++) {
+                sum += read.applyAsLong(message);
+            }
+            long elapsed = System.nanoTime() - start;
+            sink = sum;
+            if (elapsed < MIN_ROUND_NANOS) {
+                operations *= 2;
+            } else {
+                best = Math.min(best, (double) elapsed / operations);
+                round++;
+            }
+        }
+        return best;
+    }
+
+    private static long offsetFetch(byte[] message) {
+        var response = new OffsetFetchResponseData(new ByteBufferAccessor(ByteBuffer.wrap(message)), (short) 9);
+        long sum = 0;
+        for (var group : response.groups()) {
+            for (var topic : group.topics()) {
+                for (var partition : topic.partitions()) {
+                    sum += partition.committedOffset();
+                }
+            }
+        }
+        return sum;
+    }
+
+    private static long shareFetch(byte[] message) {
+        var response = new ShareFetchResponseData(new ByteBufferAccessor(ByteBuffer.wrap(message)), (short) 1);
+        long sum = response.throttleTimeMs() + response.errorCode();
+        sum += response.acquisitionLockTimeoutMs() + length(response.errorMessage());
+        for (var topic : response.responses()) {
+            sum += topic.topicId().getMostSignificantBits() >>> 56;
+            for (var p : topic.partitions()) {
+                sum += p.partitionIndex() + p.errorCode() + p.acknowledgeErrorCode();
+                sum += length(p.errorMessage()) + length(p.acknowledgeErrorMessage());
+                sum += p.currentLeader().leaderId() + p.currentLeader().leaderEpoch();
+                sum += everyRecord((MemoryRecords) p.records());
+                for (var range : p.acquiredRecords()) {
+                    sum += range.firstOffset() + range.lastOffset() + range.deliveryCount();
+                }
+            }
+        }
+        for (var node : response.nodeEndpoints()) {
+            sum += node.nodeId() + node.port() + length(node.host()) + length(node.rack());
+        }
+        return sum;
+    }
+
+    private static long everyRecord(MemoryRecords records) {
+        long sum = 0;
+        for (var batch : records.batches()) {
+            batch.ensureValid(); // checks the CRC
+            for (var record : batch) {
+                sum += record.offset() + record.timestamp();
+                sum += ends(record.key()) + ends(record.value()) + record.headers().length;
+            }
+        }
+        return sum;
+    }
+
+    /** The sum of the first and the last byte. */
+    private static int ends(ByteBuffer bytes) {
+        if (bytes == null || !bytes.hasRemaining()) {
+            return 0;
+        }
+        return Byte.toUnsignedInt(bytes.get(bytes.position())) + Byte.toUnsignedInt(bytes.get(bytes.limit() - 1));
+    }
+
+    private static int length(String text) {
+        return text == null ? 0 : text.length();
+    }
+}

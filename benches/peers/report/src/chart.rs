@@ -1,0 +1,67 @@
+//! A bar chart of the time that each library takes to read ShareFetch and OffsetFetch.
+
+use crate::results::{LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_SHARE_FETCH};
+use anyhow::Result;
+use plotters::coord::Shift;
+use plotters::prelude::*;
+use plotters::style::text_anchor::{HPos, Pos, VPos};
+
+const BLUE: RGBColor = RGBColor(0x09, 0x69, 0xda);
+const LIGHT_BLUE: RGBColor = RGBColor(0x80, 0xbc, 0xff);
+const GRAY: RGBColor = RGBColor(0xaf, 0xb8, 0xc1);
+
+/// A way, its label and its color.
+type Bar = (&'static str, &'static str, RGBColor);
+
+const IN_EVERY_PANEL: [Bar; 5] = [
+    ("view", "kafka-view", BLUE),
+    ("krabka", "krabka-protocol", GRAY),
+    ("kafka-protocol", "kafka-protocol", GRAY),
+    ("franz-go", "franz-go (Go)", GRAY),
+    ("Java", "Apache Kafka (Java)", GRAY),
+];
+const CRC_FAST: Bar = ("native", "kafka-view, crc-fast", LIGHT_BLUE);
+const EVENTS: Bar = ("Events", "kafka-view, Events", LIGHT_BLUE);
+
+const PANELS: [(&str, &str, Bar); 3] = [
+    ("Time to read a ShareFetch response of 11 kB, CRC checked", SMALL_SHARE_FETCH, CRC_FAST),
+    ("Time to read a ShareFetch response of 1.1 MB, CRC checked", LARGE_SHARE_FETCH, CRC_FAST),
+    ("Time to read an OffsetFetch response of 21 kB", OFFSET_FETCH, EVENTS),
+];
+
+// In pixels.
+const SIZE: (u32, u32) = (720, 570);
+const LABELS: i32 = 170;
+const LONGEST_BAR: f64 = 460.0;
+const LINE: i32 = 23;
+
+pub fn svg(results: &Results) -> Result<String> {
+    let mut svg = String::new();
+    {
+        let page = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
+        page.fill(&WHITE)?;
+        for (area, (title, workload, variant)) in page.split_evenly((PANELS.len(), 1)).iter().zip(PANELS) {
+            let bars =
+                IN_EVERY_PANEL.into_iter().chain([variant]).map(|bar| Ok((results.micros(workload, bar.0)?, bar)));
+            panel(area, title, bars.collect::<Result<_>>()?)?;
+        }
+        page.present()?;
+    }
+    Ok(svg)
+}
+
+fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(f64, Bar)>) -> Result<()> {
+    let style =
+        |weight, side| TextStyle::from(("sans-serif", 17, weight).into_font()).pos(Pos::new(side, VPos::Center));
+    area.draw_text(title, &style(FontStyle::Bold, HPos::Left), (16, LINE - 4))?;
+    bars.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let longest = bars.iter().map(|bar| bar.0).fold(0.0, f64::max);
+    let digits = usize::from(longest < 100.0);
+    for (line, (micros, (_, label, color))) in (2..).zip(bars) {
+        let (end, y) = (LABELS + (LONGEST_BAR * micros / longest) as i32, line * LINE);
+        area.draw_text(label, &style(FontStyle::Normal, HPos::Right), (LABELS - 8, y))?;
+        area.draw(&Rectangle::new([(LABELS, y - 8), (end, y + 8)], color.filled()))?;
+        area.draw_text(&format!("{micros:.digits$} µs"), &style(FontStyle::Normal, HPos::Left), (end + 6, y))?;
+    }
+    Ok(())
+}
