@@ -23,7 +23,7 @@ const TOPIC: &str = "telemetry";
 /// The receive window, which must hold a compressed block of lz4, and the record buffer. They get what the codecs leave.
 const BUFFER_LENS: (usize, usize) = match (cfg!(feature = "gzip"), cfg!(feature = "lz4")) {
     (true, _) => (3 << 10, 2120),
-    (false, true) => (6 << 10, 8 << 10),
+    (false, true) => (6 << 10, 6 << 10),
     (false, false) => (1 << 10, 40 << 10),
 };
 
