@@ -42,6 +42,7 @@ impl Consumer<'_> {
         let topic = self.fetcher.cluster.topics.add(topic, false)?;
         let slot = self.fetcher.cluster.topics.add_partition(topic, partition)?;
         self.restart(slot, start);
+        self.forget_position_error(topic, Some(partition));
         if let Some(partition) = self.partitions.get_mut(slot) {
             partition.is_explicit = true;
         }
@@ -57,6 +58,7 @@ impl Consumer<'_> {
     pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
         self.check(start)?;
         let topic = self.fetcher.cluster.topics.add(topic, true)?;
+        self.forget_position_error(topic, None);
         for (partition, found) in self.partitions.iter_mut().zip(self.fetcher.cluster.topics.partitions()) {
             partition.is_explicit &= found.topic != topic;
         }
@@ -65,6 +67,22 @@ impl Consumer<'_> {
         }
         self.assign_new_partitions();
         Ok(())
+    }
+
+    /// Drops an unreported error about a position that a seek replaces. Acting on it would undo the seek.
+    fn forget_position_error(&mut self, topic_slot: usize, index: Option<i32>) {
+        use crate::fetched::ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
+        if let Some(
+            OutOfRange { topic, partition, .. }
+            | Truncated { topic, partition, .. }
+            | Unreadable { topic, partition, .. }
+            | NoOffset { topic, partition },
+        ) = &self.fetcher.error
+        {
+            if topic.slot == topic_slot && index.is_none_or(|index| index == *partition) {
+                self.fetcher.error = None;
+            }
+        }
     }
 
     /// Stops or resumes reading a partition. It keeps its position.

@@ -151,3 +151,18 @@ fn a_commit_ends_at_a_deleted_topic_and_leaves_a_paused_partition_alone() {
         assert_eq!(app.world.cluster.partitions[0].commits.len(), 1);
     });
 }
+
+#[test]
+fn a_seek_drops_an_error_about_the_old_position() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Offset(9));
+        app.appetite = 0;
+        assert!(!app.consumer.is_ready());
+        app.run_until("the error is ready", |app| app.consumer.is_ready());
+        app.assign(0, Start::Offset(2));
+        app.appetite = usize::MAX;
+        app.catch_up();
+        assert_eq!((&app.errors[..], &app.received[..]), (&[][..], &[(0, 2)][..]));
+    });
+}
