@@ -92,22 +92,32 @@ pub fn create(topic: Topic) -> &'static str {
     let response = connection.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() }).unwrap();
     assert_eq!(response.topics.iter().next().unwrap().error_code, ErrorCode::NONE);
     let mut consumer = consumer(tcp(), config(Listener::Plain), name);
-    assert_eq!(Vec::from_iter(consumer.offsets().unwrap().map(|it| it.end)), vec![Some(0); topic.partitions as usize]);
+    let ends = eventually(|| Some(Vec::from_iter(consumer.offsets().ok()?.map(|it| it.end))));
+    assert_eq!(ends, vec![Some(0); topic.partitions as usize]);
     name
 }
 
 /// The ID and address of the leader of one of a topic's partitions.
 pub fn leader(topic: &str) -> (i32, String) {
     let mut connection = connection(tcp(), config(Listener::Plain));
-    for _ in 0..100 {
+    eventually(|| {
         let response = connection.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name(topic)])).unwrap();
         let id = response.topics.iter().flat_map(|topic| topic.partitions).next().map(|it| it.leader_id);
-        if let Some(broker) = response.brokers.iter().find(|broker| Some(broker.node_id) == id) {
-            return (broker.node_id, format!("{}:{}", broker.host, broker.port));
+        let broker = response.brokers.iter().find(|broker| Some(broker.node_id) == id)?;
+        Some((broker.node_id, format!("{}:{}", broker.host, broker.port)))
+    })
+}
+
+/// Brokers learn of a new topic some time after the controller has confirmed it.
+#[track_caller]
+fn eventually<T>(mut ask: impl FnMut() -> Option<T>) -> T {
+    for _ in 0..PATIENCE_MS / 100 {
+        match ask() {
+            Some(answer) => return answer,
+            None => std::thread::sleep(std::time::Duration::from_millis(100)),
         }
-        std::thread::sleep(std::time::Duration::from_millis(100));
     }
-    panic!("{topic} has no leader");
+    panic!("the topic has no leader");
 }
 
 /// Sends numbers as keys and values.
