@@ -33,7 +33,12 @@ const WORKERS: usize = 2;
 /// Runs a slow calculation on another thread, so that it holds up no connection. `None` if it failed.
 pub async fn heavy<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     static FREE: Semaphore = Semaphore::const_new(WORKERS);
-    let _permit = FREE.acquire().await.ok()?;
+    let permit = FREE.acquire().await.ok()?;
+    // The work owns the permit, because it goes on if this future is dropped.
+    let work = move || {
+        let _permit = permit;
+        work()
+    };
     tokio::task::spawn_blocking(work).await.ok()
 }
 
