@@ -75,6 +75,10 @@ impl<'m> Topics<'m> {
         self.get(slot).map(|topic| topic.name.as_bytes()).unwrap_or_default().into()
     }
 
+    pub fn id(&self, slot: usize) -> Uuid {
+        self.get(slot).map_or(Uuid::ZERO, |topic| topic.id)
+    }
+
     pub fn get_mut(&mut self, slot: usize) -> Option<&mut Topic> {
         self.topics.get_mut(slot)
     }
@@ -85,6 +89,11 @@ impl<'m> Topics<'m> {
 
     pub fn find_id(&self, id: Uuid) -> Option<usize> {
         self.topics.iter().position(|topic| topic.id == id && id != Uuid::ZERO)
+    }
+
+    /// Finds the topic of a response, which has either its name or its ID.
+    pub fn find_either(&self, name: Str<'_>, id: Uuid) -> Option<usize> {
+        self.find(name.as_bytes()).or_else(|| self.find_id(id))
     }
 
     /// Finds or adds a topic. The cluster asks for the metadata of a new one.

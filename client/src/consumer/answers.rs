@@ -8,7 +8,7 @@ use crate::fetched::MAX_PARTITIONS;
 use kafka_view::messages::list_offsets::ListOffsetsRequest;
 use kafka_view::messages::offset_commit::OffsetCommitRequest;
 use kafka_view::messages::offset_fetch::OffsetFetchRequest;
-use kafka_view::{ApiKey, ErrorCode, Str};
+use kafka_view::{ApiKey, ErrorCode};
 
 #[derive(Default)]
 pub(super) struct Answers {
@@ -56,8 +56,9 @@ impl Answers {
         Ok(match api {
             ApiKey::LIST_OFFSETS => connection.response::<ListOffsetsRequest<'_>>(id)?.map(|response| {
                 for topic in response.topics {
+                    let slot = topics.find(topic.name.as_bytes());
                     for found in topic.partitions {
-                        self.add(topics, topic.name, found.partition_index, found.error_code, (found.offset, -1));
+                        self.add(topics, slot, found.partition_index, found.error_code, (found.offset, -1));
                     }
                 }
                 response.throttle_time_ms
@@ -65,17 +66,19 @@ impl Answers {
             ApiKey::OFFSET_FETCH => connection.response::<OffsetFetchRequest<'_>>(id)?.map(|response| {
                 self.code = response.error_code;
                 for topic in response.topics {
+                    let slot = topics.find(topic.name.as_bytes());
                     for found in topic.partitions {
                         let position = (found.committed_offset, found.committed_leader_epoch);
-                        self.add(topics, topic.name, found.partition_index, found.error_code, position);
+                        self.add(topics, slot, found.partition_index, found.error_code, position);
                     }
                 }
                 response.throttle_time_ms
             }),
             _ => connection.response::<OffsetCommitRequest<'_>>(id)?.map(|response| {
                 for topic in response.topics {
+                    let slot = topics.find_either(topic.name, topic.topic_id);
                     for found in topic.partitions {
-                        self.add(topics, topic.name, found.partition_index, found.error_code, (-1, -1));
+                        self.add(topics, slot, found.partition_index, found.error_code, (-1, -1));
                     }
                 }
                 response.throttle_time_ms
@@ -87,12 +90,12 @@ impl Answers {
     fn add(
         &mut self,
         topics: &Topics<'_>,
-        topic: Str<'_>,
+        topic: Option<usize>,
         index: i32,
         code: ErrorCode,
         position: Position,
     ) -> Option<()> {
-        let slot = topics.find_partition(topics.find(topic.as_bytes())?, index)?;
+        let slot = topics.find_partition(topic?, index)?;
         self.partitions.push(Answer { slot, code, position }).ok() // there is room for all that were asked for
     }
 }

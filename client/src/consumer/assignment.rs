@@ -1,6 +1,7 @@
 //! Which partitions are read, and where they stand.
 
 use super::config::Start;
+use super::group::TOPIC_RECREATED;
 use super::state::{Assigned, Consumer};
 use crate::error::{Error, Invalid};
 use crate::fetched::{Problem, signed};
@@ -163,14 +164,18 @@ impl Consumer<'_> {
         Some(())
     }
 
-    /// Treats the positions in a topic that was created anew as out of range. A Fetch by name would accept them.
+    /// Treats the positions in a recreated topic as out of range, and drops the requests for the old one.
     pub(super) fn check_topic_ids(&mut self) -> Option<()> {
         let (topics, now) = (&self.fetcher.cluster.topics, self.fetcher.cluster.now());
         for (slot, found) in topics.partitions().iter().enumerate() {
             let (old, new) = (self.topics.get(found.topic)?.id, topics.get(found.topic)?.id);
             let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
-            if old != new && old != Uuid::ZERO && new != Uuid::ZERO && partition.start.is_none() {
-                (partition.is_orphaned, cursor.socket) = (true, None);
+            if old != new && old != Uuid::ZERO && new != Uuid::ZERO {
+                (partition.is_orphaned, partition.committed) = (partition.start.is_none(), -1);
+                (partition.awaits_group, cursor.socket) = (false, None);
+                if partition.to_commit.take().is_some() {
+                    self.commit = Some(Err(TOPIC_RECREATED));
+                }
             }
             if partition.is_orphaned && !partition.is_paused && cursor.is_free(now) {
                 cursor.problem = Some(Problem::OutOfRange);

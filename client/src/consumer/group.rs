@@ -14,6 +14,9 @@ use kafka_view::{ApiKey, ErrorCode};
 /// The bytes of a partition in either direction, with some room for the metadata that other clients commit.
 const PARTITION_LEN: usize = 64;
 
+/// What a broker says about a commit for an earlier topic of the same name.
+pub(super) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID);
+
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
@@ -27,7 +30,14 @@ impl Consumer<'_> {
         self.settle_positions();
         (self.commit, self.wants_records) = (Some(Ok(())), false);
         for partition in self.partitions.iter_mut().filter(|partition| partition.start.is_none()) {
-            if !partition.is_paused || partition.position.0 != partition.committed || partition.to_commit.is_some() {
+            if partition.is_orphaned {
+                if !partition.is_paused {
+                    self.commit = Some(Err(TOPIC_RECREATED));
+                }
+            } else if !partition.is_paused
+                || partition.position.0 != partition.committed
+                || partition.to_commit.is_some()
+            {
                 partition.to_commit = Some(partition.position);
             }
         }
@@ -84,7 +94,8 @@ impl Consumer<'_> {
 
     #[inline(never)]
     fn send_commit(&mut self, socket: usize, group: &str, selection: &Selection) -> Option<Ticket> {
-        let version = self.fetcher.cluster.version(socket, ApiKey::OFFSET_COMMIT, 2..=8)?;
+        let newest = if selection.has_topic_ids { 10 } else { 9 };
+        let version = self.fetcher.cluster.version(socket, ApiKey::OFFSET_COMMIT, 2..=newest)?;
         let (connection, names) = self.fetcher.cluster.connection_and_topics(socket)?;
         let mut partitions = Selection::room::<OffsetCommitRequestPartition<'_>>();
         let mut topics = Selection::room::<OffsetCommitRequestTopic<'_>>();
@@ -97,7 +108,8 @@ impl Consumer<'_> {
                 Some(())
             },
             |entry, _, found, run| {
-                (entry.name, entry.partitions) = (names.name(found.topic), run.into());
+                (entry.name, entry.topic_id) = (names.name(found.topic), names.id(found.topic));
+                entry.partitions = run.into();
                 Some(())
             },
         )?;
@@ -175,11 +187,13 @@ impl Consumer<'_> {
         let (cluster, error) = (&mut self.fetcher.cluster, Error::Broker(api, code));
         cluster.note(error);
         // Retrying for a deleted topic would hold up every later request.
-        let is_deleted = api == ApiKey::OFFSET_COMMIT && code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        let is_deleted = api == ApiKey::OFFSET_COMMIT
+            && matches!(code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
         if error.is_retriable() && !is_deleted {
             self.coordinator.forget(cluster);
         } else if api == ApiKey::OFFSET_COMMIT {
             (partition.to_commit, self.commit) = (None, Some(Err(error)));
+            cluster.refresh();
         } else if core::mem::take(&mut partition.needs_committed) {
             self.query = self.query.map(|_| Err(error));
         } else {

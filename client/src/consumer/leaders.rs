@@ -50,7 +50,7 @@ impl Consumer<'_> {
         if partition.timestamp().is_some() {
             return (cursor.socket.is_none() && cursor.backoff.until <= now).then_some(ApiKey::LIST_OFFSETS);
         }
-        let is_read = self.wants_records && partition.start.is_none() && !partition.is_paused;
+        let is_read = self.wants_records && partition.start.is_none() && !partition.is_paused && !partition.is_orphaned;
         (is_read && cursor.is_free(now)).then_some(ApiKey::FETCH)
     }
 

@@ -16,7 +16,8 @@ use kafka_view::{ApiKey, ChunkedEvents, ReadError};
 const API: ApiKey = ApiKey::FETCH;
 
 /// The last version with topic names, and the first in which the leader checks for truncation (KIP-595).
-const MAX_VERSION: i16 = 12;
+const BY_NAME: i16 = 12;
+const BY_ID: i16 = 13;
 
 /// The bytes of a partition in a request.
 pub(crate) const FETCH_PARTITION_LEN: usize = 33;
@@ -34,7 +35,7 @@ impl Fetcher<'_> {
     /// Asks for the records after the progress of each partition.
     #[inline(never)]
     pub fn send_fetch(&mut self, socket: usize, selection: &Selection, limits: &Limits) -> Option<Ticket> {
-        let version = self.cluster.version(socket, API, 4..=MAX_VERSION)?;
+        let version = self.cluster.version(socket, API, 4..=if selection.has_topic_ids { BY_ID } else { BY_NAME })?;
         let (connection, names) = self.cluster.connection_and_topics(socket)?;
         let partition_max_bytes = limits.max_partition_bytes.map_or(signed(self.field.buffer.capacity()), signed);
         let (mut partitions, mut topics) =
@@ -46,13 +47,14 @@ impl Fetcher<'_> {
                 let progress = &self.cursors.get(slot)?.progress;
                 (entry.partition, entry.current_leader_epoch) = (partition.index, partition.leader_epoch);
                 (entry.fetch_offset, entry.partition_max_bytes) = (progress.offset, partition_max_bytes);
-                if version == MAX_VERSION {
+                if version >= BY_NAME {
                     entry.last_fetched_epoch = progress.leader_epoch;
                 }
                 Some(())
             },
             |entry, _, partition, run| {
-                (entry.topic, entry.partitions) = (names.name(partition.topic), run.into());
+                (entry.topic, entry.topic_id) = (names.name(partition.topic), names.id(partition.topic));
+                entry.partitions = run.into();
                 Some(())
             },
         )?;
@@ -144,7 +146,7 @@ impl Fetcher<'_> {
                     }
                 }
                 Event::FetchableTopicResponse(part) => {
-                    self.topic = part.topic().and_then(|name| topics.find(name.as_bytes()))
+                    self.topic = part.topic().and_then(|name| topics.find_either(name, part.topic_id()?));
                 }
                 Event::AbortedTransaction(part) => {
                     if let Some(aborted) = &mut aborted {

@@ -2,6 +2,7 @@
 
 use crate::cluster::{Partition, Topics};
 use crate::config::IS_HOST;
+use kafka_view::Uuid;
 
 /// The most partitions in one request.
 pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 128 } else { 4 };
@@ -15,6 +16,8 @@ pub(crate) struct Selection {
     len: usize,
     /// Whether a partition has to wait for another request.
     pub is_partial: bool,
+    /// Whether the request can address its topics by ID, so that the broker refuses it for a recreated one.
+    pub has_topic_ids: bool,
 }
 
 impl Selection {
@@ -22,7 +25,7 @@ impl Selection {
     /// `cost` returns the bytes of a partition, or 0 to leave it out.
     #[inline(never)]
     pub fn new(topics: &Topics<'_>, first: usize, budget: usize, cost: &dyn Fn(usize, &Partition) -> usize) -> Self {
-        let mut selection = Selection { slots: [0; MAX_PARTITIONS], len: 0, is_partial: false };
+        let mut selection = Selection { slots: [0; MAX_PARTITIONS], len: 0, is_partial: false, has_topic_ids: true };
         let (partitions, mut topic, mut used) = (topics.partitions(), usize::MAX, 0);
         for turn in 0..partitions.len() {
             let slot = (first + turn).checked_rem(partitions.len()).unwrap_or(0);
@@ -39,6 +42,7 @@ impl Selection {
                 break;
             };
             (*place, selection.len) = (slot, selection.len + 1);
+            selection.has_topic_ids &= topics.id(topic) != Uuid::ZERO;
         }
         selection
     }

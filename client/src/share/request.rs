@@ -101,7 +101,9 @@ impl ShareConsumer<'_> {
     #[inline(never)]
     fn needs_reread(&self, slot: usize) -> bool {
         let (Some(range), Some(cursor)) = (self.next_range(slot), self.fetcher.cursors.get(slot)) else { return false };
-        cursor.progress.offset == range.first.get() && cursor.is_free(self.fetcher.cluster.now())
+        cursor.progress.offset == range.first.get()
+            && cursor.is_free(self.fetcher.cluster.now())
+            && self.is_at_leader(slot)
     }
 
     fn max_bytes(&self) -> u32 {

@@ -133,6 +133,15 @@ impl Cluster {
         found.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     }
 
+    /// Finds a partition of a request, which has either the name or the ID of its topic.
+    pub(super) fn find_either(&self, name: Str<'_>, id: Uuid, index: i32) -> Result<usize, ErrorCode> {
+        if !name.is_empty() {
+            return self.find(name, index);
+        }
+        let sibling = self.partitions.iter().find(|it| it.topic_id == id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
+        self.find(sibling.topic.name, index)
+    }
+
     /// Elects a leader that has the log up to `offset`. Metadata shows it after `lag_ms`.
     pub fn elect(&mut self, partition: usize, leader: i32, offset: i64, lag_ms: u64) {
         event!("leader moved", "p{partition} to node {leader}, visible in {lag_ms} ms");

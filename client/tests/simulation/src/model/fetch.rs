@@ -1,4 +1,4 @@
-//! Fetch, by topic name and without sessions.
+//! Fetch, without sessions.
 
 use super::cluster::Cluster;
 use super::fault::Fault;
@@ -32,7 +32,7 @@ impl Cluster {
         let (mut total, mut is_urgent) = (0, false);
         let reads = each(view.topics, |topic| {
             each(topic.partitions, |wanted| {
-                let at = self.find(topic.topic, wanted.partition);
+                let at = self.find_either(topic.topic, topic.topic_id, wanted.partition);
                 let read = at.and_then(|at| self.read(request, &view, at, &wanted, total));
                 let mut read = read.unwrap_or_else(|code| self.failed_read(at.ok(), wanted.fetch_offset, code));
                 read.data.partition_index = wanted.partition;
@@ -62,6 +62,7 @@ impl Cluster {
         });
         let topics = each(view.topics.iter().zip(&partitions), |(topic, partitions)| FetchableTopicResponse {
             topic: topic.topic,
+            topic_id: topic.topic_id,
             partitions: partitions.into(),
             ..Default::default()
         });

@@ -89,7 +89,7 @@ impl Cluster {
         let view: OffsetCommitRequestView = request.decode();
         let partitions = each(view.topics, |topic| {
             each(topic.partitions, |commit| {
-                let result = self.find(topic.name, commit.partition_index).and_then(|at| {
+                let result = self.find_either(topic.name, topic.topic_id, commit.partition_index).and_then(|at| {
                     self.check_coordinator(request).and(request.check_partition(at))?;
                     require(view.generation_id_or_member_epoch < 0, ErrorCode::ILLEGAL_GENERATION)?;
                     self.partitions[at].commits.push((commit.committed_offset, commit.committed_leader_epoch));
@@ -104,6 +104,7 @@ impl Cluster {
             })
         });
         let topics = each(view.topics.iter().zip(&partitions), |(topic, partitions)| OffsetCommitResponseTopic {
+            topic_id: topic.topic_id,
             name: topic.name,
             partitions: partitions.into(),
             ..Default::default()

@@ -130,13 +130,29 @@ fn a_recreated_topic_is_out_of_range() {
         app.catch_up();
         app.appetite = 0;
         app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
-        app.world
-            .cluster
-            .faults
-            .script(ApiKey::FETCH, [Fault::PartitionError(0, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]);
+        app.writer.write(app.world, 0, 3);
         app.run_for(5000);
         assert!(matches!(app.consumer.poll(), Err(ConsumeError::OutOfRange { offset: 3, .. })));
         assert_eq!(app.consumer.poll().unwrap().unwrap().offset, 0);
+    });
+}
+
+#[test]
+fn a_position_is_not_committed_for_a_recreated_topic() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Earliest);
+        app.catch_up();
+        app.appetite = 0;
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        // The broker refuses the first commit. By the second, the consumer has the new ID.
+        for _ in 0..2 {
+            assert_eq!(app.commit(), Err(Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID)));
+            app.run_for(5000);
+        }
+        app.pause(0, true);
+        assert_eq!(app.commit(), Ok(()));
+        assert_eq!(app.world.cluster.partitions[0].commits, []);
     });
 }
 

@@ -134,3 +134,17 @@ fn the_share_consumer_recovers_from_every_error_code() {
         });
     }
 }
+
+#[test]
+fn acquired_offsets_are_not_fetched_from_a_recreated_topic() {
+    join(&mut world(1), |app| {
+        app.holds = true;
+        app.writer.write(app.world, 0, 100);
+        app.run_until("the records that fit arrive", |app| !app.received.is_empty());
+        let count = app.received.len();
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        app.run_for(1000);
+        assert!(!requests(app.world, ApiKey::FETCH).is_empty());
+        assert_eq!(app.received.len(), count);
+    });
+}

@@ -2,6 +2,7 @@
 
 use super::setup::{Listener::*, *};
 use client_simulation::model::Topic;
+use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use kafka_view::records::{Batches, RecordHeader};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::consumer::{self, ConsumeError, ConsumerConfig, Start};
@@ -124,4 +125,29 @@ fn a_position_out_of_range_is_reported_and_reset() {
     consumer.assign(topic, 0, Start::Offset(99)).unwrap();
     assert!(matches!(consumer.recv_timeout(PATIENCE_MS), Err(ConsumeError::OutOfRange { offset: 99, .. })));
     expect(&mut consumer, 0..10);
+}
+
+#[test]
+#[ignore = "needs Kafka: tests/kafka/run client"]
+fn a_topic_recreated_between_two_calls_is_read_from_its_start() {
+    let create_with = |numbers| {
+        let (topic, mut producer) = (create(Topic::new("recreated", 1)), producer(tcp(), config(Plain), |_| ()));
+        send(&mut producer, topic, numbers);
+        producer.flush().unwrap();
+        topic
+    };
+    let topic = create_with(0..3);
+    let [mut reader, mut committer] = [(); 2].map(|()| consumer(tcp(), config(Plain), topic));
+    expect(&mut reader, 0..3);
+    expect(&mut committer, 0..3);
+    let mut admin = connection(tcp(), config(Plain));
+    let topics = [DeleteTopicState { name: Some(topic.into()), ..Default::default() }];
+    admin.call(&DeleteTopicsRequest { topics: (&topics).into(), timeout_ms: 30_000, ..Default::default() }).unwrap();
+    create_with(10..16);
+
+    assert!(matches!(reader.recv_timeout(PATIENCE_MS), Err(ConsumeError::OutOfRange { offset: 3, .. })));
+    expect(&mut reader, 10..16);
+    if admin.machine().versions(ApiKey::OFFSET_COMMIT).contains(&10) {
+        assert_eq!(committer.commit(), Err(Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID)));
+    }
 }

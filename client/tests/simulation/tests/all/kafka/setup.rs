@@ -92,8 +92,8 @@ pub fn create(topic: Topic) -> &'static str {
     let response = connection.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() }).unwrap();
     assert_eq!(response.topics.iter().next().unwrap().error_code, ErrorCode::NONE);
     let mut consumer = consumer(tcp(), config(Listener::Plain), name);
-    let ends = eventually(|| Some(Vec::from_iter(consumer.offsets().ok()?.map(|it| it.end))));
-    assert_eq!(ends, vec![Some(0); topic.partitions as usize]);
+    let empty = vec![Some(0); topic.partitions as usize];
+    eventually(|| (Vec::from_iter(consumer.offsets().ok()?.map(|it| it.end)) == empty).then_some(()));
     name
 }
 
