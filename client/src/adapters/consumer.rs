@@ -63,7 +63,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 
     /// Commits the positions, which are past every record that was returned. After a cancellation or a timeout, the commit
-    /// continues during later calls.
+    /// continues during later calls. Right after assigning, it [commits the starts](consumer::Consumer::commit).
     ///
     /// # Errors
     ///

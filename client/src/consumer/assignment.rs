@@ -45,8 +45,9 @@ impl Consumer<'_> {
         self.restart(slot, start);
         self.forget_position_error(topic, Some(partition));
         if let Some(partition) = self.partitions.get_mut(slot) {
-            partition.is_explicit = true;
+            (partition.is_explicit, partition.commits_start) = (true, false);
         }
+        self.has_new_start = true;
         Ok(())
     }
 
@@ -64,8 +65,9 @@ impl Consumer<'_> {
             partition.is_explicit &= found.topic != topic;
         }
         if let Some(whole) = self.topics.get_mut(topic) {
-            (whole.start, whole.count) = (Some(start), 0);
+            (whole.start, whole.count, whole.commits_start) = (Some(start), 0, false);
         }
+        self.has_new_start = true;
         self.assign_new_partitions();
         Ok(())
     }
@@ -152,11 +154,13 @@ impl Consumer<'_> {
             let Some(start) = whole.start.filter(|_| whole.count < count) else { continue };
             let later = if start == Start::Committed { start } else { Start::Earliest };
             whole.start = Some(later);
+            let commits_start = core::mem::take(&mut whole.commits_start);
             for index in core::mem::replace(&mut whole.count, count)..count {
                 let cluster = &mut self.fetcher.cluster;
                 let slot =
                     cluster.topics.add_partition(topic, signed(index)).map_err(|error| cluster.report(error)).ok()?;
-                if !self.partitions.get(slot)?.is_explicit {
+                if let Some(partition) = self.partitions.get_mut(slot).filter(|partition| !partition.is_explicit) {
+                    partition.commits_start = commits_start;
                     self.restart(slot, start);
                 }
             }

@@ -20,7 +20,8 @@ pub(super) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, E
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
-    /// It leaves out partitions whose [`Start`] has not been looked up yet, and paused ones whose position is committed.
+    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
+    /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
     ///
     /// # Errors
     ///
@@ -29,6 +30,14 @@ impl Consumer<'_> {
         self.config.group.ok_or(Invalid::Group)?;
         self.settle_positions();
         (self.commit, self.wants_records) = (Some(Ok(())), false);
+        let len = self.len();
+        let is_awaited = |start| self.has_new_start && !matches!(start, None | Some(Start::Committed));
+        for whole in self.topics.iter_mut() {
+            whole.commits_start = whole.count == 0 && is_awaited(whole.start);
+        }
+        for partition in self.partitions.iter_mut().take(len) {
+            partition.commits_start = is_awaited(partition.start);
+        }
         for partition in self.partitions.iter_mut().filter(|partition| partition.start.is_none()) {
             if partition.is_orphaned {
                 if !partition.is_paused {
@@ -46,7 +55,24 @@ impl Consumer<'_> {
 
     /// Takes the result of [`commit`](Self::commit), once it has one. Outages are retried without limit.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
-        if self.is_committing() { None } else { self.commit.take() }
+        if self.is_committing() || self.awaits_starts() { None } else { self.commit.take() }
+    }
+
+    pub(super) fn awaits_starts(&self) -> bool {
+        self.commit.is_some()
+            && (self.topics.iter().any(|whole| whole.commits_start)
+                || self.partitions.iter().any(|partition| partition.commits_start))
+    }
+
+    /// Adds the starts that this round has found to the commit, before a poll can move past them.
+    pub(super) fn commit_starts(&mut self) {
+        let len = self.len();
+        for partition in self.partitions.iter_mut().take(len) {
+            if partition.commits_start && partition.start.is_none() {
+                (partition.commits_start, partition.to_commit) = (false, Some(partition.position));
+                self.fetcher.cluster.wake_at(0);
+            }
+        }
     }
 
     pub(super) fn is_committing(&self) -> bool {

@@ -25,6 +25,7 @@ impl<'m> Machine<'m> for Consumer<'m> {
         for socket in 0..self.requests.len() {
             self.read_leader(socket);
         }
+        self.commit_starts();
         if self.wants_records && self.fetcher.field.buffer.front().is_none() {
             self.find_error();
         }
@@ -156,17 +157,21 @@ impl Consumer<'_> {
     /// Whether an unread Fetch response can keep a commit from finishing.
     fn may_block_commit(&self) -> bool {
         let has_own_socket = |(ticket, _): (Ticket, _)| matches!(self.requests.get(ticket.socket), Some(None));
-        self.is_committing() && !self.group_request.is_some_and(has_own_socket)
+        self.awaits_starts() || self.is_committing() && !self.group_request.is_some_and(has_own_socket)
     }
 
     fn offset_listed(&mut self, socket: usize, slot: usize, code: ErrorCode, offset: i64) -> Option<()> {
         let cursor = self.fetcher.cursors.get_mut(slot).filter(|cursor| cursor.socket == Some(socket))?;
         let partition = self.partitions.get_mut(slot)?;
         if !code.is_ok() {
-            if cursor.refused(&mut self.fetcher.cluster, ApiKey::LIST_OFFSETS, code)
-                && core::mem::take(&mut partition.needs_end)
-            {
-                self.query = self.query.map(|_| Err(Error::Broker(ApiKey::LIST_OFFSETS, code)));
+            if cursor.refused(&mut self.fetcher.cluster, ApiKey::LIST_OFFSETS, code) {
+                let failure = Err(Error::Broker(ApiKey::LIST_OFFSETS, code));
+                if core::mem::take(&mut partition.needs_end) {
+                    self.query = self.query.map(|_| failure);
+                }
+                if core::mem::take(&mut partition.commits_start) {
+                    self.commit = Some(failure);
+                }
             }
         } else if offset < 0 {
             if let Some(Start::Timestamp(_)) = partition.start {

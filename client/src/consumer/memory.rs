@@ -37,7 +37,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             tables: Tables::new(),
             cursors: [Cursor::NEW; P],
             partitions: [Assigned::NEW; P],
-            topics: [WholeTopic { start: None, count: 0, id: Uuid::ZERO }; T],
+            topics: [WholeTopic { start: None, count: 0, commits_start: false, id: Uuid::ZERO }; T],
             requests: [None; S],
             bytes,
             #[cfg(feature = "std")]
@@ -90,6 +90,7 @@ impl<'m> Consumer<'m> {
             topics,
             requests,
             wants_records: false,
+            has_new_start: false,
             turn: 0,
             group_request: None,
             group_backoff: Backoff::NONE,

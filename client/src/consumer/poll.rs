@@ -44,7 +44,7 @@ impl Consumer<'_> {
     /// Whether [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
     #[inline]
     pub fn is_ready(&mut self) -> bool {
-        self.wants_records = true;
+        (self.wants_records, self.has_new_start) = (true, false);
         self.fetcher.field.buffer.front().is_some() || self.find_error()
     }
 

@@ -21,6 +21,8 @@ pub struct Consumer<'m> {
     pub(super) requests: &'m mut [Option<(Ticket, ApiKey)>],
     /// Whether the application has polled since it last started to wait for something else.
     pub(super) wants_records: bool,
+    /// Whether the application has assigned a start since it last polled.
+    pub(super) has_new_start: bool,
     /// Counts Fetch requests.
     pub(super) turn: u32,
     pub(super) group_request: Option<(Ticket, ApiKey)>,
@@ -45,6 +47,8 @@ pub(super) struct Assigned {
     /// What the application wants committed, and what the latest OffsetCommit carried.
     pub to_commit: Option<Position>,
     pub committing: Position,
+    /// Whether the commit waits for `start` to be looked up.
+    pub commits_start: bool,
     /// The group's offset, or -1.
     pub committed: i64,
     /// When the partition last came first in a Fetch.
@@ -69,6 +73,7 @@ impl Assigned {
         position: (0, -1),
         to_commit: None,
         committing: (0, 0),
+        commits_start: false,
         committed: -1,
         turn: 0,
         is_paused: false,
@@ -87,6 +92,8 @@ pub(super) struct WholeTopic {
     pub start: Option<Start>,
     /// The partitions below this index have been assigned.
     pub count: usize,
+    /// Whether the commit waits for the first partitions.
+    pub commits_start: bool,
     /// The latest ID in the metadata, or zero.
     pub id: Uuid,
 }

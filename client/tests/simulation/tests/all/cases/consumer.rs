@@ -182,3 +182,46 @@ fn a_seek_drops_an_error_about_the_old_position() {
         assert_eq!((&app.errors[..], &app.received[..]), (&[][..], &[(0, 2)][..]));
     });
 }
+
+#[test]
+fn a_commit_right_after_assigning_stores_the_starts() {
+    for (start, offset) in
+        [(Start::Latest, 3), (Start::Earliest, 0), (Start::Offset(1), 1), (Start::Timestamp(i64::MAX), 3)]
+    {
+        consume(&mut world(3), ONE_SOCKET, |app| {
+            (0..3).for_each(|partition| app.writer.write(app.world, partition, 3));
+            app.appetite = 0;
+            app.consumer.assign_all("t", start).unwrap();
+            app.commit().unwrap();
+            app.world.cluster.partitions.iter().for_each(|it| assert_eq!(it.commits, [(offset, -1)], "{start:?}"));
+        });
+    }
+}
+
+#[test]
+fn a_commit_fails_if_the_start_is_refused_and_never_covers_later_records() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        let (api, code) = (ApiKey::LIST_OFFSETS, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        app.writer.write(app.world, 0, 3);
+        app.world.cluster.faults.script(api, [Fault::PartitionError(0, code)]);
+        app.appetite = 0;
+        app.assign(0, Start::Earliest);
+        assert_eq!(app.commit(), Err(Error::Broker(api, code)));
+        app.appetite = usize::MAX;
+        app.commit().unwrap();
+        app.catch_up();
+        assert_eq!(app.world.cluster.partitions[0].commits, [(0, -1)]);
+    });
+}
+
+#[test]
+fn a_partition_that_cannot_start_does_not_hold_up_the_commit_of_records() {
+    consume(&mut world(2), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.world.cause(Incident::MoveLeader { partition: 1, node: -1, lag_ms: 0 });
+        (0..2).for_each(|partition| app.assign(partition, Start::Earliest));
+        app.run_until("the records arrive", |app| app.received.len() == 3);
+        app.commit().unwrap();
+        assert_eq!(app.world.cluster.partitions[0].commits, [(3, 0)]);
+    });
+}
