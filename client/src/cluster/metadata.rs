@@ -101,10 +101,8 @@ impl Cluster<'_> {
                 }
                 Ok(Next::Event(Event::MetadataResponsePartition(part))) => {
                     let found = part.whole().ok_or(MALFORMED)?;
-                    let slot =
-                        self.refresh.topic.and_then(|topic| self.topics.find_partition(topic, found.partition_index));
-                    if let Some(partition) = slot.and_then(|slot| self.topics.partition_mut(slot)) {
-                        (partition.leader, partition.leader_epoch) = (found.leader_id, found.leader_epoch);
+                    if let Some(topic) = self.refresh.topic {
+                        self.topics.set_leader(topic, found.partition_index, found.leader_id, found.leader_epoch);
                     }
                 }
                 Ok(Next::More) => return Ok(false),
@@ -170,10 +168,13 @@ fn read_topic(part: &Part<MetadataResponseTopicView<'_>>, topics: &mut Topics<'_
     if matches!(part.error_code()?, ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
         topics.truncate(slot, count);
     }
+    if part.error_code()?.is_ok() {
+        topics.set_id(slot, part.topic_id()?);
+    }
     let topic = topics.get_mut(slot)?;
     topic.error = result.err();
     match result {
-        Ok(()) => (topic.id, topic.partition_count) = (part.topic_id()?, count),
+        Ok(()) => topic.partition_count = count,
         // The old count would hide the new partitions.
         Err(Error::TooSmall { .. }) => topic.partition_count = 0,
         Err(_) => {}

@@ -147,6 +147,25 @@ impl<'m> Topics<'m> {
         Ok(slot)
     }
 
+    /// Forgets the leader epochs unless the ID shows that it is the same topic. A recreated one starts at epoch 0.
+    pub(super) fn set_id(&mut self, topic: usize, id: Uuid) -> Option<()> {
+        if core::mem::replace(&mut self.get_mut(topic)?.id, id) != id || id == Uuid::ZERO {
+            for partition in self.partitions.iter_mut().filter(|partition| partition.topic == topic) {
+                partition.leader_epoch = -1;
+            }
+        }
+        Some(())
+    }
+
+    /// Ignores an earlier epoch (KIP-320). A former leader would find a valid position out of range.
+    pub(super) fn set_leader(&mut self, topic: usize, index: i32, leader: i32, epoch: i32) -> Option<()> {
+        let partition = self.partition_mut(self.find_partition(topic, index)?)?;
+        if !(0..partition.leader_epoch).contains(&epoch) {
+            (partition.leader, partition.leader_epoch) = (leader, epoch);
+        }
+        Some(())
+    }
+
     /// Forgets the leaders of a topic's partitions from index `count` on, which no longer exist.
     pub(super) fn truncate(&mut self, topic: usize, count: usize) {
         for partition in self.partitions.iter_mut() {

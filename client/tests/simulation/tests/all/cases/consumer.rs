@@ -225,3 +225,22 @@ fn a_partition_that_cannot_start_does_not_hold_up_the_commit_of_records() {
         assert_eq!(app.world.cluster.partitions[0].commits, [(3, 0)]);
     });
 }
+
+#[test]
+fn an_earlier_leader_epoch_counts_only_for_a_recreated_topic() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Earliest);
+        app.catch_up();
+        // This is what node 0 believes if it has missed the election.
+        let partition = &mut app.world.cluster.partitions[0];
+        (partition.leader, partition.log) = (0, Default::default());
+        app.run_for(10_000);
+        assert_eq!((&app.errors[..], app.position(0)), (&[][..], Some(3)));
+
+        app.appetite = 0;
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        app.run_until("the new topic is read", |app| app.position(0) == Some(0));
+    });
+}
