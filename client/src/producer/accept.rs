@@ -36,8 +36,9 @@ impl Producer<'_> {
         if self.open_batch(to).is_some_and(|(index, limit)| self.append(index, limit, record, timestamp, len)) {
             return Ok(());
         }
-        let index = self.allocate(to, len.saturating_add(OVERHEAD))?;
-        if let (None, None, Some(_)) = (record.partition, record.key, to.slot) {
+        let is_sticky = record.partition.is_none() && record.key.is_none() && to.slot.is_some();
+        let index = self.allocate(len.saturating_add(OVERHEAD), !is_sticky && self.needs_spare(to))?;
+        if is_sticky {
             to.partition = self.next_sticky(to.topic);
             to.slot = to.partition.and_then(|partition| self.cluster.topics.find_partition(to.topic, partition));
         }
@@ -65,7 +66,7 @@ impl Producer<'_> {
             batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
         let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
         let to = self.destination(topic, Some(partition), None)?;
-        let index = self.allocate(to, batch.size() + ID_LEN)?;
+        let index = self.allocate(batch.size() + ID_LEN, self.needs_spare(to))?;
         let (block, memory) = self.pool.get(index).ok_or(Error::Full)?;
         block.state = State::Waiting;
         let batch = Batch::copy_of(&batch, count as usize, id, memory);
@@ -124,9 +125,16 @@ impl Producer<'_> {
         place.map(|place| record.write_content(&mut Writer::new(place))).is_some()
     }
 
-    fn allocate(&mut self, to: Destination, len: usize) -> Result<usize, Error> {
-        // Sorting unassigned records into partitions needs a free block.
-        let result = self.pool.allocate(len, usize::from(to.slot.is_none()));
+    /// Whether a new batch has to leave a block free: to sort unassigned records into partitions, or for a partition that
+    /// has none, in case this one is stuck.
+    fn needs_spare(&self, to: Destination) -> bool {
+        let Some(own) = to.slot.and_then(|slot| self.partitions.get(slot)) else { return true };
+        let count = self.cluster.topics.partitions().len();
+        !own.queue.is_empty() && self.partitions.iter().take(count).any(|other| other.queue.is_empty())
+    }
+
+    fn allocate(&mut self, len: usize, needs_spare: bool) -> Result<usize, Error> {
+        let result = self.pool.allocate(len, usize::from(needs_spare));
         // Lingering must not hold up the caller. While a response is about to make room, batches are better left to grow.
         let frees_soon = |block: &Block| matches!(block.state, State::InFlight(_) | State::Done(_));
         if matches!(result, Err(Error::Full)) && !self.pool.blocks.iter().any(frees_soon) {

@@ -191,7 +191,7 @@ fn a_stuck_partition_does_not_hold_up_the_others() {
             send(app, 1, 1);
             app.settle();
             app.world.cause(incident);
-            send(app, 1, 1);
+            while app.try_send(&app.record(1, 200)).is_ok() {}
             for partition in [0, 2].repeat(10) {
                 send(app, partition, 1);
                 assert!(app.run(5000, |app| app.sent.last().unwrap().is_stored()));
