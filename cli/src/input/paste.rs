@@ -9,6 +9,7 @@ mod dump;
 mod lists;
 mod packets;
 mod strings;
+mod words;
 
 use super::reading::{Form, Reading};
 use super::unicode;
@@ -49,17 +50,24 @@ pub(super) fn parse(input: &[u8], reading: Reading<'_>) -> Result<Pasted, String
         }
     }
     let Candidate { form, bytes, mut remarks, .. } = distinct.remove(choose(&distinct, reading)?);
-    remarks.extend(distinct.iter().map(|other| format!("the text could also be {}", other.form.describe())));
+    remarks.extend(distinct.iter().map(|other| could_also_be(other.form)));
     if form != Form::Hex || !remarks.is_empty() {
         remarks.insert(0, format!("read {} from {}", count(bytes.len(), "byte", "bytes"), form.describe()));
     }
     Ok(Pasted { bytes, form, notes: remarks })
 }
 
+fn could_also_be(form: Form) -> String {
+    format!("the text could also be {}", form.describe())
+}
+
 /// Returns the readings of a text, the likeliest first.
 fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed {
     if text.len() > MAX_TEXT {
         let limit = format!("a text of more than {} MiB must be plain hex", MAX_TEXT >> 20);
+        if forced.is_some_and(|form| form != Form::Hex) {
+            return Err(limit);
+        }
         let hex = digits::hex(text).map_err(|error| format!("{limit}: {error}"))?;
         return Ok(vec![hex.remark(limit)]);
     }
@@ -71,6 +79,17 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
     let exact = unicode::without_markup(text);
     let text: String = exact.chars().filter_map(unicode::plain).collect();
     let hex = digits::hex(&text);
+    match (forced, words::parse(&text, reading)) {
+        (Some(Form::Words), Some(words)) => return Ok(vec![words]),
+        (None, Some(words)) if words::is_from_od(&text) => return Ok(vec![hex?.usual(true), words]),
+        // Swapping on weaker evidence would hide the bug of a client that writes little-endian numbers.
+        (None, Some(words)) if text.trim().contains(' ') && (reading.fits)(&words.bytes) => {
+            let hex = hex?;
+            let differs = hex.bytes != words.bytes;
+            return Ok(vec![hex.remark_if(differs, could_also_be(Form::Words))]);
+        }
+        _ => {}
+    }
     let others = match forced {
         Some(Form::Hex) => return Ok(vec![hex?]),
         Some(Form::Dump | Form::Words | Form::Od) => return dump::parse(&text, forced),
@@ -81,6 +100,7 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
             Err(error) => Err(error),
         },
     };
+    let hex = hex.map(|hex| hex.remark_if(digits::splits_bytes(&text), "joined groups with an odd number of digits"));
     match (hex, others) {
         (Ok(hex), Ok(others)) => {
             // Plain hex wins if it fits. Otherwise it is the last resort, except against several better readings.

@@ -16,6 +16,12 @@ pub(super) fn hex(text: &str) -> Result<Candidate, String> {
     Ok(Candidate::new(Form::Hex, bytes))
 }
 
+/// Whether a line has several groups of digits, and one is not whole bytes. That suggests line numbers or decimal words.
+pub(super) fn splits_bytes(text: &str) -> bool {
+    let is_grouped = |line: &&str| line.split_whitespace().nth(1).is_some();
+    text.lines().filter(is_grouped).flat_map(str::split_whitespace).any(|group| group.len() % 2 == 1)
+}
+
 /// Reads base64, on one line or several.
 pub(super) fn base64(text: &str, forced: Option<Form>) -> Option<Candidate> {
     let text: String = text.lines().map(str::trim).collect();

@@ -7,6 +7,9 @@ use crate::input::unicode::plain;
 /// Reads the escaped string within a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     let is_forced = matches!(forced, Some(Form::String | Form::RustString | Form::Latin1));
+    if !is_forced && is_character_dump(text) {
+        return Err("this looks like the output of od -c: use od -t x1, or --from string if spaces are data".to_owned());
+    }
     let all = literals(text);
     if all.iter().any(Literal::has_bytes) || (is_forced && !text.contains("\\\\")) {
         return readings(&all);
@@ -20,6 +23,12 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
         return Ok(Vec::new());
     }
     Ok(readings(&all)?.into_iter().map(|it| it.remark("the string was escaped twice")).collect())
+}
+
+/// Whether each character or escape stands alone, as in the output of `od -A n -c`.
+fn is_character_dump(text: &str) -> bool {
+    let is_cell = |word: &str| matches!(word.as_bytes(), [_] | [b'\\', _] | [b'0'..=b'3', b'0'..=b'7', b'0'..=b'7']);
+    text.contains("\\0 ") && text.split_whitespace().all(is_cell)
 }
 
 /// A string in quotes.

@@ -73,6 +73,7 @@ fn refusals_name_the_cause() {
         ("00000000: 00 01\n*\nfffffff0: 00", "limit of 16 MiB"),
         ("00 01\n*\n02", "od -v"),
         ("0000000   0   0  27\n0000003", "od -t x1"),
+        (r"  \0  \0 033 310   a   b", "od -c"),
         ("READ: 1B\n|0000| 00 |.|\nWRITE: 1B\n|0000| 01 |.|", "other direction"),
         ("00000000  00 01   ..\n    00000000  02 03   ..", "other direction"),
         ("write(3, \"\\0\", 1) = 1\nread(3, \"\\1\", 1) = 1", "several escaped strings"),
@@ -95,6 +96,8 @@ fn both_readings_are_named_and_can_be_chosen() {
         ("000 033", [(Form::Decimal, "0021"), (Form::Octal, "001b")]),
         ("AAAb", [(Form::Hex, "aaab"), (Form::Base64, "00001b")]),
         ("0000 00 1b", [(Form::Hex, "0000001b"), (Form::Dump, "001b")]),
+        (" 0000 1b00", [(Form::Hex, "00001b00"), (Form::Words, "0000001b")]),
+        (" 000000 015400", [(Form::Hex, "000000015400"), (Form::Words, "0000001b")]),
         ("0x4010: 0x1b000000", [(Form::Dump, "1b000000"), (Form::Words, "0000001b")]),
         (r#"b"\012""#, [(Form::String, "0a"), (Form::RustString, "003132")]),
         (r#""\u0000\u00c8""#, [(Form::String, "00c388"), (Form::Latin1, "00c8")]),
@@ -110,12 +113,47 @@ fn both_readings_are_named_and_can_be_chosen() {
 }
 
 #[test]
+fn words_without_offsets_lose_their_padding() {
+    let bytes = b"\0\x0fconsumer-orders";
+    for text in [
+        " 0f00 6f63 736e 6d75 7265 6f2d 6472 7265\n 0073\n",
+        "6f630f00 6d75736e 6f2d7265 72656472\n 00000073",
+        " 6d75736e6f630f00 726564726f2d7265\n 0000000000000073\n",
+    ] {
+        let pasted =
+            parse(text.as_bytes(), Reading { fits: &|found| found == bytes, ..Reading::frames(None) }).unwrap();
+        assert_eq!(pasted.bytes, bytes, "{text}");
+        assert!(pasted.notes.concat().contains("of padding"), "{text}");
+    }
+}
+
+#[test]
+fn words_without_the_indent_of_od_are_only_suggested() {
+    let reading = Reading { fits: &|found| found == b"\0\0\0\x1b", ..Reading::frames(None) };
+    let pasted = parse(b"0000 1b00", reading).unwrap();
+    assert_eq!(pasted.bytes, b"\0\0\x1b\0");
+    assert!(pasted.notes.concat().contains("--from words"));
+    assert!(parse(b"0000 001b", reading).unwrap().notes.is_empty());
+}
+
+#[test]
+fn text_beyond_the_limit_must_be_plain_hex() {
+    let read = |text: &str, form| candidates(&[text, &" ".repeat(MAX_TEXT)].concat(), form, Reading::frames(None));
+    for (text, form) in [("[0, 27]", None), ("0000  00 1b", Some(Form::Dump))] {
+        assert!(read(text, form).unwrap_err().contains("more than 64 MiB must be plain hex"), "{text}");
+    }
+    assert_eq!(read("001b", None).unwrap()[0].bytes, [0, 27]);
+}
+
+#[test]
 fn losses_are_reported() {
     for (text, note) in [
         ("<Buffer 00 01 ... 7 more bytes>", "truncated"),
         ("sent [0, 1, 2, 3,", "truncated"),
         ("read(3, \"\\0\\1\"..., 9) = 9", "truncated"),
         ("[<<0,0,0,2>>,<<0,3>>]", "ignored lists"),
+        ("     1\t00000000\n     2\t001b", "odd number of digits"),
+        ("     0     0  6912", "odd number of digits"),
         ("0010: 00 01", "begins at offset 0010"),
         ("0000: 61 62  xx", "does not match"),
     ] {
