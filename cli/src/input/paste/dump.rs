@@ -73,9 +73,14 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     if !first.is_from_od() && first.width() <= 4 {
         found.truncate(1);
     }
-    let is_certain = is_evident || has_more || found.iter().any(|it| it.has_text == Some(true) || it.has_ended);
+    let is_spelled = |it: &Assembly| it.has_text == Some(true) && it.differing.is_empty();
+    let is_certain = is_evident || has_more || found.iter().any(|it| is_spelled(it) || it.has_ended);
     if !is_certain && !is_zero {
         return Ok(Vec::new());
+    }
+    // One unmarked row is more likely hex that begins with a zero field, so its byte order is no reason to refuse it.
+    if !is_certain {
+        found.truncate(1);
     }
     let is_usual = is_certain && found.len() == 1;
     Ok(found.into_iter().map(|it| it.into_candidate().usual(is_usual)).collect())

@@ -146,6 +146,15 @@ fn text_beyond_the_limit_must_be_plain_hex() {
 }
 
 #[test]
+fn hex_grouped_by_field_is_read_even_if_the_message_is_damaged() {
+    for fields in [["00000000", "00000001", "0001", "61"], ["0000000000000000", "0000003e", "00000007", "02"]] {
+        for text in [" ", "  ", "\t", "\n"].map(|separator| fields.join(separator)) {
+            assert_eq!(read(&text, Form::Text).map(|it| hex::encode(it.bytes)), Ok(fields.concat()), "{text}");
+        }
+    }
+}
+
+#[test]
 fn losses_are_reported() {
     for (text, note) in [
         ("<Buffer 00 01 ... 7 more bytes>", "truncated"),
