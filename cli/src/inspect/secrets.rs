@@ -6,6 +6,8 @@
 mod rules;
 mod scan;
 
+pub(crate) use rules::is_plain_token;
+
 use super::message::{StartsWith, What};
 use kafka_view::ApiKey;
 use kafka_view::frame::{self, FrameKind};

@@ -2,6 +2,7 @@
 
 use super::entry::{ClientId, Context, What};
 use super::judge::{MAX_OF_AN_ID, Requests, answered_version, correlation_id};
+use crate::inspect::secrets::is_plain_token;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
@@ -63,6 +64,10 @@ pub(super) struct Pending {
 impl Exchange {
     /// Takes the content of a frame from the client. `at` is its offset in the stream.
     pub(super) fn request(&mut self, content: &[u8], at: usize, time: Option<u64>) -> What {
+        // If the handshake was not captured, the start of a password must not be shown as a correlation ID.
+        if self.request_kind() != FrameKind::Raw && is_plain_token(content) {
+            return What::Token;
+        }
         let mut sent = self.framing.request(content);
         if sent == Err(CorrelationError::Full) {
             self.framing.forget_oldest();

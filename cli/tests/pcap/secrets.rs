@@ -58,3 +58,17 @@ fn in_a_conversation() {
     check(false, &token, &token);
     check(false, &authenticate()[22..], b"");
 }
+
+/// After a short user name, the password begins where a request has its correlation ID.
+#[test]
+fn a_token_without_its_handshake_is_not_read_as_a_header() {
+    let empty = Temporary::new(b"");
+    for token in [b"\0al\0hunter2", b"a\0a\0hunter2"] {
+        let stream = [frame(&[token]), authenticate()].concat();
+        for args in [&["explain", "-"][..], &["conversation", "-vv", "-", empty.path()]] {
+            let output = kafka_view(args, &stream);
+            let (text, as_number) = (output.text(), i32::from_be_bytes(*b"hunt").to_string());
+            assert!(text.contains("SaslAuthenticate") && !leaks(&output) && !text.contains(&as_number), "{text}");
+        }
+    }
+}

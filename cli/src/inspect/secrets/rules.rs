@@ -71,6 +71,14 @@ fn has_plain_token(bytes: &[u8]) -> bool {
     parts().skip(1).zip(parts().skip(2)).any(|(user, password)| is_text(user) && is_text(password))
 }
 
+/// Whether the content of a frame is a token of SASL/PLAIN, or its beginning. As a request, it would have a version above 31.
+pub(crate) fn is_plain_token(content: &[u8]) -> bool {
+    let mut parts = content.splitn(3, |&byte| byte == 0);
+    let is_text = |part: &[u8]| !part.is_empty() && is_printable(part);
+    // The authorization ID comes first, and is usually empty.
+    parts.next().is_some_and(is_printable) && parts.next().is_some_and(is_text) && parts.next().is_some_and(is_text)
+}
+
 fn is_printable(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_ok_and(|text| !text.contains(char::is_control))
 }

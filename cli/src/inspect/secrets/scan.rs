@@ -95,6 +95,10 @@ impl<'a> Found<'a> {
             is_cut = frame_content(self.bytes(span.clone()), what).is_none();
             span.start = span.end.min(span.start + frame::PREFIX);
         }
+        if starts_with != StartsWith::Body && rules::is_plain_token(self.bytes(span.clone())) {
+            self.ends_early = false;
+            return self.add(span);
+        }
         let (kind, api, version) = match (what, RequestHeaderView::preamble(self.bytes(span.clone()))) {
             (What::Known { kind, api, version }, _) => (kind, api, version),
             (What::Requests, Ok(request)) => (MessageKind::Request, request.api_key, request.api_version),
