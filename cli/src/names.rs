@@ -4,6 +4,7 @@ use crate::error::Error;
 use kafka_view::ApiKey;
 use kafka_view::messages::Message;
 use kafka_view::schema::{Field, FieldInfo, FieldType, MessageKind};
+use std::borrow::Cow;
 
 /// Finds a message by its name.
 ///
@@ -101,5 +102,6 @@ pub(crate) fn api_name(api: ApiKey) -> String {
 
 /// `Metadata v13`, or `API 999 v1` for an unknown API.
 pub(crate) fn api_and_version(api: ApiKey, version: i16) -> String {
-    format!("{} v{version}", api_name(api))
+    let name = api.name().map_or_else(|| api_name(api).into(), Cow::Borrowed);
+    [&name, " v", &version.to_string()].concat()
 }

@@ -1,6 +1,7 @@
 //! Formats values as short text on one line, safe to print on a terminal.
 
 use kafka_view::{ApiKey, ErrorCode, schema::FieldType};
+use std::borrow::Cow;
 
 /// Maximum number of characters to show of a string. In hex, half as many bytes are shown.
 const SHOWN: usize = 40;
@@ -9,8 +10,13 @@ const SHOWN: usize = 40;
 /// because such characters occur only inside its strings.
 #[must_use]
 pub fn safe(text: &str) -> String {
+    safe_cow(text).into_owned()
+}
+
+/// Like [`safe`], without copying printable ASCII.
+pub(crate) fn safe_cow(text: &str) -> Cow<'_, str> {
     if text.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
-        return text.to_owned();
+        return text.into();
     }
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {
@@ -22,13 +28,14 @@ pub fn safe(text: &str) -> String {
             safe.push(c);
         }
     }
-    safe
+    safe.into()
 }
 
 /// A string in quotes. Control characters and invalid UTF-8 are escaped, and long strings are truncated.
 #[must_use]
 pub fn quoted(bytes: &[u8]) -> String {
-    let mut text = String::from("\"");
+    let mut text = String::with_capacity(bytes.len().min(SHOWN) + 2);
+    text.push('"');
     let is_plain = |byte: &u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\'' | b'\\');
     if bytes.len() <= SHOWN && bytes.iter().all(is_plain) {
         text.extend(bytes.iter().chain(b"\"").copied().map(char::from));
@@ -131,7 +138,7 @@ pub fn time(milliseconds: i64) -> Option<String> {
 /// `1 element`, `2 elements`.
 #[must_use]
 pub fn count(n: usize, one: &str, many: &str) -> String {
-    if n == 1 { format!("1 {one}") } else { format!("{n} {many}") }
+    if n == 1 { ["1 ", one].concat() } else { format!("{n} {many}") }
 }
 
 /// A field's name as Kafka's protocol guide writes it in headers: `client_id` for `ClientId`.

@@ -8,6 +8,7 @@ use crate::inspect::payload::{each_record, in_records};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode_with_path};
 use crate::value::{count, quoted};
+use kafka_view::compression::Codec;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
 use kafka_view::schema::{Entity, Event, FieldType, MessageKind, Value, Walk};
@@ -187,14 +188,13 @@ impl<'a> Contents<'a> {
                 self.facts.add_topic(topic);
             }
             self.facts.has_wanted_topic = learning.has_wanted;
-            let field_type = step.field.and_then(|field| message.schema().field(field)).map(|field| field.field_type());
+            let field = || message.schema().field(step.field?);
             match step.event {
-                Event::Value(Value::Int(code)) if field_type == Some(FieldType::ErrorCode) => {
+                Event::Value(Value::Int(code)) if field().is_some_and(|it| it.field_type() == FieldType::ErrorCode) => {
                     self.facts.add_error_code(ErrorCode(i16::try_from(code).unwrap_or_default()), &path);
                 }
                 Event::Value(Value::String(name)) => {
-                    let field = step.field.and_then(|field| message.schema().field(field));
-                    if let Some(entity) = field.and_then(|field| field.entity()) {
+                    if let Some(entity) = field().and_then(|field| field.entity()) {
                         self.facts.add_name(entity, name);
                     }
                 }
@@ -242,8 +242,11 @@ impl<'a> Contents<'a> {
                     continue;
                 }
             };
-            let codec = if batch.magic() < 2 { "old format".to_owned() } else { batch.codec().to_string() };
-            self.facts.codecs.insert(codec);
+            if batch.magic() < 2 {
+                self.facts.codecs.insert("old format".to_owned());
+            } else if batch.codec() != Codec::None {
+                self.facts.codecs.insert(batch.codec().to_string());
+            }
             self.facts.batches = self.facts.batches.saturating_add(1);
             let mut read = 0_usize;
             let result = batch

@@ -13,7 +13,7 @@ use crate::inspect::{self, Explained, StartsWith, explain_within};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode};
 use crate::output::text::Text;
-use crate::value::{count, error_name, quoted, safe};
+use crate::value::{count, error_name, quoted, safe, safe_cow};
 use anstyle::{AnsiColor, Style};
 use kafka_view::Str;
 use kafka_view::messages::header::RequestPreamble;
@@ -258,7 +258,7 @@ pub(super) fn name_and_id(entry: &Entry<'_>, contents: &Contents<'_>) -> (String
         (None, What::Skipped { .. }) => ("(skipped)".to_owned(), None),
         (None, _) => ("(incomplete)".to_owned(), None),
     };
-    (name, id.map_or_else(String::new, |id| format!("#{id}")))
+    (name, id.map_or_else(String::new, |id| ["#", &id.to_string()].concat()))
 }
 
 /// Prints the notes at the end of a line.
@@ -267,7 +267,7 @@ pub(super) fn print_notes(text: &mut Text<'_>, notes: &[(Style, String)]) -> io:
         if i > 0 {
             text.styled(DIM, " · ")?;
         }
-        text.styled(*style, &safe(note))?;
+        text.styled(*style, &safe_cow(note))?;
     }
     writeln!(text.out)
 }
@@ -291,7 +291,7 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
         notes.push((Style::new(), records_note(facts)));
     }
     if let What::Request { is_new_client, .. } = entry.what {
-        let name_note = |(word, name, all): &(&str, String, usize)| format!("{word} {name}{}", and_more(*all));
+        let name_note = |(word, name, all): &(&str, String, usize)| [*word, " ", name, &and_more(*all)].concat();
         notes.extend(facts.names.iter().map(|name| (Style::new(), name_note(name))));
         // Every request repeats the client id, so it is shown only when it changes.
         if is_new_client {
@@ -313,7 +313,7 @@ fn records_note(facts: &Facts) -> String {
     if facts.batches > 1 {
         text += &format!(" in {} batches", facts.batches);
     }
-    let codecs: Vec<_> = facts.codecs.iter().map(String::as_str).filter(|codec| *codec != "none").collect();
+    let codecs: Vec<_> = facts.codecs.iter().map(String::as_str).collect();
     if !codecs.is_empty() {
         text += &format!(", {}", codecs.join(" and "));
     }
