@@ -142,6 +142,7 @@ impl Fetcher<'_> {
                     connection.throttle(throttle_time_ms);
                     if !code.is_ok() {
                         self.cluster.report(Error::Broker(API, code));
+                        self.cluster.refresh(); // the topic IDs may be out of date
                         return Some(Ok(()));
                     }
                 }

@@ -244,3 +244,15 @@ fn an_earlier_leader_epoch_counts_only_for_a_recreated_topic() {
         app.run_until("the new topic is read", |app| app.position(0) == Some(0));
     });
 }
+
+#[test]
+fn a_fetch_that_is_refused_for_its_topic_ids_refreshes_the_metadata() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.assign(0, Start::Earliest);
+        app.run_for(10_000);
+        let count = requests(app.world, ApiKey::METADATA).len();
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Error(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR)]);
+        app.run_for(5000);
+        assert_eq!((requests(app.world, ApiKey::METADATA).len(), &app.errors[..]), (count + 1, &[][..]));
+    });
+}
