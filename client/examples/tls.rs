@@ -16,6 +16,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for certificate in CertificateDer::pem_file_iter(ca).map_err(|error| format!("{ca}: {error}"))? {
         roots.add(certificate?)?;
     }
+    #[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
     let tls = ClientConfig::builder_with_provider(ring::default_provider().into());
     let tls = Arc::new(tls.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth());
     let mut network = StdNetwork::with_streams(move |host, tcp| {
