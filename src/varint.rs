@@ -83,7 +83,7 @@ unsigned! {
 }
 
 /// A signed 32-bit number from the front of `bytes`, and its size.
-#[inline]
+#[inline(always)] // saves a frame at the deepest point of the stack
 pub(crate) fn varint(bytes: &[u8]) -> Result<(i32, usize), Kind> {
     uvarint(bytes).map(|(value, used)| (unzigzag(value), used))
 }
