@@ -28,7 +28,7 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 
 /// Computes the CRC-32 (IEEE 802.3), the checksum of messages of magic 0 and 1.
 ///
-/// It uses tables like [`crc32c`], but none on microcontrollers, unless the feature `gzip` needs one. Since Kafka 0.11, brokers
+/// It uses tables like [`crc32c()`], but none on microcontrollers, unless the feature `gzip` needs one. Since Kafka 0.11, brokers
 /// no longer write such messages on their own.
 ///
 /// ```

@@ -103,7 +103,7 @@ impl<'a> RecordBatch<'a> {
         self.as_bytes().get(at..).unwrap_or_default()
     }
 
-    /// Computes the checksum in one pass over the batch: the [CRC-32C](crc32c) in magic 2, otherwise the [CRC-32](crc32).
+    /// Computes the checksum in one pass over the batch: the [CRC-32C](crc32c()) in magic 2, otherwise the [CRC-32](crc32).
     #[must_use]
     pub fn compute_crc(&self) -> u32 {
         if self.header.fields.is_some() { crc32c(self.crc_bytes()) } else { crc32(self.crc_bytes()) }

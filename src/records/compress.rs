@@ -102,7 +102,7 @@ impl<'a> RecordBatch<'a> {
     }
 
     /// Same as [`with_payload`](Self::with_payload), with your own function for the CRC-32C of the new batch. The original
-    /// is verified with [`crc32c`].
+    /// is verified with [`crc32c()`].
     ///
     /// # Errors
     /// Same as [`with_payload`](Self::with_payload).
