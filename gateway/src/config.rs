@@ -1,6 +1,6 @@
 //! The configuration: a TOML file, or what the command line says.
 
-use crate::memory;
+use crate::transport::memory;
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use serde::de::Error;
@@ -176,7 +176,7 @@ impl Limits {
 }
 
 /// Minimum of the limits for the size of messages. Every message has this much memory.
-const MIN_SIZE: u64 = memory::USUAL as u64;
+const MIN_SIZE: u64 = memory::DEFAULT_BUFFER_LEN as u64;
 
 /// Checks a number, and names it if it is too small.
 fn at_least(least: u64, name: &str, value: u64) -> Result<(), String> {

@@ -1,11 +1,11 @@
 //! One exchange between a client and a broker that send any bytes, with checks of what passes.
 
 use crate::config::{Address, Compression, Config, ListenerTls};
-use crate::connection::{split, wrapped};
-use crate::lasting::Lasting;
-use crate::listener::{Listener, Shared};
-use crate::memory::USUAL;
+use crate::server::listener::{Listener, Shared};
+use crate::server::state::ProcessState;
 use crate::session::{self, Session};
+use crate::transport::connection::{split, wrapped};
+use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use crate::upstream::Upstream;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::Message;
@@ -84,7 +84,7 @@ fn names_in(api: ApiKey, kind: MessageKind, version: i16, body: &[u8], entities:
 fn listener(settings: u8) -> Arc<Listener> {
     let upstream = Address { host: "broker".into(), port: 1 };
     let mut config = Config::simple(vec![upstream], ([127, 0, 0, 1], 9).into(), None);
-    config.limits.buffer = USUAL;
+    config.limits.buffer = DEFAULT_BUFFER_LEN;
     let has = |bit: u8| settings >> bit & 1 == 1;
     let mut of = config.listeners.remove(0);
     of.advertise = Some("gateway".into());
@@ -101,7 +101,7 @@ fn listener(settings: u8) -> Arc<Listener> {
 
 pub(crate) fn shared(config: &Config) -> Arc<Shared> {
     let upstream = Upstream::new(&config.upstream, &config.limits).expect("there are no secrets");
-    Shared::new(config, upstream, Arc::new(Lasting::new(&config.limits)), Vec::new())
+    Shared::new(config, upstream, Arc::new(ProcessState::new(&config.limits)), Vec::new())
 }
 
 fn framed_request(api_key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {

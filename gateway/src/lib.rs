@@ -5,48 +5,33 @@
 // A panic would end a connection.
 #![warn(clippy::expect_used, clippy::indexing_slicing, clippy::panic, clippy::unwrap_used)]
 
-mod addresses;
-mod buffer;
-mod cache;
-mod compress;
 mod config;
-mod connection;
 mod failure;
 mod fields;
-mod gateway;
 #[cfg(any(test, feature = "hostile"))]
 #[allow(clippy::expect_used, clippy::indexing_slicing, reason = "it is a test")]
 pub mod hostile;
 mod install;
-mod lasting;
-mod listener;
-mod log;
-mod memory;
-mod metrics;
-mod monitor;
-mod pattern;
-mod pipe;
 mod policy;
-mod principal;
-mod quota;
-mod refuse;
-mod requests;
-mod responses;
+mod server;
 mod session;
 mod sync;
+mod telemetry;
 mod tenant;
-mod tls;
+mod transform;
+mod transport;
 mod upstream;
 
 use clap::{CommandFactory, Parser};
 use config::{Address, Config};
-use gateway::{Gateway, Inherited, Prepared};
-use lasting::Lasting;
+use server::state::ProcessState;
+use server::{Gateway, Inherited, Prepared};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
+use telemetry::{log, monitor};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::{error, info, warn};
 
@@ -135,11 +120,11 @@ async fn serve(prepared: Prepared, path: Option<&Path>) -> Result<(), String> {
     let signal = |kind| signal(kind).map_err(|error| error.to_string());
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let mut reload = signal(SignalKind::hangup())?;
-    let lasting = Arc::new(Lasting::new(&prepared.config.limits));
+    let process = Arc::new(ProcessState::new(&prepared.config.limits));
     if let Some(address) = prepared.config.metrics {
-        monitor::serve(address, lasting.clone()).await?;
+        monitor::serve(address, process.clone()).await?;
     }
-    let mut gateway = Gateway::open(prepared, lasting.clone(), Inherited::default())?;
+    let mut gateway = Gateway::open(prepared, process.clone(), Inherited::default())?;
     loop {
         tokio::select! {
             _ = terminate.recv() => break,
@@ -148,7 +133,7 @@ async fn serve(prepared: Prepared, path: Option<&Path>) -> Result<(), String> {
         }
         let Some(path) = path else { continue };
         // Certificates and passwords may be new even if the configuration is not.
-        let read = Config::read(path).and_then(|config| lasting.check(&config.limits).map(|()| config));
+        let read = Config::read(path).and_then(|config| process.check(&config.limits).map(|()| config));
         let new = match read.and_then(Prepared::new) {
             Ok(new) => gateway.replace(new).await,
             Err(error) => Err(error),
@@ -170,8 +155,8 @@ async fn serve(prepared: Prepared, path: Option<&Path>) -> Result<(), String> {
     gateway.close().await;
     // The connections end by themselves, each after this time at the latest.
     let patience = gateway.config.limits.shutdown() + Duration::from_secs(1);
-    lasting.stop.send_replace(true);
-    let mut connections = lasting.connections.subscribe();
+    process.stop.send_replace(true);
+    let mut connections = process.connections.subscribe();
     tokio::select! {
         _ = tokio::time::timeout(patience, connections.wait_for(|open| *open == 0)) => {}
         // The user is in a hurry.

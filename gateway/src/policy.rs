@@ -2,6 +2,8 @@
 
 pub mod check;
 pub mod guard;
+pub mod quota;
+pub mod refuse;
 pub mod request;
 
 use crate::config::Listener;

@@ -1,17 +1,20 @@
 //! One connection between a client and a node. `requests.rs` and `responses.rs` have its two directions.
 
 pub mod admit;
+pub mod principal;
+pub mod requests;
+pub mod responses;
 
-use crate::buffer::{Buffer, Writer};
-use crate::cache;
 use crate::config::Address;
-use crate::connection::{Connection, Input, Output, plain, set_up, split, wrapped};
 use crate::failure::Failure;
-use crate::listener::Listener;
-use crate::metrics::Traffic;
-use crate::principal::{Credentials, Principal};
+use crate::server::listener::Listener;
+use crate::session::principal::{Credentials, Principal};
 use crate::sync::lock;
-use crate::tls;
+use crate::telemetry::metrics::Traffic;
+use crate::transport::buffer::{Buffer, Writer};
+use crate::transport::connection::{Connection, Input, Output, plain, set_up, split, wrapped};
+use crate::transport::tls;
+use crate::upstream::cache;
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::InFlight;
 use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode, Uuid};
@@ -40,7 +43,7 @@ pub fn serve(
         let at = listener.config.listen;
         let secured = tokio::select! {
             secured = secure(&listener, client) => secured,
-            () = listener.shared.lasting.stopped() => return,
+            () = listener.shared.process.stopped() => return,
         };
         let (client, name) = match secured {
             Ok(client) => client,
@@ -165,7 +168,7 @@ impl<'l> Session<'l> {
         sent: &Traffic,
     ) -> Result<(), Failure> {
         let limits = &self.listener.shared.limits;
-        let lasting = &self.listener.shared.lasting;
+        let process = &self.listener.shared.process;
         let [memory, _] = &self.listener.memory;
         let mut first = Buffer::new(limits.buffer, memory.clone(), limits.stall());
 
@@ -178,7 +181,7 @@ impl<'l> Session<'l> {
         };
         tokio::select! {
             started = timeout(limits.connect(), start) => started.unwrap_or(Err(Failure::Probe)),
-            () = lasting.stopped() => Err(Failure::Probe),
+            () = process.stopped() => Err(Failure::Probe),
         }?;
         if !self.answer_alone(&mut first, &mut from_client).await? {
             return Ok(());
@@ -201,7 +204,7 @@ impl<'l> Session<'l> {
             responses.await
         });
         let mut stopped = pin!(async {
-            lasting.stopped().await;
+            process.stopped().await;
             tokio::time::sleep(limits.shutdown()).await;
         });
         loop {
@@ -210,7 +213,7 @@ impl<'l> Session<'l> {
                 result = &mut finish => return result,
                 () = &mut stopped => return Ok(()),
                 // The client may be gone. Only responses that pass keep its place.
-                () = tokio::time::sleep(limits.connect()) => if self.received.bytes() == received && !*lasting.stop.borrow() {
+                () = tokio::time::sleep(limits.connect()) => if self.received.bytes() == received && !*process.stop.borrow() {
                     return Ok(());
                 }
             }

@@ -1,8 +1,8 @@
 //! Confines clients to names that start with a prefix, which they do not see.
 
 pub mod configs;
+pub mod pattern;
 
-use crate::pattern;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
 use crate::sync::lock;

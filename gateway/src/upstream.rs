@@ -1,11 +1,12 @@
 //! Connections to the cluster.
 
+pub mod cache;
 mod client;
 
 use crate::config::{self, Address, Limits};
-use crate::connection::{Connection, plain, set_up, wrapped};
 use crate::sync::lock;
-use crate::tls;
+use crate::transport::connection::{Connection, plain, set_up, wrapped};
+use crate::transport::tls;
 use client::Login;
 use kafka_view_client::NetworkError;
 use std::collections::{HashMap, HashSet};

@@ -1,13 +1,13 @@
 //! Runs the guards on a request, and forwards only what they have admitted.
 
 use super::{Reply, Session, content};
-use crate::buffer::{Buffer, Writer};
-use crate::connection::Input;
 use crate::failure::Failure;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
 use crate::policy::{self, check::Check};
 use crate::tenant::Tenant;
+use crate::transport::buffer::{Buffer, Writer};
+use crate::transport::connection::Input;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};

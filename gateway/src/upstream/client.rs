@@ -1,8 +1,8 @@
 //! The gateway's own login and requests, on a stream that is already connected.
 
 use crate::config::{self, Address, Mechanism};
-use crate::connection::Connection;
 use crate::sync::heavy_future;
+use crate::transport::connection::Connection;
 use kafka_view::ApiKey;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::adapters::{self, TokioNetwork};

@@ -1,17 +1,21 @@
 //! The direction from a client to the cluster.
 
-use crate::buffer::{Buffer, Writer};
-use crate::cache;
-use crate::connection::Input;
 use crate::failure::Failure;
-use crate::memory::USUAL;
+use crate::fields;
+use crate::policy;
 use crate::policy::guard::Denied;
-use crate::principal::Principal;
+use crate::policy::refuse;
 use crate::session::admit::NotAdmitted;
+use crate::session::principal::Principal;
 use crate::session::{IN_FLIGHT, Pending, Reply, START, Session, content, content_mut};
 use crate::sync::lock;
 use crate::tenant::configs::DEAD_LETTER_TOPIC;
-use crate::{addresses, compress, fields, policy, refuse};
+use crate::transform::addresses;
+use crate::transform::compress;
+use crate::transport::buffer::{Buffer, Writer};
+use crate::transport::connection::Input;
+use crate::transport::memory::DEFAULT_BUFFER_LEN;
+use crate::upstream::cache;
 use kafka_view::compression::Codec;
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{Sent, gets_response};
@@ -26,7 +30,7 @@ use tracing::debug;
 const MAX_FETCH_WITH_NAMES: i16 = 12;
 
 /// Messages up to this length are compressed at once. For others, another thread is worth it.
-const QUICK: usize = 16 << 10;
+const MAX_INLINE_COMPRESSION: usize = 16 << 10;
 
 impl Session<'_> {
     /// Relays requests until the client closes the connection, or the gateway ends.
@@ -79,7 +83,7 @@ impl Session<'_> {
         };
         tokio::select! {
             has_more = next => has_more,
-            () = self.listener.shared.lasting.stopped() => Ok(false),
+            () = self.listener.shared.process.stopped() => Ok(false),
         }
     }
 
@@ -154,7 +158,7 @@ impl Session<'_> {
             return self.answer(buffer, request, len, &answer, Some(ErrorCode::UNSUPPORTED_VERSION)).await;
         }
         if !is_clear(content(buffer, len)) {
-            buffer.fill(from, len.min(USUAL)).await?;
+            buffer.fill(from, len.min(DEFAULT_BUFFER_LEN)).await?;
         }
         if gets_response(content(buffer, len)).is_none() {
             return Err(Failure::Protocol("the start of a Produce request is invalid".into()));
@@ -236,7 +240,7 @@ impl Session<'_> {
         // If the pool has nothing to spare, only a request that shrinks enough is compressed.
         let memory = buffer.scratch(2 * len);
         let limit = if memory.is_ok() { len } else { buffer.room() / 2 };
-        let shorter = match len <= QUICK {
+        let shorter = match len <= MAX_INLINE_COMPRESSION {
             true => compress::request(content(buffer, len), codec, limit),
             false => buffer.work(move |frame| compress::request(frame.get(PREFIX..)?, codec, limit)).await?,
         };

@@ -1,13 +1,13 @@
 //! What outlives configurations.
 
 use crate::config::Limits;
-use crate::memory::{self, Pool};
-use crate::metrics::AllMetrics;
+use crate::telemetry::metrics::AllMetrics;
+use crate::transport::memory::{self, Pool};
 use std::sync::{Arc, Mutex};
 use tokio::sync::watch;
 
 /// What outlives configurations, because connections do.
-pub struct Lasting {
+pub struct ProcessState {
     pub metrics: AllMetrics,
     /// The number of open connections.
     pub connections: watch::Sender<usize>,
@@ -20,9 +20,9 @@ pub struct Lasting {
     pub stop: watch::Sender<bool>,
 }
 
-impl Lasting {
+impl ProcessState {
     pub fn new(limits: &Limits) -> Self {
-        Lasting {
+        ProcessState {
             metrics: AllMetrics::default(),
             connections: watch::Sender::new(0),
             requests: Pool::new(limits.memory / 2),

@@ -8,7 +8,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
 /// Memory for a message that streams. Larger messages that have to be seen whole take a share of the pool.
-pub const USUAL: usize = 32 << 10;
+pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
 
 /// Bytes per permit. A semaphore counts to 2^29 on small machines.
 const UNIT: usize = 1 << 10;
@@ -22,7 +22,7 @@ const MAX_HOLD: Duration = Duration::from_secs(20);
 /// The memory for a message of this length that has to be seen whole, with room for longer names.
 pub const fn share(message: usize, limit: usize) -> usize {
     let message = if message > limit { limit } else { message };
-    (if message < 2 * USUAL { 2 * USUAL } else { message }).saturating_mul(5) / 2
+    (if message < 2 * DEFAULT_BUFFER_LEN { 2 * DEFAULT_BUFFER_LEN } else { message }).saturating_mul(5) / 2
 }
 
 /// Memory for messages in one direction, or the part of it that a listener may use.

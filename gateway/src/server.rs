@@ -1,11 +1,15 @@
 //! What a configuration opens, and what the next one takes over from it.
 
+pub mod listener;
+pub mod state;
+
 use crate::config::{self, Address, Config, Mechanism};
-use crate::lasting::Lasting;
-use crate::listener::{Listener, Shared, bind};
+use crate::server::listener::{Listener, Shared, bind};
+use crate::server::state::ProcessState;
+use crate::session;
 use crate::sync::{lock, spawn_vital};
+use crate::transport::tls;
 use crate::upstream::Upstream;
-use crate::{session, tls};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -54,9 +58,9 @@ pub struct Inherited {
 
 impl Gateway {
     /// Opens all ports.
-    pub fn open(prepared: Prepared, lasting: Arc<Lasting>, inherited: Inherited) -> Result<Self, String> {
+    pub fn open(prepared: Prepared, process: Arc<ProcessState>, inherited: Inherited) -> Result<Self, String> {
         let Prepared { config, upstream, acceptors } = prepared;
-        let shared = Shared::new(&config, upstream, lasting, inherited.sockets);
+        let shared = Shared::new(&config, upstream, process, inherited.sockets);
         let mut listeners = Vec::new();
         for (listener, tls) in config.listeners.iter().zip(acceptors) {
             listeners.push(Listener::open(shared.clone(), listener.clone(), tls, session::serve)?);
@@ -85,7 +89,7 @@ impl Gateway {
         }
         let mut inherited = self.close().await;
         inherited.sockets.extend(sockets);
-        Gateway::open(new, self.shared.lasting.clone(), inherited)
+        Gateway::open(new, self.shared.process.clone(), inherited)
     }
 
     /// Accepts no more connections. Open ones stay.
@@ -119,7 +123,7 @@ async fn follow_nodes(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
             shared.upstream.nodes().await
         };
         let health = found.as_ref().map(|_| ()).map_err(|reason| format!("the cluster cannot be reached: {reason}"));
-        let before = std::mem::replace(&mut *lock(&shared.lasting.health), health.clone());
+        let before = std::mem::replace(&mut *lock(&shared.process.health), health.clone());
         match found {
             Ok(nodes) => {
                 if nodes.is_none() && closed < MAX_CLOSED {

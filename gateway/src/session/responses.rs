@@ -1,15 +1,16 @@
 //! The direction from the cluster to a client.
 
-use crate::addresses::{self, Editor};
-use crate::buffer::{Buffer, Writer};
-use crate::connection::Input;
 use crate::failure::Failure;
-use crate::memory::USUAL;
-use crate::principal::Principal;
-use crate::quota::Quota;
+use crate::fields;
+use crate::policy;
+use crate::policy::quota::Quota;
+use crate::session::principal::Principal;
 use crate::session::{Pending, Reply, Session, content, content_mut, is_about_leader};
 use crate::sync::lock;
-use crate::{fields, policy};
+use crate::transform::addresses::{self, Editor};
+use crate::transport::buffer::{Buffer, Writer};
+use crate::transport::connection::Input;
+use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use kafka_view::frame;
 use kafka_view::in_flight::Received;
 use kafka_view::messages::api_versions::{ApiVersionsResponse, ApiVersionsResponseView};
@@ -90,7 +91,7 @@ impl Session<'_> {
                 addresses::without_listeners(content(buffer, len), version)?
             }
             // An answer to keep has to be seen whole. This one needs no share of the memory for large messages.
-            (ApiKey::METADATA, Reply::Keep(_)) if len <= USUAL => {
+            (ApiKey::METADATA, Reply::Keep(_)) if len <= DEFAULT_BUFFER_LEN => {
                 buffer.fill(from, len).await?;
                 match self.edited(buffer, len, api, version)? {
                     Some(answer) => answer,

@@ -1,6 +1,6 @@
 //! Serves the metrics and the health of the gateway over HTTP.
 
-use crate::lasting::Lasting;
+use crate::server::state::ProcessState;
 use crate::sync::{lock, spawn_vital};
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 use tracing::warn;
 
 /// Opens the port for `/metrics` and `/health`.
-pub async fn serve(address: SocketAddr, lasting: Arc<Lasting>) -> Result<(), String> {
+pub async fn serve(address: SocketAddr, process: Arc<ProcessState>) -> Result<(), String> {
     /// Scrapers that are served at once.
     const MAX: usize = 16;
     let socket = TcpListener::bind(address).await.map_err(|error| format!("metrics {address}: {error}"))?;
@@ -33,10 +33,10 @@ pub async fn serve(address: SocketAddr, lasting: Arc<Lasting>) -> Result<(), Str
                     continue;
                 }
             };
-            let lasting = lasting.clone();
+            let process = process.clone();
             tokio::spawn(async move {
                 let answer = service_fn(|request| {
-                    let response = answer(&request, &lasting);
+                    let response = answer(&request, &process);
                     async { Ok::<_, Infallible>(response) }
                 });
                 let connection = hyper::server::conn::http1::Builder::new()
@@ -50,16 +50,16 @@ pub async fn serve(address: SocketAddr, lasting: Arc<Lasting>) -> Result<(), Str
     Ok(())
 }
 
-fn answer(request: &Request<Incoming>, lasting: &Lasting) -> Response<Full<Bytes>> {
+fn answer(request: &Request<Incoming>, process: &ProcessState) -> Response<Full<Bytes>> {
     let (status, content_type, body) = match request.uri().path() {
         "/metrics" => {
-            let (status, body) = match lasting.metrics.text() {
+            let (status, body) = match process.metrics.text() {
                 Ok(text) => (StatusCode::OK, text),
                 Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
             };
             (status, "application/openmetrics-text; version=1.0.0; charset=utf-8", body)
         }
-        "/health" => match &*lock(&lasting.health) {
+        "/health" => match &*lock(&process.health) {
             Ok(()) => (StatusCode::OK, "text/plain", "ok\n".into()),
             Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{reason}\n")),
         },

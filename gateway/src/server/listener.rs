@@ -1,13 +1,13 @@
 //! The ports that clients connect to: one for the cluster, and one for each of its nodes.
 
-use crate::cache::Cache;
 use crate::config::{self, Address, Config, Limits};
-use crate::lasting::Lasting;
-use crate::memory::Pool;
-use crate::metrics::Metrics;
-use crate::quota::Quota;
+use crate::policy::quota::Quota;
+use crate::server::state::ProcessState;
 use crate::sync::{lock, spawn_vital};
+use crate::telemetry::metrics::Metrics;
 use crate::tenant::Tenant;
+use crate::transport::memory::Pool;
+use crate::upstream::cache::Cache;
 use crate::upstream::{MAX_NODES, Upstream};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -24,7 +24,7 @@ use tracing::{info, warn};
 pub struct Shared {
     pub upstream: Upstream,
     pub limits: Limits,
-    pub lasting: Arc<Lasting>,
+    pub process: Arc<ProcessState>,
     /// What each listener may use of the memory for large messages, in each direction.
     memory: usize,
     /// Open ports of an earlier configuration, so that clients notice nothing.
@@ -87,10 +87,10 @@ impl Listener {
     /// A listener without a port.
     pub fn new(shared: Arc<Shared>, config: config::Listener, tls: Option<TlsAcceptor>, serve: Serve) -> Arc<Self> {
         let tenant = config.prefix.as_deref().map(Tenant::new);
-        let metrics = shared.lasting.metrics.of(config.listen);
+        let metrics = shared.process.metrics.of(config.listen);
         let quotas = config.bytes_per_second.map(|bytes| [Quota::new(bytes), Quota::new(bytes)]);
         let cache = config.cache_seconds.map(|seconds| Cache::new(Duration::from_secs(seconds)));
-        let memory = [&shared.lasting.requests, &shared.lasting.responses].map(|pool| pool.part(shared.memory));
+        let memory = [&shared.process.requests, &shared.process.responses].map(|pool| pool.part(shared.memory));
         let (nodes, tasks) = (Mutex::default(), Mutex::default());
         Arc::new(Listener {
             shared,
@@ -251,14 +251,14 @@ impl Listener {
 
     /// Counts a connection, unless there are too many.
     fn admit(&self) -> Result<Open, String> {
-        let (lasting, metrics) = (self.shared.lasting.clone(), self.metrics.clone());
+        let (process, metrics) = (self.shared.process.clone(), self.metrics.clone());
         let mut all = 0;
-        lasting.connections.send_modify(|open| {
+        process.connections.send_modify(|open| {
             all = *open;
             *open += 1;
         });
         let own = usize::try_from(metrics.connections.inc()).unwrap_or_default();
-        let open = Open { lasting, metrics };
+        let open = Open { process, metrics };
         let most = self.shared.limits.connections;
         if all >= most {
             return Err(format!("limits.connections is {most}"));
@@ -272,13 +272,13 @@ impl Listener {
 
 /// An open connection.
 struct Open {
-    lasting: Arc<Lasting>,
+    process: Arc<ProcessState>,
     metrics: Arc<Metrics>,
 }
 
 impl Drop for Open {
     fn drop(&mut self) {
-        self.lasting.connections.send_modify(|open| *open -= 1);
+        self.process.connections.send_modify(|open| *open -= 1);
         self.metrics.connections.dec();
     }
 }
@@ -294,11 +294,16 @@ pub fn bind(address: SocketAddr) -> Result<TcpListener, String> {
 }
 
 impl Shared {
-    pub fn new(config: &Config, upstream: Upstream, lasting: Arc<Lasting>, sockets: Vec<TcpListener>) -> Arc<Self> {
+    pub fn new(
+        config: &Config,
+        upstream: Upstream,
+        process: Arc<ProcessState>,
+        sockets: Vec<TcpListener>,
+    ) -> Arc<Self> {
         Arc::new(Shared {
             upstream,
             limits: config.limits.clone(),
-            lasting,
+            process,
             memory: config.memory_per_listener(),
             sockets: Mutex::new(sockets),
             search: Notify::new(),

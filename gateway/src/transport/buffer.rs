@@ -1,11 +1,11 @@
 //! The bytes that were received and not sent on: a fixed amount of memory, whatever the size of the messages.
 
-use crate::connection::{Input, Output};
 use crate::failure::Failure;
-use crate::memory::{Pool, Share, USUAL, progress, share};
-use crate::metrics::Traffic;
-use crate::pipe::{self, Pipe};
 use crate::sync::heavy;
+use crate::telemetry::metrics::Traffic;
+use crate::transport::connection::{Input, Output};
+use crate::transport::memory::{DEFAULT_BUFFER_LEN, Pool, Share, progress, share};
+use crate::transport::pipe::{self, Pipe};
 use kafka_view::Window;
 use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
 use std::future::{Future, poll_fn};
@@ -22,7 +22,7 @@ const SMALL: usize = 256;
 const SHORT: usize = 4 << 10;
 
 /// Memory for a changed part of a message that streams: the usual amount, and room for longer names.
-const USUAL_OUT: usize = USUAL + USUAL / 4;
+const USUAL_OUT: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
 
 /// Received bytes. A connection that is idle has no memory here.
 pub struct Buffer {
@@ -88,8 +88,8 @@ impl Buffer {
 
     /// Returns the memory for a large message. Never more than the usual memory is filled beyond its end.
     fn release(&mut self) -> Option<Share> {
-        let share = self.share.take_if(|_| self.len <= USUAL)?;
-        self.memory.truncate(USUAL);
+        let share = self.share.take_if(|_| self.len <= DEFAULT_BUFFER_LEN)?;
+        self.memory.truncate(DEFAULT_BUFFER_LEN);
         self.memory.shrink_to_fit();
         self.out = Vec::new();
         Some(share)
@@ -103,7 +103,7 @@ impl Buffer {
         start: usize,
     ) -> Result<(), Failure> {
         self.message = len;
-        match len > USUAL {
+        match len > DEFAULT_BUFFER_LEN {
             true => self.fill(reader, start).await,
             // If a read does not fill its buffer, tokio knows that nothing more has arrived. So a spare byte saves a system call.
             false => self.receive(reader, len, SHORT.max(len + 1)).await,
@@ -125,9 +125,9 @@ impl Buffer {
         if wanted > self.limit {
             return Err(Failure::Buffer(self.limit));
         }
-        let needed = most.min(USUAL).max(wanted);
+        let needed = most.min(DEFAULT_BUFFER_LEN).max(wanted);
         if needed > self.memory.len() {
-            if needed > USUAL {
+            if needed > DEFAULT_BUFFER_LEN {
                 self.take_share().await?;
             }
             self.memory.resize(needed.next_power_of_two().min(self.message).max(needed), 0);
@@ -170,7 +170,7 @@ impl Buffer {
 
     /// Reserves memory for what is remembered of a message that streams, and returns its size.
     pub async fn reserve(&mut self) -> Result<usize, Failure> {
-        if self.message > USUAL {
+        if self.message > DEFAULT_BUFFER_LEN {
             self.take_share().await?;
         }
         Ok(self.room())
@@ -185,7 +185,7 @@ impl Buffer {
     /// Reserves memory for an answer of this length, which takes over the share of the first message.
     pub async fn reserve_answer(&mut self, len: usize) -> Result<(), Failure> {
         match &mut self.share {
-            _ if len <= USUAL => {}
+            _ if len <= DEFAULT_BUFFER_LEN => {}
             _ if len > self.pool.bytes => return Err(Failure::Answer(len)),
             Some(share) => share.grow(len)?,
             None => self.share = Some(self.pool.take(len).await?),
@@ -195,7 +195,7 @@ impl Buffer {
 
     /// Frees the memory of the first message, which is gone. Keeps the share if an answer of this length needs it.
     pub fn keep_for_answer(&mut self, len: usize) {
-        if let Some(share) = self.release().filter(|_| len > USUAL) {
+        if let Some(share) = self.release().filter(|_| len > DEFAULT_BUFFER_LEN) {
             self.share = Some(share);
         }
     }
@@ -410,7 +410,7 @@ impl<'c> Writer<'c> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::connection::{plain, split};
+    use crate::transport::connection::{plain, split};
     use tokio::net::TcpStream;
 
     #[tokio::test]

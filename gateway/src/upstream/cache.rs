@@ -1,6 +1,6 @@
 //! Answers to Metadata and ApiVersions requests that clients repeat, for a thin link to the cluster.
 
-use crate::principal::Credentials;
+use crate::session::principal::Credentials;
 use crate::sync::lock;
 use kafka_view::ApiKey;
 use std::collections::HashMap;

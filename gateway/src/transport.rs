@@ -1,0 +1,7 @@
+//! Moving bytes: TCP and TLS, buffers, the memory pool and splice.
+
+pub mod buffer;
+pub mod connection;
+pub mod memory;
+pub mod pipe;
+pub mod tls;
