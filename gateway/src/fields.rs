@@ -2,9 +2,34 @@
 
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::schema::{Entity, Event, MessageKind, Select, Value, Walk};
+use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Select, Value, Walk};
 use kafka_view::{ApiKey, DecodeError, ErrorCode, FieldId};
 use std::ops::Range;
+
+/// Names a field of one of the library's structs, as in `field!(FetchRequest.max_bytes)`. A misspelled name does not compile.
+macro_rules! field {
+    ($owner:ident . $field:ident) => {{
+        const _: usize = std::mem::offset_of!($owner<'static>, $field);
+        $crate::fields::FieldName::unchecked(stringify!($field))
+    }};
+}
+pub(crate) use field;
+
+/// The name of a field, from [`field!`]. It also matches fields of that name in other structs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FieldName(&'static str);
+
+impl FieldName {
+    /// Only for [`field!`].
+    pub const fn unchecked(rust_name: &'static str) -> Self {
+        FieldName(rust_name)
+    }
+
+    /// Whether a field has this name. Kafka's spelling differs from Rust's only in case and underscores.
+    pub fn is(self, info: &FieldInfo) -> bool {
+        self.0.bytes().filter(|byte| *byte != b'_').eq(info.name.bytes().map(|byte| byte.to_ascii_lowercase()))
+    }
+}
 
 /// A number or bool, and where it is in the body.
 type Found = (i64, Range<usize>);
@@ -15,11 +40,11 @@ pub fn find(
     kind: MessageKind,
     version: i16,
     body: &[u8],
-    name: &str,
+    name: FieldName,
 ) -> Result<Option<Found>, DecodeError> {
     let Some(message) = Message::of(api, kind) else { return Ok(None) };
     let mut ids = (0..).map(|field| FieldId { struct_id: 0, field }).zip(message.schema().fields(0));
-    let is_named = |id| message.names().field_info(id).is_some_and(|info| info.name == name);
+    let is_named = |id| message.names().field_info(id).is_some_and(|info| name.is(info));
     let Some((id, _)) = ids.find(|(id, field)| field.is_in(version) && is_named(*id)) else { return Ok(None) };
     for step in Walk::new(message.schema(), body, version)? {
         let step = step?;
@@ -36,7 +61,7 @@ pub fn find(
 }
 
 /// Changes such a field of a request in place. Does nothing if the version does not have it.
-pub fn change(request: &mut [u8], name: &str, change: impl FnOnce(i64) -> i64) -> Result<(), DecodeError> {
+pub fn change(request: &mut [u8], name: FieldName, change: impl FnOnce(i64) -> i64) -> Result<(), DecodeError> {
     let (header, body) = RequestHeaderView::split(request)?;
     let (api, version, start) = (header.request_api_key, header.request_api_version, request.len() - body.len());
     let found = find(api, MessageKind::Request, version, body, name)?;
@@ -45,7 +70,13 @@ pub fn change(request: &mut [u8], name: &str, change: impl FnOnce(i64) -> i64) -
 }
 
 /// The same for a hint in a response. Does nothing if the field has not arrived.
-pub fn change_response(response: &mut [u8], api: ApiKey, version: i16, name: &str, change: impl FnOnce(i64) -> i64) {
+pub fn change_response(
+    response: &mut [u8],
+    api: ApiKey,
+    version: i16,
+    name: FieldName,
+    change: impl FnOnce(i64) -> i64,
+) {
     let Ok((_, body)) = ResponseHeaderView::split(response, api, version) else { return };
     let Ok(found) = find(api, MessageKind::Response, version, body, name) else { return };
     replace(response, response.len() - body.len(), found, change);

@@ -1,7 +1,7 @@
 //! What a guard sees of a request.
 
 use super::check::{Check, split};
-use crate::fields;
+use crate::fields::{self, FieldName};
 use kafka_view::schema::{self, Entity, MessageKind, Schema, Select, Selected};
 use kafka_view::{ApiKey, Decode, DecodeError};
 
@@ -47,7 +47,7 @@ impl<'a> Request<'a> {
     }
 
     /// The number with this name in the message itself. `None` if this API or version has none.
-    pub fn number(&self, name: &str) -> Result<Option<i64>, DecodeError> {
+    pub fn number(&self, name: FieldName) -> Result<Option<i64>, DecodeError> {
         Ok(fields::find(self.api, MessageKind::Request, self.version, self.body, name)?.map(|(value, _)| value))
     }
 

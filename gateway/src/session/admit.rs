@@ -2,6 +2,7 @@
 
 use super::{Reply, Session, content};
 use crate::failure::Failure;
+use crate::fields::field;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
 use crate::policy::{self, check::Check};
@@ -9,6 +10,7 @@ use crate::tenant::Tenant;
 use crate::transport::buffer::{Buffer, Writer};
 use crate::transport::connection::Input;
 use kafka_view::frame::{self, PREFIX};
+use kafka_view::messages::fetch::FetchRequest;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
@@ -106,7 +108,7 @@ impl Session<'_> {
 
     /// Refuses the fetch session of another connection. A session remembers its topics, which may be another tenant's.
     fn guard_fetch_session(&self, request: &Request<'_>) -> Verdict {
-        match request.number("SessionId")? {
+        match request.number(field!(FetchRequest.session_id))? {
             Some(id) if id != 0 && id != i64::from(self.fetch_session.load(Ordering::Relaxed)) => {
                 Err(Denied::Refused(ErrorCode::FETCH_SESSION_ID_NOT_FOUND))
             }

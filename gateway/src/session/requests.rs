@@ -1,7 +1,7 @@
 //! The direction from a client to the cluster.
 
 use crate::failure::Failure;
-use crate::fields;
+use crate::fields::{self, field};
 use crate::policy;
 use crate::policy::guard::Denied;
 use crate::policy::refuse;
@@ -20,7 +20,9 @@ use kafka_view::compression::Codec;
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{Sent, gets_response};
 use kafka_view::messages::api_versions::ApiVersionsResponse;
+use kafka_view::messages::fetch::FetchRequest;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
+use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::{ApiKey, ErrorCode};
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -190,7 +192,7 @@ impl Session<'_> {
                 reply = lock(&self.principal).authenticate(body, version).map_or(Reply::Relay, Reply::Login);
             }
             ApiKey::METADATA if self.listener.config.read_only => {
-                fields::change(content_mut(buffer, len), "AllowAutoTopicCreation", |_| 0)?;
+                fields::change(content_mut(buffer, len), field!(MetadataRequest.allow_auto_topic_creation), |_| 0)?;
             }
             ApiKey::PRODUCE if len <= self.listener.shared.limits.buffer => {
                 if let Some(compression) = self.listener.config.compress {
@@ -321,7 +323,7 @@ impl Session<'_> {
 /// Lowers the size limit in a Fetch or ShareFetch request of `len` bytes, once the field has arrived.
 async fn limit_fetch(buffer: &mut Buffer, len: usize, limit: i64, from: &mut Input) -> Result<(), Failure> {
     loop {
-        match fields::change(content_mut(buffer, len), "MaxBytes", |bytes| bytes.min(limit)) {
+        match fields::change(content_mut(buffer, len), field!(FetchRequest.max_bytes), |bytes| bytes.min(limit)) {
             Err(error) if error.is_incomplete() && buffer.bytes().len() < len => buffer.more(from).await?,
             result => return Ok(result?),
         }

@@ -1,7 +1,7 @@
 //! The direction from the cluster to a client.
 
 use crate::failure::Failure;
-use crate::fields;
+use crate::fields::{self, field};
 use crate::policy;
 use crate::policy::quota::Quota;
 use crate::session::principal::Principal;
@@ -14,6 +14,7 @@ use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use kafka_view::frame;
 use kafka_view::in_flight::Received;
 use kafka_view::messages::api_versions::{ApiVersionsResponse, ApiVersionsResponseView};
+use kafka_view::messages::fetch::FetchResponse;
 use kafka_view::messages::header::ResponseHeaderView;
 use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -78,7 +79,13 @@ impl Session<'_> {
         // Others do not pause for this client.
         if !pause.is_zero() && !matches!(reply, Reply::Keep(_)) {
             let pause = i64::try_from(pause.as_millis()).unwrap_or(i64::MAX);
-            fields::change_response(content_mut(buffer, len), api, version, "ThrottleTimeMs", |time| time.max(pause));
+            fields::change_response(
+                content_mut(buffer, len),
+                api,
+                version,
+                field!(FetchResponse.throttle_time_ms),
+                |time| time.max(pause),
+            );
         }
 
         let answer = match (api, &reply) {
@@ -119,7 +126,7 @@ impl Session<'_> {
     ) -> Result<(), Failure> {
         if api == ApiKey::FETCH && self.listener.tenant.is_some() {
             let (_, body) = ResponseHeaderView::split(content(buffer, len), api, version)?;
-            let session = fields::find(api, MessageKind::Response, version, body, "SessionId")?;
+            let session = fields::find(api, MessageKind::Response, version, body, field!(FetchResponse.session_id))?;
             let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
             self.fetch_session.store(id, Ordering::Relaxed);
         }
