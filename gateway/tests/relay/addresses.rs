@@ -1,0 +1,95 @@
+//! The addresses that clients learn, and the nodes that they lead to.
+
+use crate::all_topics;
+use crate::support::{Broker, Client, Gateway, NONE};
+use kafka_view::Encode;
+use kafka_view::messages::describe_configs::*;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::metadata::*;
+use std::io::Read;
+use std::sync::atomic::Ordering;
+
+#[test]
+fn clients_learn_only_the_gateway() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let mut client = gateway.client();
+    let (host, port) = client.call(&MetadataRequest::default(), 12, |response| {
+        let node = response.brokers.iter().next().unwrap();
+        (node.host.to_string(), node.port)
+    });
+    assert_eq!((host.as_str(), port), ("127.0.0.1", i32::from(gateway.port) + 2)); // node 1
+    let mut node = Client::connect(port.try_into().unwrap());
+    assert_eq!(node.call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
+}
+
+/// A client that returns after a restart of the gateway may know the port of a node before the gateway knows the node.
+#[test]
+fn the_port_of_an_unknown_node_leads_to_any_node() {
+    let broker = Broker::start();
+    broker.delay.store(200, Ordering::Relaxed);
+    let gateway = Gateway::start(&broker.address.replace("127.0.0.1", "localhost"), "nodes = [1]");
+    let mut client = Client::connect(gateway.port + 2);
+    assert_eq!(client.call(&MetadataRequest::default(), 12, |response| response.brokers.len()), 1);
+    // Now the gateway knows where the node is, and the client has to connect again.
+    client.send(&MetadataRequest::default(), 12);
+    assert!(!matches!(client.stream.read(&mut [0; 8]), Ok(1..)));
+    let mut client = Client::connect(gateway.port + 2);
+    (0..2).for_each(|_| client.call(&MetadataRequest::default(), 12, |_| ()));
+}
+
+#[test]
+fn the_configuration_of_a_broker_has_no_addresses() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let configs = [("advertised.listeners", "PLAINTEXT://secret:9092"), ("log.dirs", "/data")].map(|(name, value)| {
+        DescribeConfigsResourceResult { name: name.into(), value: Some(value.into()), ..Default::default() }
+    });
+    let results = [DescribeConfigsResult { configs: (&configs).into(), ..Default::default() }];
+    let mut body = Vec::new();
+    let response = DescribeConfigsResponse { results: (&results).into(), ..Default::default() };
+    response.append_to(4, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    let resources = [4, 2].map(|resource_type| DescribeConfigsResource { resource_type, ..Default::default() });
+    let request = |of: usize| DescribeConfigsRequest { resources: resources[of..=of].into(), ..Default::default() };
+    gateway.client().call(&request(0), 4, |response| {
+        let configs = response.results.iter().next().unwrap().configs;
+        let values: Vec<_> = configs.iter().map(|config| config.value.map(|value| value.to_string())).collect();
+        assert_eq!(values, [None, Some("/data".into())]);
+    });
+
+    // The configuration of topics can be larger than memory.
+    let value = "v".repeat(30_000);
+    let config = DescribeConfigsResourceResult { value: Some(value.as_str().into()), ..Default::default() };
+    let configs = vec![config; 100];
+    let results = [DescribeConfigsResult { configs: configs.as_slice().into(), ..Default::default() }];
+    let mut body = Vec::new();
+    let response = DescribeConfigsResponse { results: (&results).into(), ..Default::default() };
+    response.append_to(4, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    gateway.client().call(&request(1), 4, |response| {
+        assert_eq!(response.results.iter().next().unwrap().configs.len(), 100);
+    });
+}
+
+#[test]
+fn nodes_without_a_port_are_reported_once() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    // The gateway asks for the nodes itself at the start. Later, that would make all but one of these missing.
+    gateway.wait_for("the node has a new address");
+    let nodes: Vec<_> = (0..10)
+        .map(|node_id| MetadataResponseBroker { node_id, host: "broker".into(), port: 1, ..Default::default() })
+        .collect();
+    let mut body = Vec::new();
+    MetadataResponse { brokers: nodes.as_slice().into(), ..Default::default() }.append_to(12, &mut body).unwrap();
+    for _ in 0..3 {
+        *broker.body.lock().unwrap() = Some(body.clone());
+        let ports: Vec<_> = gateway.client().call(&all_topics(), 12, |response| {
+            response.brokers.iter().map(|node| node.port - i32::from(gateway.port)).collect()
+        });
+        assert_eq!(ports.iter().filter(|port| **port == 0).count(), 2, "{ports:?}");
+    }
+    gateway.wait_for("raise ports");
+    assert_eq!(gateway.count("raise ports"), 2);
+}

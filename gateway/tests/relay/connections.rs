@@ -1,0 +1,85 @@
+//! How connections start and end, and how the gateway shuts down.
+
+use crate::support::{Broker, Gateway};
+use kafka_view::ApiKey;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use std::io::{Read, Write};
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+#[test]
+fn requests_in_flight_finish_before_the_end() {
+    let broker = Broker::start();
+    let mut gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1");
+    let (mut client, mut idle, _silent) = (gateway.client(), gateway.client(), gateway.client());
+    idle.call(&HeartbeatRequest::default(), 4, |_| ());
+    broker.delay.store(2500, Ordering::Relaxed);
+    client.send(&HeartbeatRequest::default(), 4);
+    std::thread::sleep(Duration::from_millis(100));
+    gateway.signal("TERM");
+    let start = Instant::now();
+    assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
+    assert!(gateway.process.wait().unwrap().success());
+    // Clients without a request do not hold up the end.
+    assert!(start.elapsed() < Duration::from_secs(5));
+}
+
+#[test]
+fn a_second_signal_ends_the_gateway_at_once() {
+    let broker = Broker::start();
+    let mut gateway = Gateway::start(&broker.address, "");
+    let mut client = gateway.client();
+    broker.delay.store(20_000, Ordering::Relaxed);
+    client.send(&HeartbeatRequest::default(), 4);
+    std::thread::sleep(Duration::from_millis(200));
+    let start = Instant::now();
+    gateway.signal("TERM");
+    gateway.wait_for("requests in flight may finish");
+    gateway.signal("TERM");
+    assert!(gateway.process.wait().unwrap().success());
+    assert!(start.elapsed() < Duration::from_secs(5));
+}
+
+#[test]
+fn silent_clients_hold_no_place() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "[limits]\nconnections = 1\nconnect_seconds = 1");
+    // The second one stops within the header.
+    for start in [&[0][..], &[0, 0, 0, 99, 0, 12]] {
+        let mut silent = gateway.client();
+        silent.stream.write_all(start).unwrap();
+        assert_eq!(silent.stream.read(&mut [0; 1]).unwrap(), 0);
+    }
+    gateway.client().call(&HeartbeatRequest::default(), 4, |_| ());
+}
+
+#[test]
+fn clients_that_have_left_hold_no_place() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1");
+    let mut client = gateway.client();
+    broker.delay.store(60_000, Ordering::Relaxed);
+    client.send(&HeartbeatRequest::default(), 4);
+    while broker.requests_to(ApiKey::HEARTBEAT).is_empty() {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    drop(client);
+    let start = Instant::now();
+    while !gateway.page("/metrics").1.contains(&format!("connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port)) {
+        assert!(start.elapsed() < Duration::from_secs(10));
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+/// A client may say that it has no more requests before it has all responses.
+#[test]
+fn half_closed_connections_get_their_responses() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 1");
+    let mut client = gateway.client();
+    broker.delay.store(1500, Ordering::Relaxed);
+    client.send(&HeartbeatRequest::default(), 4);
+    client.stream.shutdown(std::net::Shutdown::Write).unwrap();
+    assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
+    assert_eq!(client.stream.read(&mut [0; 1]).unwrap(), 0);
+}

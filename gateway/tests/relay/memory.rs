@@ -1,0 +1,208 @@
+//! Large messages and slow clients.
+
+use crate::support::{self, Broker, Client, Gateway, TOPICS};
+use crate::{all_topics, topics_with};
+use kafka_view::messages::create_acls::CreateAclsRequest;
+use kafka_view::messages::delete_groups::DeleteGroupsRequest;
+use kafka_view::messages::fetch::{self, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint};
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::metadata::*;
+use kafka_view::messages::produce::*;
+use kafka_view::{ApiKey, Decode, Encode, Uuid, frame};
+use std::io::Write;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+/// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
+#[test]
+fn messages_can_be_larger_than_memory() {
+    let records: Vec<u8> = (0..40_000_000u32).map(|i| (i % 251) as u8).collect();
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = [TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() }];
+    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+    for (settings, name) in [("", "t"), ("prefix = \"a.\"", "a.t")] {
+        let broker = Broker::start();
+        let gateway = Gateway::start(&broker.address, settings);
+        gateway.client().call(&request, 12, |_| ());
+        let request = &broker.requests_to(ApiKey::PRODUCE)[0];
+        let (_, body) = RequestHeaderView::split(request).unwrap();
+        let request = ProduceRequestView::decode(body, 12).unwrap();
+        assert_eq!(request.topic_data.iter().next().unwrap().name, name);
+        assert!(body.ends_with(&[&records[..], &[0; 3]].concat()));
+
+        let peak = gateway.peak_memory();
+        assert!(peak.is_none_or(|kilobytes| kilobytes < 20_000), "{peak:?}");
+    }
+}
+
+/// Messages that have to be seen whole wait for each other, so that many of them fit into a small machine.
+#[test]
+fn large_messages_share_memory() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let records = vec![7; 900_000];
+    std::thread::scope(|scope| {
+        for _ in 0..20 {
+            scope.spawn(|| {
+                let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+                let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
+                let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+                gateway.client().call(&request, 12, |_| ());
+            });
+        }
+    });
+    assert_eq!(broker.requests_to(ApiKey::PRODUCE).len(), 20);
+    let peak = gateway.peak_memory();
+    assert!(peak.is_none_or(|kilobytes| kilobytes < 32_000), "{peak:?}");
+}
+
+/// A message that streams does not wait for the memory of those that have to be seen whole.
+#[test]
+fn a_slow_client_holds_up_no_other() {
+    let broker = Broker::start();
+    // This is enough for one message of the largest size in each direction.
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"\n[limits]\nmemory = 10485760");
+    let records = vec![7; 1_500_000];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = topics_with([("t", TOPICS[0].1), ("u", TOPICS[0].1)], &partitions);
+    let mut bytes = Vec::new();
+    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+    frame::append_request(&request, 12, 1, None, &mut bytes).unwrap();
+    let mut slow = gateway.client();
+    slow.stream.write_all(&bytes[..100_000]).unwrap();
+    std::thread::sleep(Duration::from_millis(300));
+
+    let start = Instant::now();
+    let request = ProduceRequest { acks: -1, topic_data: topics[..1].into(), ..Default::default() };
+    for version in [12, 13] {
+        gateway.client().call(&request, version, |_| ());
+    }
+    assert!(start.elapsed() < Duration::from_secs(5));
+    slow.stream.write_all(&bytes[100_000..]).unwrap();
+    slow.receive();
+}
+
+/// Nor does a tenant that starts many messages hold up others.
+#[test]
+fn tenants_do_not_take_the_memory_of_others() {
+    let broker = Broker::start();
+    let port = support::free_ports();
+    let other = format!("[[listener]]\nlisten = \"127.0.0.1:{port}\"\nports = 8\nprefix = \"b.\"");
+    let gateway = Gateway::start(&broker.address, &format!("prefix = \"a.\"\n{other}"));
+    let records = vec![7; 1_500_000];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = topics_with([("t", Uuid::ZERO), ("u", Uuid::ZERO)], &partitions);
+    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+    let mut bytes = Vec::new();
+    frame::append_request(&request, 12, 1, None, &mut bytes).unwrap();
+    let mut greedy: Vec<_> = (0..5).map(|_| gateway.client()).collect();
+    greedy.iter_mut().for_each(|client| client.stream.write_all(&bytes[..100_000]).unwrap());
+    std::thread::sleep(Duration::from_millis(300));
+    let start = Instant::now();
+    Client::connect(port).call(&request, 12, |_| ());
+    assert!(start.elapsed() < Duration::from_secs(5));
+}
+
+/// The addresses come first in a Metadata response, so the topics can stream.
+#[test]
+fn a_cluster_can_have_more_topics_than_memory() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let name = "t".repeat(249);
+    let topics = vec![MetadataResponseTopic { name: Some(name.as_str().into()), ..Default::default() }; 15_000];
+    let port = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    let brokers = [MetadataResponseBroker { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() }];
+    let response =
+        MetadataResponse { brokers: (&brokers).into(), topics: topics.as_slice().into(), ..Default::default() };
+    let mut body = Vec::new();
+    response.append_to(12, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    gateway.client().call(&all_topics(), 12, |response| {
+        assert_eq!(response.topics.len(), 15_000);
+        assert_eq!(response.brokers.iter().next().unwrap().port, i32::from(gateway.port) + 2);
+    });
+
+    // Without the topics of others, the length is known only at the end.
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    for (count, is_relayed) in [(3000, true), (30_000, false)] {
+        let topics = ["a.t", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
+        let topics: Vec<_> = topics.iter().cycle().take(count).copied().collect();
+        let partitions = vec![MetadataResponsePartition::default(); 3];
+        let topics: Vec<_> = { topics.into_iter() }
+            .map(|topic| MetadataResponseTopic { partitions: partitions.as_slice().into(), ..topic })
+            .collect();
+        let mut body = Vec::new();
+        let response = MetadataResponse { topics: topics.as_slice().into(), ..Default::default() };
+        response.append_to(12, &mut body).unwrap();
+        *broker.body.lock().unwrap() = Some(body);
+        if is_relayed {
+            gateway.client().call(&all_topics(), 12, |response| assert_eq!(response.topics.len(), count / 2));
+        } else {
+            gateway.client().send(&all_topics(), 12);
+            gateway.wait_for("raise limits.buffer");
+        }
+    }
+}
+
+/// A client that does not read its records holds up no other, and still finds no broker's address after them.
+#[test]
+fn responses_wait_for_slow_clients() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let mut quick = gateway.client();
+    quick.call(&all_topics(), 12, |_| ()); // the gateway knows the node now
+    let records = vec![7; 10_000_000];
+    let partitions = [fetch::PartitionData { records: Some(records[..].into()), ..Default::default() }];
+    let topic =
+        |(_, topic_id)| FetchableTopicResponse { topic_id, partitions: (&partitions).into(), ..Default::default() };
+    let port = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    let nodes = [NodeEndpoint { node_id: 1, host: "127.0.0.1".into(), port, ..Default::default() }];
+    let topics = TOPICS.map(topic);
+    let response = FetchResponse { responses: (&topics).into(), node_endpoints: (&nodes).into(), ..Default::default() };
+    let mut body = Vec::new();
+    response.append_to(17, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+
+    let mut slow = gateway.client();
+    slow.send(&FetchRequest::default(), 17);
+    while broker.body.lock().unwrap().is_some() {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    for _ in 0..20 {
+        quick.call(&HeartbeatRequest::default(), 4, |_| ());
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let answer = slow.receive();
+    let (_, response) = frame::decode_response::<FetchRequest>(&answer, 17).unwrap();
+    let received =
+        response.responses.iter().flat_map(|topic| topic.partitions.iter().map(|data| data.records.unwrap()));
+    assert_eq!(received.filter(|received| received.as_bytes() == records).count(), 2);
+    let ports: Vec<_> = response.node_endpoints.iter().map(|node| node.port).collect();
+    assert!(ports.iter().all(|port| *port == i32::from(gateway.port) + 2), "{ports:?}");
+}
+
+#[test]
+fn refusing_takes_little_memory() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    // The names grow with the prefix, and the answer would have an error for each of them.
+    let groups = vec!["".into(); 200_000];
+    gateway.client().send(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);
+    gateway.wait_for("limits.buffer");
+    let acls = vec![Default::default(); 100_000];
+    gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
+    gateway.wait_for("more than 20,000 parts");
+    // Answers are longer than the requests, and come only after the response to the first request.
+    broker.delay.store(1000, Ordering::Relaxed);
+    let acls = vec![Default::default(); 1000];
+    let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
+    let mut clients: Vec<_> = (0..30).map(|_| gateway.client()).collect();
+    for client in &mut clients {
+        client.send(&HeartbeatRequest::default(), 4);
+        (0..20).for_each(|_| _ = client.send(&acls, 3));
+    }
+    clients.iter_mut().for_each(|client| (0..21).for_each(|_| _ = client.receive()));
+    let peak = gateway.peak_memory();
+    assert!(peak.is_none_or(|kilobytes| kilobytes < 24_000), "{peak:?}");
+}

@@ -1,0 +1,75 @@
+//! Reloading the configuration.
+
+use crate::all_topics;
+use crate::support::{self, Broker, Client, Gateway};
+use kafka_view::ApiKey;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::metadata::*;
+use std::io::Read;
+use std::process::Command;
+use std::time::Duration;
+
+#[test]
+fn a_new_configuration_needs_free_addresses() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let taken = broker.address.rsplit(':').next().unwrap().parse().unwrap();
+    std::fs::write(&gateway.config, support::configuration(&broker.address, taken, "")).unwrap();
+    gateway.signal("HUP");
+    gateway.wait_for("the old configuration stays: the gateway cannot listen at");
+    gateway.client().call(&HeartbeatRequest::default(), 4, |_| ());
+
+    let mut second = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"));
+    let output = second.args(["--upstream", &broker.address, "--listen", &broker.address]).output().unwrap();
+    let log = String::from_utf8(output.stderr).unwrap();
+    assert!(log.contains("cannot listen at") && log.lines().count() == 1, "{log}");
+}
+
+#[test]
+fn a_new_configuration_keeps_connections() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let mut old = gateway.client();
+    let count = |client: &mut Client| client.call(&all_topics(), 12, |response| response.topics.len());
+    assert_eq!(count(&mut old), 2);
+
+    std::fs::write(&gateway.config, "nonsense").unwrap();
+    gateway.signal("HUP");
+    gateway.wait_for("the old configuration stays");
+    // The memory for messages of this size would have to be larger from the start.
+    let new = "[limits]\nbuffer = 8000000\nmemory = 100000000";
+    std::fs::write(&gateway.config, support::configuration(&broker.address, gateway.port, new)).unwrap();
+    gateway.signal("HUP");
+    gateway.wait_for("the old configuration stays: limits.buffer");
+    let new = support::configuration(&broker.address, gateway.port, "prefix = \"a.\"\nread_only = true");
+    std::fs::write(&gateway.config, new).unwrap();
+    gateway.signal("HUP");
+    let mut tries = 0;
+    while count(&mut gateway.client()) != 1 {
+        tries += 1;
+        assert!(tries < 100);
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    assert_eq!(count(&mut old), 2);
+}
+
+/// Certificates and passwords can be new although the configuration is the same.
+#[test]
+fn a_reload_keeps_counts_and_forgets_another_cluster() {
+    let (old, new) = (Broker::start(), Broker::start());
+    let gateway = Gateway::start(&old.address, "[limits]\nconnections = 2");
+    let mut first = gateway.client();
+    let port = first.call(&MetadataRequest::default(), 12, |response| response.brokers.iter().next().unwrap().port);
+    gateway.reload(&old.address, "[limits]\nconnections = 2");
+    gateway.reload(&new.address, "[limits]\nconnections = 2");
+
+    let mut node = Client::connect(port.try_into().unwrap());
+    node.call(&HeartbeatRequest::default(), 4, |_| ());
+    assert_eq!((old.requests_to(ApiKey::HEARTBEAT).len(), new.requests_to(ApiKey::HEARTBEAT).len()), (0, 1));
+    // The first connection counts still.
+    assert!(!matches!(gateway.client().stream.read(&mut [0; 1]), Ok(1)));
+    let metrics = gateway.page("/metrics").1;
+    let listener = format!("{{listener=\"127.0.0.1:{}\"}}", gateway.port);
+    assert!(metrics.contains(&format!("kafka_gateway_connections{listener} 2\n")), "{metrics}");
+    assert!(metrics.contains(&format!("kafka_gateway_refused_connections_total{listener} 1\n")), "{metrics}");
+}

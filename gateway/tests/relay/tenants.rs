@@ -1,0 +1,268 @@
+//! Listeners with a prefix.
+
+use crate::support::{self, Broker, Gateway, NONE, TOPICS};
+use crate::{all_topics, topics_with};
+use kafka_view::messages::Message;
+use kafka_view::messages::consumer_group_heartbeat::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequestView, TopicPartitions,
+};
+use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
+use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
+use kafka_view::messages::list_config_resources::*;
+use kafka_view::messages::list_groups::*;
+use kafka_view::messages::metadata::*;
+use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestView};
+use kafka_view::messages::produce::*;
+use kafka_view::schema::{Entity, MessageKind, Select, Value};
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode, Uuid, frame};
+use std::io::Write;
+use std::time::Duration;
+
+#[test]
+fn tenants_see_only_their_topics_and_groups() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let mut client = gateway.client();
+    let names: Vec<_> = client.call(&all_topics(), 12, |response| {
+        response.topics.iter().map(|topic| topic.name.unwrap().to_string()).collect()
+    });
+    assert_eq!(names, ["orders"]);
+
+    let groups = [OffsetFetchRequestGroup { group_id: "g".into(), ..Default::default() }];
+    client.call(&OffsetFetchRequest { groups: (&groups).into(), ..Default::default() }, 9, |_| ());
+    let request = &broker.requests_to(ApiKey::OFFSET_FETCH)[0];
+    let (_, body) = RequestHeaderView::split(request).unwrap();
+    let request = OffsetFetchRequestView::decode(body, 9).unwrap();
+    assert_eq!(request.groups.iter().next().unwrap().group_id, "a.g");
+}
+
+/// Sends every request that Kafka's serializers wrote for the library's tests, and looks at what arrives.
+#[test]
+fn no_request_names_anything_of_others() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let rows = support::rows("Request");
+    for row in &rows {
+        support::ask(&mut gateway.client(), row.api, row.version, &row.body);
+    }
+    let requests = broker.requests.lock().unwrap();
+    let mut names = 0;
+    for request in requests.iter() {
+        let (header, body) = RequestHeaderView::split(request).unwrap();
+        let (api, version) = (header.request_api_key, header.request_api_version);
+        let schema = Message::of(api, MessageKind::Request).unwrap().schema();
+        let entities = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::AclResource];
+        for field in Select::new(schema, body, version, &entities).into_iter().flatten() {
+            let Value::String(name) = field.unwrap().value else { continue };
+            assert!(name.is_empty() || name.as_bytes().starts_with(b"a."), "{api} {version}: {name}");
+            names += 1;
+        }
+    }
+    assert!(requests.len() > rows.len() / 2 && names > 500, "{} {names}", requests.len());
+}
+
+/// The same for responses. All their names are of others, and no address is the gateway's.
+#[test]
+fn no_response_names_a_broker_or_anything_of_others() {
+    let broker = Broker::start();
+    let (plain, tenant) = (Gateway::start(&broker.address, ""), Gateway::start(&broker.address, "prefix = \"a.\""));
+    let (mut answers, mut addresses) = ([0; 2], 0);
+    for row in support::rows("Response").iter().filter(|row| row.api != ApiKey::API_VERSIONS) {
+        for (gateway, answers) in [&plain, &tenant].into_iter().zip(&mut answers) {
+            *broker.body.lock().unwrap() = Some(row.body.clone());
+            let request = support::defaults(row.api, row.version);
+            let answer = support::ask(&mut gateway.client(), row.api, row.version, &request);
+            let is_relayed = broker.body.lock().unwrap().take().is_none();
+            let Some(answer) = answer.filter(|_| is_relayed) else { continue };
+            *answers += 1;
+            let (_, body) = ResponseHeaderView::split(&answer, row.api, row.version).unwrap();
+            let schema = Message::of(row.api, MessageKind::Response).unwrap().schema();
+            let names = [Entity::TopicName, Entity::GroupId, Entity::TransactionalId];
+            let names = if gateway.port == tenant.port { &names[..] } else { &[] };
+            let entities = [&[Entity::Host][..], names].concat();
+            for field in Select::new(schema, body, row.version, &entities).unwrap() {
+                let field = field.unwrap();
+                let Value::String(name) = field.value else { continue };
+                let is_address = field.entity == Entity::Host && name == "127.0.0.1";
+                assert!(name.is_empty() || is_address, "{} {}: {field:?}", row.api, row.version);
+                addresses += u32::from(is_address);
+            }
+        }
+    }
+    assert!(answers[0] > 500 && answers[1] > 200 && addresses > 50, "{answers:?} {addresses}");
+}
+
+#[test]
+fn topic_ids_of_others_are_refused() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let mut client = gateway.client();
+    let mut fetch = |topic_id| {
+        let topics = [FetchTopic { topic_id, ..Default::default() }];
+        let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
+        client.call(&request, 17, |response| response.error_code)
+    };
+    // The gateway has seen none of these IDs yet.
+    assert_eq!(fetch(TOPICS[0].1), NONE);
+    for id in [TOPICS[1].1, TOPICS[1].1, Uuid([3; 16])] {
+        assert_eq!(fetch(id), ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+    }
+    assert_eq!(broker.requests_to(ApiKey::FETCH).len(), 1);
+
+    // The last ID counts, even if it comes long after the first ones.
+    let mut topics = vec![FetchTopic { topic_id: TOPICS[0].1, ..Default::default() }; 2000];
+    for expected in [NONE, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR] {
+        let request = FetchRequest { topics: topics.as_slice().into(), ..Default::default() };
+        assert_eq!(client.call(&request, 17, |response| response.error_code), expected);
+        topics[1999].topic_id = TOPICS[1].1;
+    }
+}
+
+/// The gateway cannot know whose topics follow after more records than it can hold.
+#[test]
+fn topic_ids_cannot_hide_after_large_records() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let records = vec![7; 3_000_000];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = topics_with(TOPICS, &partitions);
+    let mut client = gateway.client();
+    let request = ProduceRequest { acks: -1, topic_data: topics[..1].into(), ..Default::default() };
+    client.call(&request, 13, |_| ());
+    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
+    let mut bytes = Vec::new();
+    frame::append_request(&request, 13, 9, None, &mut bytes).unwrap();
+    let _ = client.stream.write_all(&bytes);
+    gateway.wait_for("limits.buffer");
+    assert_eq!(broker.requests_to(ApiKey::PRODUCE).len(), 1);
+}
+
+#[test]
+fn fetch_sessions_of_others_cannot_be_continued() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let mut client = gateway.client();
+    let mut fetch = |session_id| {
+        let request = FetchRequest { session_id, session_epoch: 1, ..Default::default() };
+        client.call(&request, 17, |response| response.error_code)
+    };
+    assert_eq!((fetch(0), fetch(5)), (NONE, ErrorCode::FETCH_SESSION_ID_NOT_FOUND));
+}
+
+#[test]
+fn regular_expressions_are_confined() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let mut client = gateway.client();
+    let mut subscribe = |pattern: &str| {
+        let subscribed_topic_regex = Some(pattern.into());
+        let request = ConsumerGroupHeartbeatRequest { subscribed_topic_regex, ..Default::default() };
+        client.call(&request, 1, |response| response.error_code)
+    };
+    assert_eq!(subscribe("x|y"), NONE);
+    assert_eq!(subscribe("x)|(?:.*"), ErrorCode::INVALID_REGULAR_EXPRESSION);
+    let requests = broker.requests_to(ApiKey::CONSUMER_GROUP_HEARTBEAT);
+    let (_, body) = RequestHeaderView::split(&requests[0]).unwrap();
+    let request = ConsumerGroupHeartbeatRequestView::decode(body, 1).unwrap();
+    assert_eq!((requests.len(), request.subscribed_topic_regex.unwrap().to_string().as_str()), (1, "\\Qa.\\E(?:x|y)"));
+}
+
+/// A broker that does not know a topic's name returns its ID all the same.
+#[test]
+fn an_id_without_a_name_is_not_the_tenants() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let topics = [(Some("a.orders".into()), Uuid([1; 16])), (None, TOPICS[1].1)]
+        .map(|(name, topic_id)| MetadataResponseTopic { name, topic_id, ..Default::default() });
+    let response = MetadataResponse { topics: (&topics).into(), ..Default::default() };
+    let mut body = Vec::new();
+    response.append_to(12, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    let mut client = gateway.client();
+    client.call(&all_topics(), 12, |_| ());
+    let topics = [FetchTopic { topic_id: TOPICS[1].1, ..Default::default() }];
+    let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
+    let error = client.call(&request, 17, |response| response.error_code);
+    assert_eq!(error, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+}
+
+/// The broker's answer has things of others, and some without a name.
+#[test]
+fn lists_have_only_what_is_the_tenants() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let topics =
+        ["a.t", "a.", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
+    let mut body = Vec::new();
+    MetadataResponse { topics: (&topics).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    let topics: Vec<_> = gateway.client().call(&all_topics(), 12, |response| {
+        response.topics.iter().map(|topic| topic.name.unwrap().to_string()).collect()
+    });
+    assert_eq!(topics, ["t"]);
+
+    let groups = ["a.g", "", "b.g"].map(|id| ListedGroup { group_id: id.into(), ..Default::default() });
+    let mut body = Vec::new();
+    ListGroupsResponse { groups: (&groups).into(), ..Default::default() }.append_to(5, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    let groups: Vec<_> = gateway.client().call(&ListGroupsRequest::default(), 5, |response| {
+        response.groups.iter().map(|group| group.group_id.to_string()).collect()
+    });
+    assert_eq!(groups, ["g"]);
+
+    let resources = [("a.t", 2), ("b.t", 2), ("1", 4), ("1", 8), ("metrics", 16), ("a.g", 32)].map(
+        |(resource_name, resource_type)| ConfigResource {
+            resource_name: resource_name.into(),
+            resource_type,
+            ..Default::default()
+        },
+    );
+    let mut body = Vec::new();
+    let response = ListConfigResourcesResponse { config_resources: (&resources).into(), ..Default::default() };
+    response.append_to(1, &mut body).unwrap();
+    *broker.body.lock().unwrap() = Some(body);
+    let resources: Vec<_> = gateway.client().call(&ListConfigResourcesRequest::default(), 1, |response| {
+        response.config_resources.iter().map(|resource| resource.resource_name.to_string()).collect()
+    });
+    assert_eq!(resources, ["t", "g"]);
+}
+
+/// A member of a group reports the topics that it reads, and one of them may be deleted.
+#[test]
+fn consumers_survive_the_end_of_a_topic() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let topics = [TopicPartitions { topic_id: Uuid([9; 16]), ..Default::default() }];
+    let request = ConsumerGroupHeartbeatRequest { topic_partitions: Some((&topics).into()), ..Default::default() };
+    assert_eq!(gateway.client().call(&request, 0, |response| response.error_code), NONE);
+}
+
+/// `KAFKA_BROKER=host:port` names a real broker.
+#[test]
+#[ignore = "needs a broker"]
+fn a_real_broker() {
+    let address = std::env::var("KAFKA_BROKER").expect("KAFKA_BROKER must name a broker");
+    let (a, b) = (Gateway::start(&address, "prefix = \"test-a.\""), Gateway::start(&address, "prefix = \"test-b.\""));
+    let topics = [MetadataRequestTopic { name: Some("t".into()), ..Default::default() }];
+    let create = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
+    let mut tries = 0;
+    let id = loop {
+        let found = a.client().call(&create, 12, |response| {
+            assert!(response.brokers.iter().all(|broker| (a.port..a.port + 10).contains(&(broker.port as u16))));
+            let topic = response.topics.iter().next().unwrap();
+            assert_eq!(topic.name.unwrap(), "t");
+            (topic.error_code == NONE).then_some(topic.topic_id)
+        });
+        if let Some(id) = found {
+            break id;
+        }
+        tries += 1;
+        assert!(tries < 100);
+        std::thread::sleep(Duration::from_millis(50));
+    };
+    assert_eq!(b.client().call(&all_topics(), 12, |response| response.topics.len()), 0);
+    let topics = [FetchTopic { topic_id: id, ..Default::default() }];
+    let fetch = FetchRequest { topics: (&topics).into(), session_epoch: -1, ..Default::default() };
+    assert_eq!(a.client().call(&fetch, 17, |response| response.error_code), NONE);
+    assert_eq!(b.client().call(&fetch, 17, |response| response.error_code), ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+}
