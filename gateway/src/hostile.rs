@@ -87,10 +87,10 @@ fn listener(settings: u8) -> Arc<Listener> {
     config.limits.buffer = DEFAULT_BUFFER_LEN;
     let has = |bit: u8| settings >> bit & 1 == 1;
     let mut of = config.listeners.remove(0);
-    of.advertise = Some("gateway".into());
+    of.advertise = "gateway".parse().ok();
     // With it, new nodes need no ports.
     let node_names = Some("node-*".into());
-    of.tls = Some(ListenerTls { certificate: "".into(), key: "".into(), client_ca: None, node_names });
+    of.tls = Some(ListenerTls { node_names, ..Default::default() });
     of.prefix = has(0).then(|| PREFIX_OF_TENANT.into());
     of.read_only = has(1);
     of.compress = has(2).then_some(Compression::Gzip);

@@ -23,7 +23,7 @@ mod transport;
 mod upstream;
 
 use clap::{CommandFactory, Parser};
-use config::{Address, Config};
+use config::{Advertised, Bootstrap, Config};
 use server::state::ProcessState;
 use server::{Gateway, Inherited, Prepared};
 use std::net::SocketAddr;
@@ -47,26 +47,38 @@ struct Args {
     #[arg(
         long,
         value_name = "ADDRESS",
-        value_delimiter = ',',
+num_args = 1..,
         required_unless_present = "config",
         conflicts_with = "config"
     )]
-    upstream: Vec<Address>,
+    upstream: Vec<Bootstrap>,
     /// Where clients connect
     #[arg(long, value_name = "ADDRESS", value_parser = config::socket_address, default_value = "127.0.0.1:9092", conflicts_with = "config")]
     listen: SocketAddr,
-    /// The host that clients reach the gateway by, if it is not the one in --listen
-    #[arg(long, value_name = "HOST", conflicts_with = "config")]
-    advertise: Option<String>,
+    /// Where clients reach the gateway, if that is not the address in --listen
+    #[arg(long, value_name = "HOST[:PORT]", conflicts_with = "config")]
+    advertise: Option<Advertised>,
     /// A TOML file with all settings, instead of the others
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Check the configuration and end
+    /// Validate the configuration, print the effective settings, and exit
     #[arg(long)]
     check: bool,
     /// How much to log: error, warn, info, debug or trace
     #[arg(long, value_name = "LEVEL", default_value = "info")]
     log: tracing::Level,
+}
+
+impl Args {
+    fn config(&self) -> Result<Config, config::Error> {
+        if let Some(path) = &self.config {
+            return Config::read(path);
+        }
+        let upstream = config::Upstream::at(&self.upstream);
+        let config = Config { upstream, ..Config::simple(Vec::new(), self.listen, self.advertise.clone()) };
+        config.check()?;
+        Ok(config)
+    }
 }
 
 /// Runs the program with the arguments of the process.
@@ -86,18 +98,11 @@ fn run(args: &Args) -> Result<(), String> {
     if let Some(install) = &args.install {
         return install.run(Args::command());
     }
-    let config = match &args.config {
-        Some(path) => Config::read(path)?,
-        None => {
-            let config = Config::simple(args.upstream.clone(), args.listen, args.advertise.clone());
-            config.check()?;
-            config
-        }
-    };
+    let config = args.config().map_err(|error| error.to_string())?;
     let threads = config.threads;
     let prepared = Prepared::new(config)?;
     if args.check {
-        println!("The configuration is valid.");
+        println!("The configuration is valid.\n\n{}", prepared.config.effective().map_err(|error| error.to_string())?);
         return Ok(());
     }
     let mut runtime = match threads {
@@ -133,7 +138,9 @@ async fn serve(prepared: Prepared, path: Option<&Path>) -> Result<(), String> {
         }
         let Some(path) = path else { continue };
         // Certificates and passwords may be new even if the configuration is not.
-        let read = Config::read(path).and_then(|config| process.check(&config.limits).map(|()| config));
+        let read = Config::read(path)
+            .map_err(|error| error.to_string())
+            .and_then(|config| process.check(&config.limits).map(|()| config));
         let new = match read.and_then(Prepared::new) {
             Ok(new) => gateway.replace(new).await,
             Err(error) => Err(error),

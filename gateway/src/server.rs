@@ -3,12 +3,12 @@
 pub mod listener;
 pub mod state;
 
-use crate::config::{self, Address, Config, Mechanism};
+use crate::config::{self, Address, Config};
 use crate::server::listener::{Listener, Shared, bind};
 use crate::server::state::ProcessState;
 use crate::session;
 use crate::sync::{lock, spawn_vital};
-use crate::transport::tls;
+use crate::transport::{open_files, tls};
 use crate::upstream::Upstream;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,10 +31,8 @@ impl Prepared {
         let upstream = Upstream::new(&config.upstream, &config.limits)?;
         let tls = config.listeners.iter().map(|listener| listener.tls.as_ref().map(tls::acceptor).transpose());
         let acceptors = tls.collect::<Result<_, _>>()?;
-        if config.upstream.tls.is_none()
-            && config.upstream.login.as_ref().is_some_and(|login| login.mechanism == Mechanism::Plain)
-        {
-            warn!("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM");
+        for warning in config.warnings(open_files::raise_limit(config.max_open_files())) {
+            warn!("{warning}");
         }
         Ok(Prepared { config, upstream, acceptors })
     }

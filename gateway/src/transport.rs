@@ -3,5 +3,6 @@
 pub mod buffer;
 pub mod connection;
 pub mod memory;
+pub mod open_files;
 pub mod pipe;
 pub mod tls;

@@ -128,7 +128,7 @@ impl Listener {
         if let (Some(names), Some(node)) = (self.config.node_names(), node) {
             return names.replace('*', &node.to_string());
         }
-        self.config.advertise.clone().unwrap_or_else(|| self.config.listen.ip().to_string())
+        self.config.advertised_host()
     }
 
     /// The port for a node of the cluster, which opens if it is new.
@@ -336,12 +336,7 @@ mod tests {
         let mut config = Config::simple(Vec::new(), ([127, 0, 0, 1], free_ports()).into(), None);
         let mut of = config.listeners.remove(0);
         of.ports = ports;
-        of.tls = node_names.map(|names| config::ListenerTls {
-            certificate: "".into(),
-            key: "".into(),
-            client_ca: None,
-            node_names: Some(names.into()),
-        });
+        of.tls = node_names.map(|names| config::ListenerTls { node_names: Some(names.into()), ..Default::default() });
         Listener::new(shared(&config), of, None, |_, _, _, _| Box::pin(async {}))
     }
 

@@ -39,7 +39,11 @@ pub struct Login {
 
 impl Login {
     pub fn new(config: &config::Login) -> Result<Self, String> {
-        Ok(Login { mechanism: config.mechanism, user: config.user.clone(), password: config.password()? })
+        Ok(Login {
+            mechanism: config.mechanism,
+            user: config.user.clone(),
+            password: config.password().map_err(|error| error.to_string())?,
+        })
     }
 
     /// Logs in on a new connection. SCRAM runs on another thread, because PBKDF2 can take a second.
@@ -55,6 +59,7 @@ impl Login {
             Mechanism::Plain => Sasl::plain(user, password),
             Mechanism::ScramSha256 => Sasl::scram_sha_256(user, password),
             Mechanism::ScramSha512 => Sasl::scram_sha_512(user, password),
+            Mechanism::OAuthBearer => return Err("OAUTHBEARER takes no password".into()),
         };
         let mut config = CONFIG;
         config.sasl = Some(sasl);

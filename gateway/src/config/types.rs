@@ -1,0 +1,359 @@
+//! The settings and their defaults.
+
+use super::address::{Address, Advertised, Bootstrap, socket_address};
+use super::forms;
+use crate::transport::memory;
+use kafka_view::ApiKey;
+use kafka_view::compression::Codec;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// All settings. `example.toml` explains them.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Config {
+    /// The threads that move bytes.
+    #[serde(default = "default_threads", deserialize_with = "forms::number::<usize, _, _>")]
+    pub threads: usize,
+    /// Where metrics and health are served over HTTP.
+    #[serde(default, deserialize_with = "read_socket_address")]
+    pub metrics: Option<SocketAddr>,
+    pub upstream: Upstream,
+    #[serde(rename = "listener", deserialize_with = "forms::tables")]
+    pub listeners: Vec<Listener>,
+    #[serde(default)]
+    pub limits: Limits,
+}
+
+impl Config {
+    /// One listener for a whole cluster.
+    pub fn simple(upstream: Vec<Address>, listen: SocketAddr, advertise: Option<Advertised>) -> Self {
+        let listener = Listener {
+            listen,
+            advertise,
+            ports: default_ports(),
+            nodes: Vec::new(),
+            prefix: None,
+            read_only: false,
+            apis: None,
+            connections: None,
+            bytes_per_second: None,
+            cache_seconds: None,
+            compress: None,
+            proxy_protocol: false,
+            tls: None,
+        };
+        Config {
+            threads: default_threads(),
+            metrics: None,
+            upstream: Upstream { bootstrap: upstream, ..Default::default() },
+            listeners: vec![listener],
+            limits: Limits::default(),
+        }
+    }
+
+    /// What each listener may use of the memory for large messages, in each direction. If there are others, it is about half.
+    pub fn memory_per_listener(&self) -> usize {
+        let all = self.limits.memory / 2;
+        let least = memory::share(usize::MAX, self.limits.buffer);
+        if self.listeners.len() > 1 { least.max(all / 2) } else { all }
+    }
+}
+
+/// The cluster.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(from = "UpstreamTable")]
+pub struct Upstream {
+    pub bootstrap: Vec<Address>,
+    /// Where to connect instead of an address, for tunnels. The keys are in lowercase.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub addresses: BTreeMap<Address, Address>,
+    pub tls: Option<UpstreamTls>,
+    pub login: Option<Login>,
+}
+
+impl Upstream {
+    /// A cluster with these bootstrap brokers, and with TLS if one of them asks for it.
+    pub fn at(lists: &[Bootstrap]) -> Self {
+        Upstream {
+            bootstrap: lists.iter().flat_map(|list| list.addresses.clone()).collect(),
+            tls: lists.iter().any(|list| list.wants_tls).then(UpstreamTls::default),
+            ..Default::default()
+        }
+    }
+
+    /// Where to connect to reach the broker with this address.
+    pub fn mapped<'a>(&'a self, address: &'a Address) -> &'a Address {
+        self.addresses.get(&Address { host: address.host.to_lowercase(), port: address.port }).unwrap_or(address)
+    }
+}
+
+/// `[upstream]` as it is written.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "the table [upstream]")]
+struct UpstreamTable {
+    #[serde(deserialize_with = "forms::list::<Bootstrap, _, _>")]
+    bootstrap: Vec<Bootstrap>,
+    #[serde(default, deserialize_with = "read_mapping")]
+    addresses: BTreeMap<Address, Address>,
+    tls: Option<UpstreamTls>,
+    login: Option<Login>,
+}
+
+impl From<UpstreamTable> for Upstream {
+    fn from(table: UpstreamTable) -> Self {
+        let Upstream { bootstrap, tls, .. } = Upstream::at(&table.bootstrap);
+        Upstream { bootstrap, addresses: table.addresses, tls: table.tls.or(tls), login: table.login }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "the table [upstream.tls]")]
+pub struct UpstreamTls {
+    /// The authorities to trust instead of the public ones.
+    pub ca: Option<PathBuf>,
+    pub certificate: Option<PathBuf>,
+    pub key: Option<PathBuf>,
+    /// Where the password of an encrypted key is.
+    pub key_password_file: Option<PathBuf>,
+    pub key_password_env: Option<String>,
+    /// The name to send as SNI and to expect in certificates, instead of each broker's host.
+    pub server_name: Option<String>,
+}
+
+/// The gateway's own credentials for the cluster.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "the table [upstream.login]")]
+pub struct Login {
+    pub mechanism: Mechanism,
+    /// OAUTHBEARER needs none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub user: String,
+    /// Where the password is: secrets are never in the configuration itself.
+    pub password_file: Option<PathBuf>,
+    pub password_env: Option<String>,
+    /// The file with the OAUTHBEARER token.
+    pub token_file: Option<PathBuf>,
+    /// The SASL extensions that go with the token.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extensions: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub enum Mechanism {
+    #[serde(rename = "PLAIN")]
+    Plain,
+    #[serde(rename = "SCRAM-SHA-256")]
+    ScramSha256,
+    #[serde(rename = "SCRAM-SHA-512")]
+    ScramSha512,
+    #[serde(rename = "OAUTHBEARER")]
+    OAuthBearer,
+}
+
+impl<'de> Deserialize<'de> for Mechanism {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        forms::variant(
+            from,
+            [
+                ("PLAIN", Self::Plain),
+                ("SCRAM-SHA-256", Self::ScramSha256),
+                ("SCRAM-SHA-512", Self::ScramSha512),
+                ("OAUTHBEARER", Self::OAuthBearer),
+            ],
+        )
+    }
+}
+
+/// An address that clients use as their cluster.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "the table [[listener]]")]
+pub struct Listener {
+    #[serde(deserialize_with = "read_socket_address")]
+    pub listen: SocketAddr,
+    /// Where clients reach the gateway. By default, it is `listen`.
+    #[serde(default, deserialize_with = "forms::parsed::<Advertised, _, _>")]
+    pub advertise: Option<Advertised>,
+    /// The number of ports after the one in `listen`, for the nodes of the cluster.
+    #[serde(default = "default_ports", deserialize_with = "forms::number::<u16, _, _>")]
+    pub ports: u16,
+    /// Nodes whose ports open at the start.
+    #[serde(default, deserialize_with = "forms::list::<i32, _, _>")]
+    pub nodes: Vec<i32>,
+    /// Makes the clients a tenant: they see only names with this prefix, without the prefix.
+    pub prefix: Option<String>,
+    /// Refuses everything that writes.
+    #[serde(default)]
+    pub read_only: bool,
+    /// The APIs that clients may use, by Kafka's names. By default, all of them.
+    #[serde(default, deserialize_with = "read_apis")]
+    pub apis: Option<Vec<String>>,
+    /// Maximum number of connections of this listener.
+    #[serde(default, deserialize_with = "forms::number::<usize, _, _>")]
+    pub connections: Option<usize>,
+    /// The bytes per second that clients send in records, and the same for what they receive.
+    #[serde(default, deserialize_with = "forms::size::<u64, _, _>")]
+    pub bytes_per_second: Option<u64>,
+    /// Answers repeated Metadata and ApiVersions requests for this long without asking the cluster.
+    #[serde(default, deserialize_with = "forms::seconds")]
+    pub cache_seconds: Option<u64>,
+    /// Compresses uncompressed batches on their way to the cluster.
+    pub compress: Option<Compression>,
+    /// Requires a PROXY protocol header at the start of every connection.
+    #[serde(default)]
+    pub proxy_protocol: bool,
+    pub tls: Option<ListenerTls>,
+}
+
+impl Listener {
+    /// The names of the nodes, if clients tell them apart by name.
+    pub fn node_names(&self) -> Option<&str> {
+        self.tls.as_ref()?.node_names.as_deref()
+    }
+
+    /// The number of ports that it may open for nodes.
+    pub fn node_ports(&self) -> u16 {
+        if self.node_names().is_some() { 0 } else { self.ports }
+    }
+
+    /// The host that clients reach the listener by.
+    pub fn advertised_host(&self) -> String {
+        self.advertise.as_ref().map_or_else(|| self.listen.ip().to_string(), |advertise| advertise.host.clone())
+    }
+
+    /// The port that clients reach `listen` by. The ports of the nodes follow it.
+    pub fn advertised_port(&self) -> u16 {
+        self.advertise.as_ref().and_then(|advertise| advertise.port).unwrap_or(self.listen.port())
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Compression {
+    Gzip,
+    Lz4,
+    Zstd,
+}
+
+impl<'de> Deserialize<'de> for Compression {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        forms::variant(from, [("gzip", Self::Gzip), ("lz4", Self::Lz4), ("zstd", Self::Zstd)])
+    }
+}
+
+impl Compression {
+    pub fn codec(self) -> Codec {
+        match self {
+            Compression::Gzip => Codec::Gzip,
+            Compression::Lz4 => Codec::Lz4,
+            Compression::Zstd => Codec::Zstd,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "the table [listener.tls]")]
+pub struct ListenerTls {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
+    /// Where the password of an encrypted key is.
+    pub key_password_file: Option<PathBuf>,
+    pub key_password_env: Option<String>,
+    /// The authorities of client certificates. With it, clients need one.
+    pub client_ca: Option<PathBuf>,
+    /// The names of the nodes, with `*` for the ID. With it, one port is enough for all.
+    pub node_names: Option<String>,
+    /// Maximum size of the TLS records that clients receive, in bytes on the wire.
+    #[serde(default, deserialize_with = "forms::size::<usize, _, _>")]
+    pub max_record_size: Option<usize>,
+}
+
+/// The defaults suit a machine with 64 MB.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
+pub struct Limits {
+    #[serde(deserialize_with = "forms::number::<usize, _, _>")]
+    pub connections: usize,
+    /// Maximum size of a message that has to be seen whole, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub buffer: usize,
+    /// The memory that all connections share for messages that have to be seen whole, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub memory: usize,
+    /// Maximum size of a message, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub message: usize,
+    /// The seconds to connect to the cluster and log in, and those for a client's TLS handshake and for the start of its first request.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub connect_seconds: u64,
+    /// The seconds after which a peer that takes no bytes, or stops within a message, is disconnected.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub stall_seconds: u64,
+    /// The seconds that requests in flight have when the gateway ends.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub shutdown_seconds: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Limits {
+            connections: 200,
+            buffer: 2 << 20,
+            memory: 24 << 20,
+            message: 100 << 20,
+            connect_seconds: 10,
+            stall_seconds: 600,
+            shutdown_seconds: 10,
+        }
+    }
+}
+
+impl Limits {
+    pub fn connect(&self) -> Duration {
+        Duration::from_secs(self.connect_seconds)
+    }
+
+    pub fn stall(&self) -> Duration {
+        Duration::from_secs(self.stall_seconds)
+    }
+
+    pub fn shutdown(&self) -> Duration {
+        Duration::from_secs(self.shutdown_seconds)
+    }
+}
+
+fn default_threads() -> usize {
+    1
+}
+
+fn default_ports() -> u16 {
+    100
+}
+
+fn read_socket_address<'de, T: From<SocketAddr>, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+    socket_address(&forms::text(from)?).map(T::from).map_err(D::Error::custom)
+}
+
+/// Respells names as Kafka's schemas do, so that `init_producer_id` becomes `InitProducerId`.
+fn read_apis<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Vec<String>>, D::Error> {
+    let respell = |typed: String| {
+        let mut names = ApiKey::ALL.iter().filter_map(|api| api.name());
+        names.find(|name| forms::is_same_name(name, &typed)).map_or(typed, String::from)
+    };
+    Ok(Some(forms::list::<String, Vec<_>, _>(from)?.into_iter().map(respell).collect()))
+}
+
+fn read_mapping<'de, D: Deserializer<'de>>(from: D) -> Result<BTreeMap<Address, Address>, D::Error> {
+    let parse = |text: &str| text.parse::<Address>().map_err(D::Error::custom);
+    let mut mapping = BTreeMap::new();
+    for (broker, target) in BTreeMap::<String, String>::deserialize(from)? {
+        if mapping.insert(parse(&broker.to_lowercase())?, parse(&target)?).is_some() {
+            return Err(D::Error::custom(format_args!("{broker} is mapped twice")));
+        }
+    }
+    Ok(mapping)
+}

@@ -1,0 +1,70 @@
+//! Settings that are valid, but probably not what the operator wants.
+
+use super::types::{Config, Login, Mechanism};
+use std::net::{IpAddr, SocketAddr};
+
+/// A socket to the client, and one to the broker.
+const FILES_PER_CONNECTION: u64 = 2;
+
+/// For the standard streams, the runtime, pipes, scrapers, DNS and discovery.
+const SPARE_FILES: u64 = 96;
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Warning {
+    #[error(
+        "listener {0} advertises {1}, which clients on other machines cannot connect to: set advertise to the gateway's host"
+    )]
+    AdvertisesWildcard(SocketAddr, IpAddr),
+    #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
+    UnencryptedPassword,
+    #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
+    UnencryptedToken,
+    #[error("the password for the cluster is empty")]
+    EmptyPassword,
+    #[error("the password for the cluster starts or ends with whitespace, or has several lines: all of it is used")]
+    PaddedPassword,
+    #[error(
+        "the gateway may open {limit} files, but can need {needed}: raise the limit (`ulimit -n`, or LimitNOFILE in systemd), or lower limits.connections"
+    )]
+    FewFiles { limit: u64, needed: u64 },
+}
+
+impl Config {
+    /// What to warn of in a process with this limit of open files.
+    pub fn warnings(&self, file_limit: u64) -> Vec<Warning> {
+        let mut warnings = Vec::new();
+        for listener in &self.listeners {
+            let wildcard = listener.advertised_host().parse().ok().filter(IpAddr::is_unspecified);
+            let wildcard = wildcard.filter(|_| listener.node_names().is_none());
+            warnings.extend(wildcard.map(|ip| Warning::AdvertisesWildcard(listener.listen, ip)));
+        }
+        if let Some(login) = &self.upstream.login {
+            match (login.mechanism, &self.upstream.tls) {
+                (Mechanism::Plain, None) => warnings.push(Warning::UnencryptedPassword),
+                (Mechanism::OAuthBearer, None) => warnings.push(Warning::UnencryptedToken),
+                _ => {}
+            }
+            warnings.extend(password_warning(login));
+        }
+        let needed = self.max_open_files();
+        warnings.extend((file_limit < needed).then_some(Warning::FewFiles { limit: file_limit, needed }));
+        warnings
+    }
+
+    /// The file descriptors in use when all ports and connections are open.
+    pub fn max_open_files(&self) -> u64 {
+        let ports: u64 = self.listeners.iter().map(|listener| 1 + u64::from(listener.node_ports())).sum();
+        (self.limits.connections as u64).saturating_mul(FILES_PER_CONNECTION).saturating_add(ports + SPARE_FILES)
+    }
+}
+
+fn password_warning(login: &Login) -> Option<Warning> {
+    // A pipe can be read only once, and the login needs it.
+    if login.password_file.as_ref().is_some_and(|path| !path.is_file()) {
+        return None;
+    }
+    match login.password().ok()?.as_str() {
+        "" => Some(Warning::EmptyPassword),
+        password => (password != password.trim() || password.contains('\n')).then_some(Warning::PaddedPassword),
+    }
+}
