@@ -1,5 +1,6 @@
 //! Why a connection ended before its time.
 
+use crate::policy::refuse;
 use kafka_view::in_flight::CorrelationError;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::rewrite::RewriteError;
@@ -34,14 +35,18 @@ pub enum Failure {
     /// A guard could not read this request.
     Unreadable(RequestPreamble, DecodeError),
     Rewrite(RewriteError),
+    Refusal(refuse::Error),
     Io(io::Error),
 }
 
 impl Failure {
     /// Whether the cause is a message's content or size, so that both connections still work.
     pub fn is_about_message(&self) -> bool {
-        use Failure::{Answer, Buffer, Decode, Message, Protocol, Rewrite, Unreadable};
-        matches!(self, Answer(_) | Buffer(_) | Decode(_) | Message(_) | Protocol(_) | Rewrite(_) | Unreadable(..))
+        use Failure::{Answer, Buffer, Decode, Message, Protocol, Refusal, Rewrite, Unreadable};
+        matches!(
+            self,
+            Answer(_) | Buffer(_) | Decode(_) | Message(_) | Protocol(_) | Refusal(_) | Rewrite(_) | Unreadable(..)
+        )
     }
 }
 
@@ -73,6 +78,7 @@ impl fmt::Display for Failure {
                 write!(f, "refused an unreadable {api_key} request of version {api_version}: {error}")
             }
             Failure::Rewrite(error) => write!(f, "a message could not be changed: {error}"),
+            Failure::Refusal(error) => error.fmt(f),
             Failure::Io(error) => error.fmt(f),
         }
     }
@@ -90,6 +96,12 @@ impl From<io::Error> for Failure {
 impl From<CorrelationError> for Failure {
     fn from(error: CorrelationError) -> Self {
         Failure::Correlation(error)
+    }
+}
+
+impl From<refuse::Error> for Failure {
+    fn from(error: refuse::Error) -> Self {
+        Failure::Refusal(error)
     }
 }
 

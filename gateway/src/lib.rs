@@ -21,6 +21,8 @@ mod tenant;
 mod transform;
 mod transport;
 mod upstream;
+#[cfg(test)]
+mod vectors;
 
 use clap::{CommandFactory, Parser};
 use config::{Advertised, Bootstrap, Config};

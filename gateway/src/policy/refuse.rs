@@ -1,64 +1,97 @@
 //! Answers a request with an error: a Produce request while it passes, and one to any other API as a whole.
 
+mod irregular;
 mod mirror;
 mod produce;
 
 pub use produce::ProduceRefusal;
 
-use crate::failure::Failure;
 use kafka_view::frame::PREFIX;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeader};
 use kafka_view::schema::{MessageKind, Tree, Walk};
-use kafka_view::{Encode, ErrorCode};
+use kafka_view::{ApiKey, Decode, DecodeError, Encode, EncodeError, ErrorCode, ReadError};
 use mirror::Mirror;
 
 /// Maximum number of array elements to answer one by one. Other connections of the thread wait meanwhile.
 const MAX_PARTS: usize = 20_000;
 
-/// Returns the length of the smallest frame that refuses a request, and writes it if it fits into `out`.
-///
-/// If the API has one error code for the whole request, that is all. Otherwise, the response has an error for each thing that was
-/// asked for: it repeats the arrays of the request. `reason` is for the users who see the error.
-pub fn write(content: &[u8], code: ErrorCode, reason: &str, out: &mut [u8]) -> Result<usize, Failure> {
-    let (preamble, (_, body)) = (RequestHeaderView::preamble(content)?, RequestHeaderView::split(content)?);
-    let (request, response) = (message(preamble, MessageKind::Request)?, message(preamble, MessageKind::Response)?);
-    let mirror = Mirror { request, response, version: preamble.api_version, code, reason, open: Default::default() };
-    let walk = Walk::new(request.schema(), body, preamble.api_version)?;
-    let parts = walk.clone().try_fold(0, |parts, step| step.map(|step| parts + usize::from(step.index.is_some())))?;
-    if parts > MAX_PARTS && !mirror.has_own_code(0) {
-        return Err(too_large());
-    }
-    write_frame(preamble, mirror.answer(walk), out)
+/// Why a request cannot be answered with an error.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("the gateway does not know this version of {0}")]
+    Unknown(ApiKey),
+    #[error("a request is too large to refuse it: it has more than 20,000 parts, or many long names")]
+    TooLarge,
+    #[error("not a valid Kafka message: {0}")]
+    Decode(#[from] DecodeError),
+    #[error("a request cannot be refused: {0}")]
+    Read(#[from] ReadError),
+    #[error("a refusal cannot be written: {0}")]
+    Encode(#[from] EncodeError),
 }
 
-/// The same for a response with this body.
-fn write_frame<'a>(request: RequestPreamble, body: impl Tree<'a>, out: &mut [u8]) -> Result<usize, Failure> {
+/// Returns the length of the smallest frame that refuses a request, and writes it if it fits into `out`.
+///
+/// If the API has one error code for the whole request, that is usually all. Otherwise, the response has an error for each thing that
+/// was asked for: it repeats the arrays of the request. `reason` is for the users who see the error.
+pub fn write(content: &[u8], code: ErrorCode, reason: &str, out: &mut [u8]) -> Result<usize, Error> {
+    let (preamble, (_, body)) = (RequestHeaderView::preamble(content)?, RequestHeaderView::split(content)?);
+    let (request, response) = (message(preamble, MessageKind::Request)?, message(preamble, MessageKind::Response)?);
+    let version = preamble.api_version;
+    let walk = Walk::new(request.schema(), body, version)?;
+    let parts = walk.clone().try_fold(0, |parts, step| step.map(|step| parts + usize::from(step.index.is_some())))?;
+    let repeats_code = parts <= MAX_PARTS && repeats_code(preamble, code);
+    let mirror = Mirror { request, response, version, code, reason, repeats_code, open: Default::default() };
+    if parts > MAX_PARTS && !mirror.has_own_code(0) {
+        return Err(Error::TooLarge);
+    }
+    let written = match preamble.api_key {
+        ApiKey::ALTER_USER_SCRAM_CREDENTIALS => {
+            irregular::scram_credentials(preamble, Decode::decode_prefix(body, version)?.0, code, reason, out)
+        }
+        ApiKey::ALTER_REPLICA_LOG_DIRS => {
+            irregular::replica_log_dirs(preamble, Decode::decode_prefix(body, version)?.0, code, out)
+        }
+        _ => return write_frame(preamble, mirror.answer(walk), out),
+    };
+    Ok(written.or_else(|error| error.needed().ok_or(error))?)
+}
+
+/// Whether Kafka repeats the error of the whole request in each entry. Some clients read only the entries.
+fn repeats_code(request: RequestPreamble, code: ErrorCode) -> bool {
+    match request.api_key {
+        ApiKey::FETCH => request.api_version <= 12 && code != ErrorCode::FETCH_SESSION_ID_NOT_FOUND,
+        ApiKey::METADATA
+        | ApiKey::ELECT_LEADERS
+        | ApiKey::ALTER_PARTITION_REASSIGNMENTS
+        | ApiKey::DESCRIBE_USER_SCRAM_CREDENTIALS => true,
+        _ => false,
+    }
+}
+
+/// Like [`write`], for a response with this body.
+fn write_frame<'a>(request: RequestPreamble, body: impl Tree<'a>, out: &mut [u8]) -> Result<usize, Error> {
     let RequestPreamble { api_key, api_version: version, correlation_id, .. } = request;
-    let header_version = api_key.response_header_version(version).ok_or_else(|| unknown(request))?;
+    let header_version = api_key.response_header_version(version).ok_or(Error::Unknown(request.api_key))?;
     let mut header = Vec::new();
     ResponseHeader { correlation_id, ..Default::default() }.append_to(header_version, &mut header)?;
     let (start, rest) = out.split_at_mut_checked(PREFIX + header.len()).unwrap_or_default();
     let written = message(request, MessageKind::Response)?.encode(version, body, rest);
     let len = header.len() + written.or_else(|error| error.needed().ok_or(error))?;
     if let Some((prefix, place)) = start.split_first_chunk_mut() {
-        *prefix = i32::try_from(len).map_err(|_| too_large())?.to_be_bytes();
+        *prefix = i32::try_from(len).map_err(|_| Error::TooLarge)?.to_be_bytes();
         place.copy_from_slice(&header);
     }
     Ok(PREFIX + len)
 }
 
-fn message(request: RequestPreamble, kind: MessageKind) -> Result<Message, Failure> {
-    Message::of(request.api_key, kind).ok_or_else(|| unknown(request))
+fn message(request: RequestPreamble, kind: MessageKind) -> Result<Message, Error> {
+    Message::of(request.api_key, kind).ok_or(Error::Unknown(request.api_key))
 }
 
-fn unknown(request: RequestPreamble) -> Failure {
-    Failure::Protocol(format!("the gateway does not know {} version {}", request.api_key, request.api_version))
-}
-
-fn too_large() -> Failure {
-    Failure::Protocol("a request is too large to refuse it: it has more than 20,000 parts, or many long names".into())
-}
+#[cfg(test)]
+mod every_api;
 
 #[cfg(test)]
 mod tests {
@@ -67,11 +100,11 @@ mod tests {
     use kafka_view::messages::delete_groups::DeleteGroupsRequest;
     use kafka_view::messages::offset_fetch::OffsetFetchRequest;
     use kafka_view::messages::produce::*;
-    use kafka_view::{ApiKey, Request, Uuid, Window, frame, schema};
+    use kafka_view::{ApiKey, Request, Uuid, Window, frame};
 
     const CODE: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
 
-    fn response(request: &[u8], code: ErrorCode, reason: &str) -> Result<Vec<u8>, Failure> {
+    pub fn response(request: &[u8], code: ErrorCode, reason: &str) -> Result<Vec<u8>, Error> {
         let mut out = vec![0; write(request, code, reason, &mut [])?];
         write(request, code, reason, &mut out).map(|_| out)
     }
@@ -158,29 +191,5 @@ mod tests {
         refused(&OffsetFetchRequest { group_id: "g".into(), ..Default::default() }, 5, |response| {
             assert_eq!(response.error_code, CODE)
         });
-    }
-
-    /// Every other API can be refused in every version: the response decodes, and has the error if anything was asked for.
-    #[test]
-    fn any_request_can_be_refused() {
-        for &api in ApiKey::ALL.iter().filter(|api| api.kafka_versions().is_some() && **api != ApiKey::PRODUCE) {
-            let message = Message::of(api, MessageKind::Request).unwrap();
-            for version in api.versions().unwrap() {
-                let mut request = Vec::new();
-                let header = kafka_view::messages::header::RequestHeader {
-                    request_api_key: api,
-                    request_api_version: version,
-                    ..Default::default()
-                };
-                header.append_to(api.request_header_version(version).unwrap(), &mut request).unwrap();
-                message.append_to(version, (), &mut request).unwrap();
-                let answer = response(&request, CODE, "no").unwrap_or_else(|error| panic!("{api} {version}: {error}"));
-                let (_, body) =
-                    kafka_view::messages::header::ResponseHeaderView::split(&answer[frame::PREFIX..], api, version)
-                        .unwrap();
-                let answered = Message::of(api, MessageKind::Response).unwrap();
-                assert_eq!(schema::skip(answered.schema(), body, version), Ok(body.len()));
-            }
-        }
     }
 }

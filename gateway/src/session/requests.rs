@@ -276,7 +276,7 @@ impl Session<'_> {
             let (_, body) = RequestHeaderView::split(content(buffer, len))?;
             let skipped = PREFIX + content(buffer, len).len() - body.len();
             let mut refusal = refuse::ProduceRefusal::new(request.api_version, len - skipped, room)?;
-            buffer.read(from, skipped, |window| refusal.next(window)).await?;
+            buffer.read(from, skipped, |window| Ok(refusal.next(window)?)).await?;
             if !wants_answer {
                 self.listener.metrics.sent_one_way(api, len);
                 debug!(%api, version = request.api_version, request = len, "refused without a response: {code}");
@@ -334,7 +334,7 @@ async fn limit_fetch(buffer: &mut Buffer, len: usize, limit: i64, from: &mut Inp
 async fn build_answer(
     buffer: &mut Buffer,
     len: usize,
-    write: impl Fn(&[u8], &mut [u8]) -> Result<usize, Failure>,
+    write: impl Fn(&[u8], &mut [u8]) -> Result<usize, refuse::Error>,
 ) -> Result<Vec<u8>, Failure> {
     let needed = write(content(buffer, len), &mut [])?;
     buffer.reserve_answer(needed).await?;

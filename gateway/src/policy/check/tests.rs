@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::policy::request::Request;
-use kafka_view::messages::header::RequestHeader;
+use crate::vectors;
+use kafka_view::frame;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use kafka_view::{ApiKey, Encode, frame};
 use test_support::rng::Rng;
 
 fn allow(_: Option<Entity>, _: Value<'_>) -> Verdict {
@@ -13,22 +13,12 @@ fn allow(_: Option<Entity>, _: Value<'_>) -> Verdict {
 
 /// The requests that Kafka's serializers wrote for the library's tests: each frame's content, and the start of its body.
 fn requests() -> Vec<(Vec<u8>, usize)> {
-    let mut requests = Vec::new();
-    for file in std::fs::read_dir(test_support::project("tests/data/messages")).unwrap() {
-        for line in std::fs::read_to_string(file.unwrap().path()).unwrap().lines() {
-            let row: serde_json::Value = serde_json::from_str(line).unwrap();
-            let api = row["message"].as_str().unwrap().strip_suffix("Request").and_then(ApiKey::from_name);
-            let Some(api) = api else { continue };
-            let (version, mut content) = (row["version"].as_i64().unwrap().try_into().unwrap(), Vec::new());
-            let header = RequestHeader { request_api_key: api, request_api_version: version, ..Default::default() };
-            let body = header.append_to(api.request_header_version(version).unwrap(), &mut content).unwrap();
-            content.extend(hex::decode(row["hex"].as_str().unwrap()).unwrap());
-            requests.push((content, body));
-        }
-    }
-    assert!(requests.len() > 500);
-    requests.sort();
-    requests
+    let requests = vectors::bodies("Request").into_iter().map(|(api, version, body)| {
+        let content = vectors::request(api, version, &body);
+        let start = content.len() - body.len();
+        (content, start)
+    });
+    requests.collect()
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Refuses a Produce request while it streams.
 
-use super::{MAX_PARTS, too_large, write_frame};
-use crate::failure::Failure;
+use super::{Error, MAX_PARTS, write_frame};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::produce::{ProduceRequestEvent, ProduceRequestView};
@@ -28,10 +27,9 @@ impl ProduceRefusal {
     }
 
     /// Reads what is in the window. `None` if it needs more.
-    pub fn next(&mut self, window: &mut Window<'_>) -> Result<Option<()>, Failure> {
+    pub fn next(&mut self, window: &mut Window<'_>) -> Result<Option<()>, Error> {
         loop {
-            let next = self.events.next(window);
-            let size = match next.map_err(|error| Failure::Protocol(format!("a request cannot be refused: {error}")))? {
+            let size = match self.events.next(window)? {
                 Next::More => return Ok(None),
                 Next::End => return Ok(self.events.skip_rest(window).then_some(())),
                 Next::Event(ProduceRequestEvent::TopicProduceData(topic)) if topic.is_start() => {
@@ -52,9 +50,9 @@ impl ProduceRefusal {
                 }
             };
             self.parts += 1;
-            self.room = self.room.checked_sub(size).ok_or_else(too_large)?;
+            self.room = self.room.checked_sub(size).ok_or(Error::TooLarge)?;
             if self.parts > MAX_PARTS {
-                return Err(too_large());
+                return Err(Error::TooLarge);
             }
         }
     }
@@ -66,7 +64,7 @@ impl ProduceRefusal {
         code: ErrorCode,
         reason: &str,
         out: &mut [u8],
-    ) -> Result<usize, Failure> {
+    ) -> Result<usize, Error> {
         write_frame(request, Node { part: Part::Response(&self.topics), code, reason }, out)
     }
 }
