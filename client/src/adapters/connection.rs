@@ -43,6 +43,11 @@ impl<'m, N: Network> Connection<'m, N> {
         Ok(connection)
     }
 
+    /// Makes the first [`ready`](Self::ready) [renew the login](connection::Connection::resume) of the network's socket.
+    pub fn resume(&mut self) {
+        self.machine.resume();
+    }
+
     /// Waits until the connection is logged in and has nothing in flight. A closed one gets one attempt to reconnect.
     ///
     /// # Errors

@@ -2,7 +2,7 @@
 
 use super::outgoing::encode_error;
 use super::state::{Connection, Phase, decode};
-use super::versions::ROW_LEN;
+use super::versions::{ROW_LEN, Versions};
 use crate::bytes::{Writer, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
 use crate::sasl::{Sasl, Step};
@@ -42,6 +42,15 @@ impl Connection<'_> {
         Some(self.reauthenticate_at).filter(|at| *at != NEVER)
     }
 
+    /// Makes a new connection renew the login of a socket that a proxy has taken over. Call it before any I/O.
+    ///
+    /// It skips ApiVersions, which a broker refuses once the login has expired, and so is of no use for other requests.
+    pub fn resume(&mut self) {
+        if self.phase == Phase::Connecting && self.config.sasl.is_some() {
+            self.versions = Versions::for_reauthentication();
+        }
+    }
+
     /// Continues the login, and checks the timers.
     #[inline(never)]
     pub(crate) fn update(&mut self, now: u64) {
@@ -55,6 +64,9 @@ impl Connection<'_> {
 
     fn log_in(&mut self) -> Result<(), Error> {
         match (self.phase, &self.config.sasl) {
+            (Phase::Negotiating, Some(sasl)) if self.in_flight() == 0 && self.versions.is_complete() => {
+                self.send_handshake(sasl)
+            }
             (Phase::Negotiating, _) => self.negotiate(),
             (Phase::Handshaking | Phase::Authenticating, Some(sasl)) => self.authenticate(sasl),
             (_, Some(sasl)) if self.is_idle() && (self.reauthenticate_at..self.idle_at).contains(&self.now) => {

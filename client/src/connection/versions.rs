@@ -23,6 +23,15 @@ pub(super) struct Versions {
 impl Versions {
     pub const UNKNOWN: Self = Versions { ranges: [[0; 2]; KEYS], rows_left: None };
 
+    /// What every broker supports that limits the lifetime of a login.
+    pub fn for_reauthentication() -> Self {
+        let mut versions = Versions { rows_left: Some(0), ..Self::UNKNOWN };
+        if let Some(range) = versions.ranges.get_mut(ApiKey::SASL_AUTHENTICATE.0 as usize) {
+            *range = [1, 2];
+        }
+        versions
+    }
+
     pub fn get(&self, api: ApiKey) -> RangeInclusive<i16> {
         let [min, end] = self.ranges.get(api.0 as usize).copied().unwrap_or_default();
         i16::from(min)..=i16::from(end) - 1

@@ -18,6 +18,7 @@ pub fn connection() {
 
     let config = black_box(Config::new(unknown()));
     let Ok(mut connection) = Connection::new(&config, unknown(), unknown()) else { return };
+    black_box(&mut connection).resume();
     drive(&mut connection);
     black_box((connection.is_ready(), connection.is_closed(), connection.error(), connection.reauthenticate_at()));
     black_box((connection.rejection_message(), connection.offered_mechanisms().last()));
