@@ -1,12 +1,10 @@
 //! One exchange between a client and a broker that send any bytes, with checks of what passes.
 
 use crate::config::{Address, Compression, Config, ListenerTls};
-use crate::server::listener::{Listener, Shared};
-use crate::server::state::ProcessState;
-use crate::session::{self, Session};
+use crate::server::listener::Listener;
+use crate::session::Session;
 use crate::transport::connection::{split, wrapped};
 use crate::transport::memory::DEFAULT_BUFFER_LEN;
-use crate::upstream::Upstream;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView, ResponseHeader, ResponseHeaderView};
@@ -96,12 +94,8 @@ fn listener(settings: u8) -> Arc<Listener> {
     of.compress = has(2).then_some(Compression::Gzip);
     of.cache_seconds = has(3).then_some(1);
     of.bytes_per_second = has(4).then_some(1 << 40);
-    Listener::new(shared(&config), of, None, session::serve)
-}
-
-pub(crate) fn shared(config: &Config) -> Arc<Shared> {
-    let upstream = Upstream::new(&config.upstream, &config.limits).expect("there are no secrets");
-    Shared::new(config, upstream, Arc::new(ProcessState::new(&config.limits)), Vec::new())
+    config.listeners.push(of);
+    Listener::detached(&config)
 }
 
 fn framed_request(api_key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {
@@ -139,7 +133,11 @@ async fn exchange(listener: &Arc<Listener>, request: &[u8], response: &[u8], chu
     let [sent, received] = &listener.metrics.client([127, 0, 0, 1].into());
     let (from_client, to_client) = split(wrapped(to_gateway));
     let session = Session::new(listener, None, to_client, received);
-    let relay = session.run(from_client, async { Ok(wrapped(to_cluster)) }, sent);
+    let relay = session.run(
+        from_client,
+        async { Ok((wrapped(to_cluster), listener.shared.upstream.detached_link(None))) },
+        sent,
+    );
 
     let mut seen = Seen { to_broker: Vec::new(), to_client: Vec::new() };
     let peers = async {

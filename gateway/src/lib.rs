@@ -26,16 +26,12 @@ mod vectors;
 
 use clap::{CommandFactory, Parser};
 use config::{Advertised, Bootstrap, Config};
-use server::state::ProcessState;
-use server::{Gateway, Inherited, Prepared};
+use server::Prepared;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::time::Duration;
-use telemetry::{log, monitor};
-use tokio::signal::unix::{SignalKind, signal};
-use tracing::{error, info, warn};
+use telemetry::log;
+use tracing::error;
 
 /// A gateway between Kafka clients and a distant cluster.
 ///
@@ -102,7 +98,7 @@ fn run(args: &Args) -> Result<(), String> {
     }
     let config = args.config().map_err(|error| error.to_string())?;
     let threads = config.threads;
-    let prepared = Prepared::new(config)?;
+    let prepared = Prepared::new(config).map_err(|error| error.to_string())?;
     if args.check {
         println!("The configuration is valid.\n\n{}", prepared.config.effective().map_err(|error| error.to_string())?);
         return Ok(());
@@ -116,61 +112,8 @@ fn run(args: &Args) -> Result<(), String> {
         }
     };
     let runtime = runtime.enable_all().build().map_err(|error| error.to_string())?;
-    let result = runtime.block_on(serve(prepared, args.config.as_deref()));
+    let result = runtime.block_on(server::run(prepared, args.config.as_deref()));
     // The system may still look up a host.
     runtime.shutdown_background();
-    result
-}
-
-/// Serves until a signal ends it. SIGHUP reads the files again.
-async fn serve(prepared: Prepared, path: Option<&Path>) -> Result<(), String> {
-    let signal = |kind| signal(kind).map_err(|error| error.to_string());
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    let mut reload = signal(SignalKind::hangup())?;
-    let process = Arc::new(ProcessState::new(&prepared.config.limits));
-    if let Some(address) = prepared.config.metrics {
-        monitor::serve(address, process.clone()).await?;
-    }
-    let mut gateway = Gateway::open(prepared, process.clone(), Inherited::default())?;
-    loop {
-        tokio::select! {
-            _ = terminate.recv() => break,
-            _ = interrupt.recv() => break,
-            _ = reload.recv() => {}
-        }
-        let Some(path) = path else { continue };
-        // Certificates and passwords may be new even if the configuration is not.
-        let read = Config::read(path)
-            .map_err(|error| error.to_string())
-            .and_then(|config| process.check(&config.limits).map(|()| config));
-        let new = match read.and_then(Prepared::new) {
-            Ok(new) => gateway.replace(new).await,
-            Err(error) => Err(error),
-        };
-        let new = match new {
-            Ok(new) => new,
-            Err(error) => {
-                error!("the old configuration stays: {error}");
-                continue;
-            }
-        };
-        let fixed = |config: &Config| (config.threads, config.metrics, config.limits.memory);
-        if fixed(&new.config) != fixed(&gateway.config) {
-            warn!("threads, metrics and limits.memory change at the next start");
-        }
-        gateway = new;
-    }
-    info!("ending: requests in flight may finish");
-    gateway.close().await;
-    // The connections end by themselves, each after this time at the latest.
-    let patience = gateway.config.limits.shutdown() + Duration::from_secs(1);
-    process.stop.send_replace(true);
-    let mut connections = process.connections.subscribe();
-    tokio::select! {
-        _ = tokio::time::timeout(patience, connections.wait_for(|open| *open == 0)) => {}
-        // The user is in a hurry.
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
-    }
-    Ok(())
+    result.map_err(|error| error.to_string())
 }

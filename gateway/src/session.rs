@@ -5,26 +5,23 @@ pub mod principal;
 pub mod requests;
 pub mod responses;
 
-use crate::config::Address;
 use crate::failure::Failure;
 use crate::server::listener::Listener;
 use crate::session::principal::{Credentials, Principal};
 use crate::sync::lock;
 use crate::telemetry::metrics::Traffic;
 use crate::transport::buffer::{Buffer, Writer};
-use crate::transport::connection::{Connection, Input, Output, plain, set_up, split, wrapped};
-use crate::transport::tls;
-use crate::upstream::cache;
+use crate::transport::connection::{Connection, Input, Output, split};
+use crate::upstream::{self, Link, cache};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::InFlight;
 use kafka_view::{ApiKey, DecodeErrorKind, ErrorCode, Uuid};
 use std::net::SocketAddr;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
@@ -33,64 +30,27 @@ use tracing::{debug, info, warn};
 pub const IN_FLIGHT: usize = 32;
 
 /// Relays between a client and a node, or any node, until one of them ends the connection. Logs how it went.
-pub fn serve(
-    listener: Arc<Listener>,
-    client: TcpStream,
-    address: SocketAddr,
-    node: Option<i32>,
-) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-    Box::pin(async move {
-        let at = listener.config.listen;
-        let secured = tokio::select! {
-            secured = secure(&listener, client) => secured,
-            () = listener.shared.process.stopped() => return,
-        };
-        let (client, name) = match secured {
-            Ok(client) => client,
-            Err(reason) => {
-                listener.metrics.failed_connections.inc();
-                return warn!(listener = %at, client = %address, "{reason}");
-            }
-        };
-        let node = node.or_else(|| listener.node_named(&name?));
-        let [sent, received] = &listener.metrics.client(address.ip());
-        let (from_client, to_client) = split(client);
-        let session = Session::new(&listener, node, to_client, received);
-        let broker = async { Ok(listener.shared.upstream.connect(&session.addresses).await?.0) };
-        let result = session.run(from_client, broker, sent).await;
-        let requests = session.requests.load(Ordering::Relaxed);
-        let (sent, received) = (sent.bytes(), received.bytes());
-        if sent > 0 && received == 0 {
-            listener.shared.upstream.start_with_next();
+pub async fn serve(listener: Arc<Listener>, client: Connection, address: SocketAddr, node: Option<i32>) {
+    let at = listener.config.listen;
+    let [sent, received] = &listener.metrics.client(address.ip());
+    let (from_client, to_client) = split(client);
+    let session = Session::new(&listener, node, to_client, received);
+    let broker = Box::pin(listener.shared.upstream.connect(node));
+    let result = session.run(from_client, broker, sent).await;
+    let requests = session.requests.load(Ordering::Relaxed);
+    let (sent, received) = (sent.bytes(), received.bytes());
+    match result {
+        Ok(()) | Err(Failure::Cut) => {
+            info!(listener = %at, client = %address, node, requests, sent, received, "closed")
         }
-        match result {
-            Ok(()) | Err(Failure::Cut) => {
-                info!(listener = %at, client = %address, node, requests, sent, received, "closed")
-            }
-            Err(Failure::Probe) => debug!(listener = %at, client = %address, "closed without a request"),
-            Err(failure) => {
-                listener.metrics.failed_connections.inc();
-                warn!(listener = %at, client = %address, node, requests, "{failure}");
-                if matches!(failure, Failure::Unreachable(_)) {
-                    listener.forget_answers();
-                    listener.shared.search.notify_one();
-                }
+        Err(Failure::Probe) => debug!(listener = %at, client = %address, "closed without a request"),
+        Err(failure) => {
+            listener.metrics.failed_connections.inc();
+            warn!(listener = %at, client = %address, node, requests, "{failure}");
+            if matches!(failure, Failure::Unreachable(_)) {
+                listener.forget_answers();
             }
         }
-    })
-}
-
-/// The connection after the TLS handshake, and the name that the client asked for; or the plain connection.
-async fn secure(listener: &Listener, client: TcpStream) -> Result<(Connection, Option<String>), String> {
-    set_up(&client).map_err(|error| error.to_string())?;
-    let Some(tls) = &listener.tls else { return Ok((plain(client), None)) };
-    match timeout(listener.shared.limits.connect(), tls.accept(client)).await {
-        Ok(Ok(stream)) => {
-            let name = stream.get_ref().1.server_name().map(Into::into);
-            Ok((wrapped(stream), name))
-        }
-        Ok(Err(error)) => Err(tls::explain(&error, tls::Peer::Client)),
-        Err(_) => Err("the client did not finish the TLS handshake".into()),
     }
 }
 
@@ -100,8 +60,7 @@ pub const START: usize = 4 << 10;
 pub struct Session<'l> {
     pub listener: &'l Arc<Listener>,
     pub node: Option<i32>,
-    /// Where the node was when the client connected.
-    pub addresses: Vec<Address>,
+    pub link: OnceLock<Link>,
     /// Locked from the moment when a response leaves `in_flight` until the client has it, so that no other comes between.
     pub to_client: tokio::sync::Mutex<Writer<'l>>,
     /// What the client has received.
@@ -146,7 +105,7 @@ impl<'l> Session<'l> {
     pub fn new(listener: &'l Arc<Listener>, node: Option<i32>, to_client: Output, received: &'l Traffic) -> Self {
         Session {
             node,
-            addresses: listener.addresses(node),
+            link: OnceLock::new(),
             listener,
             to_client: Writer::new(to_client, listener.shared.limits.stall(), received).into(),
             received,
@@ -164,7 +123,7 @@ impl<'l> Session<'l> {
     pub async fn run(
         &self,
         mut from_client: Input,
-        broker: impl Future<Output = Result<Connection, String>>,
+        broker: impl Future<Output = Result<(Connection, Link), upstream::Error>>,
         sent: &Traffic,
     ) -> Result<(), Failure> {
         let limits = &self.listener.shared.limits;
@@ -187,7 +146,9 @@ impl<'l> Session<'l> {
             return Ok(());
         }
 
-        let (from_broker, to_broker) = split(broker.await.map_err(Failure::Unreachable)?);
+        let (broker, link) = broker.await.map_err(|error| Failure::Unreachable(error.to_string()))?;
+        let _ = self.link.set(link);
+        let (from_broker, to_broker) = split(broker);
         let mut to_broker = Writer::new(to_broker, limits.stall(), sent);
         let mut responses = pin!(self.responses(from_broker));
         tokio::select! {

@@ -5,4 +5,6 @@ pub mod connection;
 pub mod memory;
 pub mod open_files;
 pub mod pipe;
+pub mod proxy;
+pub mod sockets;
 pub mod tls;

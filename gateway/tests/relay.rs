@@ -8,7 +8,9 @@ mod relay {
     mod cache;
     mod command;
     mod connections;
+    mod health;
     mod memory;
+    mod node;
     mod policies;
     mod protocol;
     mod reload;

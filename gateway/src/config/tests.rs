@@ -1,4 +1,3 @@
-
 use super::*;
 
 const UPSTREAM: &str = "[upstream]\nbootstrap = [\"b:9092\"]\n";

@@ -50,7 +50,7 @@ impl Session<'_> {
     ) -> Result<Admitted, NotAdmitted> {
         let (config, api) = (&self.listener.config, request.api_key);
         policy::guard_api(config, api)?;
-        if api == ApiKey::SASL_HANDSHAKE && self.listener.shared.upstream.login.is_some() {
+        if api == ApiKey::SASL_HANDSHAKE && self.listener.shared.upstream.has_login() {
             // The gateway has logged in already.
             return Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM).into());
         }

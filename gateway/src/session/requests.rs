@@ -48,7 +48,7 @@ impl Session<'_> {
 
     async fn relay_requests(&self, buffer: &mut Buffer, from: &mut Input, to: &mut Writer<'_>) -> Result<(), Failure> {
         while self.next_request(buffer, from).await? {
-            if self.listener.addresses(self.node) != self.addresses {
+            if self.link.get().is_some_and(|link| link.is_misrouted()) {
                 // The node has moved, or it was unknown and another one has answered. The client connects again.
                 return Ok(());
             }
@@ -177,7 +177,7 @@ impl Session<'_> {
         if self.answer_again(buffer, len, key.as_ref()).await? {
             return Ok(());
         }
-        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, &self.listener.quotas) {
+        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, self.listener.quotas().as_deref()) {
             // Otherwise, one response could hold up others for long.
             limit_fetch(buffer, len, received.burst(), from).await?;
         }
@@ -213,7 +213,7 @@ impl Session<'_> {
             }
             _ => {}
         }
-        if let (ApiKey::PRODUCE, Some([sent, _])) = (api, &self.listener.quotas) {
+        if let (ApiKey::PRODUCE, Some([sent, _])) = (api, self.listener.quotas().as_deref()) {
             buffer.wait(self.count(sent, len)).await?;
         }
         match self.register(content(buffer, len), len, reply)? {

@@ -72,7 +72,10 @@ impl Session<'_> {
         if has_moved || policy::changes_metadata(api) {
             self.listener.forget_answers();
         }
-        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, &self.listener.quotas) {
+        if let Some(link) = self.link.get() {
+            link.answered();
+        }
+        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, self.listener.quotas().as_deref()) {
             self.count(received, len).await?;
         }
         let pause = lock(&self.paused_until).saturating_duration_since(Instant::now());

@@ -1,13 +1,15 @@
 //! Serves the metrics and the health of the gateway over HTTP.
 
-use crate::server::state::ProcessState;
-use crate::sync::{lock, spawn_vital};
+use crate::sync::spawn_vital;
+use crate::telemetry::metrics::AllMetrics;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode, header};
 use hyper_util::rt::TokioIo;
 use std::convert::Infallible;
+use std::fmt::Display;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,10 +18,14 @@ use tokio::sync::Semaphore;
 use tracing::warn;
 
 /// Opens the port for `/metrics` and `/health`.
-pub async fn serve(address: SocketAddr, process: Arc<ProcessState>) -> Result<(), String> {
+pub async fn serve<E: Display, F: Future<Output = Result<(), E>> + Send>(
+    address: SocketAddr,
+    metrics: Arc<AllMetrics>,
+    health: impl Fn() -> F + Clone + Send + Sync + 'static,
+) -> io::Result<()> {
     /// Scrapers that are served at once.
     const MAX: usize = 16;
-    let socket = TcpListener::bind(address).await.map_err(|error| format!("metrics {address}: {error}"))?;
+    let socket = TcpListener::bind(address).await?;
     let free = Arc::new(Semaphore::new(MAX));
     spawn_vital(async move {
         loop {
@@ -33,11 +39,11 @@ pub async fn serve(address: SocketAddr, process: Arc<ProcessState>) -> Result<()
                     continue;
                 }
             };
-            let process = process.clone();
+            let (metrics, health) = (metrics.clone(), health.clone());
             tokio::spawn(async move {
                 let answer = service_fn(|request| {
-                    let response = answer(&request, &process);
-                    async { Ok::<_, Infallible>(response) }
+                    let response = answer(request, &metrics, health());
+                    async { Ok::<_, Infallible>(response.await) }
                 });
                 let connection = hyper::server::conn::http1::Builder::new()
                     .keep_alive(false)
@@ -50,16 +56,20 @@ pub async fn serve(address: SocketAddr, process: Arc<ProcessState>) -> Result<()
     Ok(())
 }
 
-fn answer(request: &Request<Incoming>, process: &ProcessState) -> Response<Full<Bytes>> {
+async fn answer(
+    request: Request<Incoming>,
+    metrics: &AllMetrics,
+    health: impl Future<Output = Result<(), impl Display>>,
+) -> Response<Full<Bytes>> {
     let (status, content_type, body) = match request.uri().path() {
         "/metrics" => {
-            let (status, body) = match process.metrics.text() {
+            let (status, body) = match metrics.text() {
                 Ok(text) => (StatusCode::OK, text),
                 Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
             };
             (status, "application/openmetrics-text; version=1.0.0; charset=utf-8", body)
         }
-        "/health" => match &*lock(&process.health) {
+        "/health" => match health.await {
             Ok(()) => (StatusCode::OK, "text/plain", "ok\n".into()),
             Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{reason}\n")),
         },

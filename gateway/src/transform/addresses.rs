@@ -44,7 +44,7 @@ impl<'l> Editor<'l> {
                 let address = Address { host, port: u16::try_from(port).unwrap_or_default() };
                 match node(field) {
                     Some(node) => field.replace(i32::from(self.listener.node(node, Some(address)))),
-                    None => field.replace(i32::from(self.listener.config.listen.port())),
+                    None => field.replace(i32::from(self.listener.config.advertised_port())),
                 }
             }
             (Entity::Host | Entity::Port, _) => {}

@@ -43,6 +43,15 @@ pub fn split(connection: Connection) -> (Input, Output) {
     }
 }
 
+/// Reverses [`split`]. The directions have to be of the same connection.
+pub fn unsplit(input: Input, output: Output) -> Option<Connection> {
+    match (input, output) {
+        (Left(from), Left(to)) => from.reunite(to).ok().map(Left),
+        (Right(from), Right(to)) if from.is_pair_of(&to) => Some(Right(from.unsplit(to))),
+        _ => None,
+    }
+}
+
 /// Makes a new connection send short messages at once, and end when its peer has vanished.
 pub fn set_up(stream: &TcpStream) -> io::Result<()> {
     /// The silence before the first question to the peer, and the time between questions.

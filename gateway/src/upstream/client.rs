@@ -1,25 +1,23 @@
-//! The gateway's own login and requests, on a stream that is already connected.
+//! The gateway's own requests, on a connection that is already open.
 
-use crate::config::{self, Address, Mechanism};
-use crate::sync::heavy_future;
+use super::error::Cause;
+use super::nodes::MAX_NODES;
+use crate::config::Address;
 use crate::transport::connection::Connection;
-use kafka_view::ApiKey;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::adapters::{self, TokioNetwork};
-use kafka_view_client::{AuthError, Config, Error, NetworkError, ProtocolError, Sasl};
-use std::sync::Arc;
-
-/// Maximum number of the cluster's mechanisms in an error message.
-const MAX_LISTED: usize = 16;
+use kafka_view_client::{Config, Error, NetworkError, ProtocolError};
+use std::collections::BTreeMap;
+use std::io;
 
 /// The room for a request without credentials, and for a response during the login.
-const BUFFER_LEN: usize = 4 << 10;
+pub const BUFFER_LEN: usize = 4 << 10;
 
 /// The room for a node in a Metadata response, with the longest host name and a rack.
 const NODE_LEN: usize = 320;
 
-/// The stream is given, so the address is not used. The caller applies `limits.connect_seconds`.
-const CONFIG: Config<'static> = {
+/// The connection is given, so the address is not used. The caller applies `limits.connect_seconds`.
+pub const CONFIG: Config<'static> = {
     let mut config = Config::new("upstream");
     config.client_id = "kafka-view-gateway";
     config.connect_timeout_ms = u32::MAX;
@@ -28,92 +26,59 @@ const CONFIG: Config<'static> = {
     config
 };
 
-type Client<'m> = adapters::Connection<'m, TokioNetwork<Connection>>;
+pub type Client<'m> = adapters::Connection<'m, TokioNetwork<Connection>>;
 
-/// Credentials.
-pub struct Login {
-    mechanism: Mechanism,
-    user: String,
-    password: String,
+/// What a live broker has answered.
+pub enum Answer {
+    /// Its versions. The connection can be used again.
+    Versions(Connection),
+    Nodes(BTreeMap<i32, Address>),
+    /// Its versions, and then it hung up, as brokers do when a client skips the login.
+    LoginRequired,
 }
 
-impl Login {
-    pub fn new(config: &config::Login) -> Result<Self, String> {
-        Ok(Login {
-            mechanism: config.mechanism,
-            user: config.user.clone(),
-            password: config.password().map_err(|error| error.to_string())?,
-        })
-    }
-
-    /// Logs in on a new connection. SCRAM runs on another thread, because PBKDF2 can take a second.
-    pub async fn run(self: Arc<Self>, stream: Connection) -> Result<Connection, String> {
-        // Boxed, so that a session does not keep the client's memory for its lifetime.
-        let (mechanism, login) = (self.mechanism, Box::pin(self.authenticate(stream)));
-        if mechanism == Mechanism::Plain { login.await } else { heavy_future(login).await.ok_or("the login failed")? }
-    }
-
-    async fn authenticate(self: Arc<Self>, stream: Connection) -> Result<Connection, String> {
-        let Login { mechanism, user, password } = &*self;
-        let sasl = match mechanism {
-            Mechanism::Plain => Sasl::plain(user, password),
-            Mechanism::ScramSha256 => Sasl::scram_sha_256(user, password),
-            Mechanism::ScramSha512 => Sasl::scram_sha_512(user, password),
-            Mechanism::OAuthBearer => return Err("OAUTHBEARER takes no password".into()),
-        };
-        let mut config = CONFIG;
-        config.sasl = Some(sasl);
-        config.request_buffer_len += user.len() + password.len();
-        let mut memory = vec![0; config.request_buffer_len + BUFFER_LEN];
-        let mut client = client(stream, &config, &mut memory)?;
-        match client.ready().await {
-            Ok(()) => client.into_network().take_stream(0).ok_or_else(|| NetworkError::Closed.to_string()),
-            Err(Error::Authentication(AuthError::Mechanism)) => {
-                let offered = client.machine().offered_mechanisms().take(MAX_LISTED);
-                let offered: Vec<_> = offered.map(|name| name.to_string()).collect();
-                Err(format!("the cluster does not offer {}, but {}", sasl.mechanism(), offered.join(", ")))
-            }
-            Err(error @ (Error::Authentication(AuthError::Rejected) | Error::Broker(ApiKey::SASL_AUTHENTICATE, _))) => {
-                let reason = client.machine().rejection_message().map_or(error.to_string(), |text| text.to_string());
-                Err(format!("the cluster refuses the login of {user}: {reason}"))
-            }
-            Err(error) => Err(explain(&client, error)),
-        }
-    }
+/// Asks for ApiVersions, which a broker answers once even before a login.
+pub async fn ask_versions(connection: Connection) -> Result<Answer, Cause> {
+    let mut memory = vec![0; 2 * BUFFER_LEN];
+    let mut client = new(connection, &CONFIG, &mut memory)?;
+    client.ready().await.map_err(|error| cause(&client, error))?;
+    client.into_network().take_stream(0).map(Answer::Versions).ok_or(Cause::Closed)
 }
 
-/// Asks for up to `limit` nodes of the cluster. `None` if the broker closes the connection instead.
-pub async fn nodes(stream: Connection, limit: usize) -> Result<Option<Vec<(i32, Address)>>, String> {
+/// Asks for the nodes of the cluster, in a version that the broker supports.
+pub async fn ask_nodes(connection: Connection) -> Result<Answer, Cause> {
     let no_topics: &[MetadataRequestTopic<'_>] = &[];
-    let mut memory = vec![0; BUFFER_LEN + limit * NODE_LEN];
-    let mut client = client(stream, &CONFIG, &mut memory)?;
+    let mut memory = vec![0; BUFFER_LEN + MAX_NODES * NODE_LEN];
+    let mut client = new(connection, &CONFIG, &mut memory)?;
+    client.ready().await.map_err(|error| cause(&client, error))?;
     match client.call(&MetadataRequest::new(no_topics)).await {
         Ok(metadata) => {
             let nodes = metadata.brokers.iter().filter_map(|broker| {
                 let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
                 Some((broker.node_id, address))
             });
-            Ok(Some(nodes.take(limit).collect()))
+            Ok(Answer::Nodes(nodes.take(MAX_NODES).collect()))
         }
-        Err(Error::Network(NetworkError::Closed)) => Ok(None),
-        Err(error) => Err(explain(&client, error)),
+        Err(Error::Network(NetworkError::Closed)) => Ok(Answer::LoginRequired),
+        Err(error) => Err(cause(&client, error)),
     }
 }
 
-fn client<'m>(stream: Connection, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Client<'m>, String> {
-    let network = TokioNetwork::with_stream(stream).map_err(|error| error.to_string())?;
-    Client::new(network, config, memory).map_err(|error| error.to_string())
+pub fn new<'m>(connection: Connection, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Client<'m>, Cause> {
+    Ok(Client::new(TokioNetwork::with_stream(connection)?, config, memory)?)
 }
 
-fn explain(client: &Client<'_>, error: Error) -> String {
+/// Translates an error of the client.
+pub fn cause(client: &Client<'_>, error: Error) -> Cause {
     match (error, client.network().last_error()) {
-        (Error::Protocol(ProtocolError::Tls), _) => "it speaks TLS on this port: add [upstream.tls]".into(),
-        (Error::Protocol(ProtocolError::NotKafka), _) => "it does not speak Kafka on this port".into(),
+        (Error::Protocol(ProtocolError::Tls), _) => Cause::ExpectsTls,
+        (Error::Protocol(ProtocolError::NotKafka), _) => Cause::NotKafka,
+        (Error::Network(NetworkError::Closed), _) => Cause::Closed,
         (Error::Network(NetworkError::Tls | NetworkError::Other), Some(details)) => {
             // The details start with the unused address.
-            let details = details.to_string();
-            details.split_once(": ").map_or(&*details, |(_, reason)| reason).into()
+            let text = details.to_string();
+            io::Error::new(details.kind(), text.split_once(": ").map_or(&*text, |(_, reason)| reason)).into()
         }
-        _ => error.to_string(),
+        _ => error.into(),
     }
 }

@@ -1,5 +1,6 @@
 //! The addresses that clients learn, and the nodes that they lead to.
 
+use super::node::{Node, ports};
 use crate::all_topics;
 use crate::support::{Broker, Client, Gateway, NONE};
 use kafka_view::Encode;
@@ -92,4 +93,22 @@ fn nodes_without_a_port_are_reported_once() {
     }
     gateway.wait_for("raise ports");
     assert_eq!(gateway.count("raise ports"), 2);
+}
+
+#[test]
+fn clients_learn_the_advertised_ports() {
+    let gateway = Gateway::start(&Node::start().address, "advertise = 'nat.test:31092'");
+    assert_eq!(ports(&mut gateway.client()), [31094]);
+    assert_eq!(ports(&mut Client::connect(gateway.port + 2)), [31094]);
+}
+
+#[test]
+fn colliding_nodes_get_the_same_ports_in_any_order() {
+    for ids in [[1, 9, 17], [17, 1, 9]] {
+        let node = Node::start();
+        node.state().nodes = ids.map(|id| (id, node.address.clone())).into();
+        let gateway = Gateway::start(&node.address, "");
+        gateway.wait_for("list all IDs in nodes");
+        assert_eq!(ports(&mut gateway.client()), [2, 3, 4].map(|offset| gateway.port + offset));
+    }
 }

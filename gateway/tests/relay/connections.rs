@@ -83,3 +83,24 @@ fn half_closed_connections_get_their_responses() {
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
     assert_eq!(client.stream.read(&mut [0; 1]).unwrap(), 0);
 }
+
+#[test]
+fn a_proxy_header_names_the_client_only_where_it_is_expected() {
+    let broker = Broker::start();
+    let version_1 = b"PROXY TCP4 192.0.2.1 192.0.2.2 5 6\r\n";
+    let version_2 = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c\xc0\0\x02\x01\xc0\0\x02\x02\0\x05\0\x06";
+    for header in [&version_1[..], version_2] {
+        let gateway = Gateway::start(&broker.address, "");
+        gateway.client().stream.write_all(header).unwrap();
+        gateway.wait_for("set proxy_protocol = true");
+
+        gateway.reload(&broker.address, "proxy_protocol = true");
+        let mut client = gateway.client();
+        client.stream.write_all(header).unwrap();
+        client.call(&HeartbeatRequest::default(), 4, |_| ());
+        assert!(gateway.page("/metrics").1.contains("client=\"192.0.2.1\""));
+        gateway.client().send(&HeartbeatRequest::default(), 4);
+        gateway.wait_for("without a valid PROXY header");
+    }
+    assert_eq!(broker.requests_to(ApiKey::HEARTBEAT).len(), 2);
+}

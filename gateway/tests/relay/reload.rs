@@ -1,5 +1,6 @@
 //! Reloading the configuration.
 
+use super::node::{Node, log_in, ports};
 use crate::all_topics;
 use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::ApiKey;
@@ -72,4 +73,31 @@ fn a_reload_keeps_counts_and_forgets_another_cluster() {
     let listener = format!("{{listener=\"127.0.0.1:{}\"}}", gateway.port);
     assert!(metrics.contains(&format!("kafka_gateway_connections{listener} 2\n")), "{metrics}");
     assert!(metrics.contains(&format!("kafka_gateway_refused_connections_total{listener} 1\n")), "{metrics}");
+}
+
+/// Only the clients can log in, so the gateway learns the nodes from the responses to them.
+#[test]
+fn an_old_connection_opens_the_port_of_a_new_node() {
+    let (first, second) = (Node::start(), Broker::start());
+    first.state().secret = Some("secret");
+    let gateway = Gateway::start(&first.address, "");
+    let mut old = log_in(gateway.client(), "secret");
+    gateway.reload(&first.address, "");
+    first.state().nodes.push((2, second.address.clone()));
+    Client::connect(ports(&mut old)[1]).call(&HeartbeatRequest::default(), 4, |_| ());
+    assert_eq!(second.requests_to(ApiKey::HEARTBEAT).len(), 1);
+}
+
+#[test]
+fn a_removed_listener_closes_its_ports_and_keeps_its_connections() {
+    let (node, port) = (Node::start(), support::free_ports());
+    let gateway = Gateway::start(&node.address, &format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8"));
+    let mut old = Client::connect(port);
+    assert_eq!(ports(&mut old), [port + 2]);
+    gateway.reload(&node.address, "");
+    node.state().nodes.push((2, node.address.clone()));
+    assert_eq!(ports(&mut old).len(), 2);
+    for port in [port, port + 2, port + 3] {
+        assert!(std::net::TcpStream::connect(("127.0.0.1", port)).is_err());
+    }
 }

@@ -1,10 +1,15 @@
 //! Finding the cluster and logging in to it.
 
+use super::node::{Fault, Node, eventually, ports};
 use crate::support::{self, Broker, Gateway, NONE};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::metadata::MetadataRequest;
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 
 #[test]
 fn a_wrong_address_of_the_cluster_is_explained() {
@@ -65,4 +70,77 @@ fn the_gateway_logs_in_before_it_relays() {
     };
     assert_eq!(start("PLAIN").client().call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
     start("SCRAM-SHA-256").wait_for("the SCRAM challenge is invalid");
+}
+
+fn is_served(gateway: &Gateway) -> bool {
+    let mut client = gateway.client();
+    client.send(&MetadataRequest::default(), 4);
+    support::read_frame(&mut client.stream).is_some()
+}
+
+/// Writes a file, and returns its path.
+fn file(name: &str, content: &str) -> String {
+    let path = format!("{}/upstream-{name}", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::write(&path, content).unwrap();
+    path
+}
+
+#[test]
+fn a_silent_first_address_is_passed_over() {
+    let (silent, live) = (Node::start(), Node::start());
+    silent.state().fault = Some(Fault::Silent);
+    let gateway = Gateway::start(&format!("{},{}", silent.address, live.address), "[limits]\nconnect_seconds = 100");
+    gateway.wait_for("the node has a port");
+    assert!((0..3).all(|_| is_served(&gateway)));
+}
+
+#[test]
+fn known_nodes_stand_in_for_the_bootstrap_address() {
+    let (first, second) = (Node::start(), Node::start());
+    first.state().nodes.push((2, second.address.clone()));
+    let gateway = Gateway::start(&first.address, "");
+    assert_eq!(ports(&mut gateway.client()).len(), 2);
+    first.state().fault = Some(Fault::HangsUp);
+    eventually(|| is_served(&gateway));
+    assert_eq!(gateway.page("/health").0, 200);
+}
+
+#[test]
+fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
+    let certificate = rcgen::generate_simple_self_signed(["localhost", "kafka.test"].map(str::to_owned)).unwrap();
+    let key = PrivateKeyDer::Pkcs8(certificate.signing_key.serialize_der().into());
+    #[expect(deprecated, reason = "the gateway uses it")]
+    let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
+    let tls = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let tls = Arc::new(tls.with_no_client_auth().with_single_cert(vec![certificate.cert.der().clone()], key).unwrap());
+    let ca = file("tunnel.pem", &certificate.cert.pem());
+    let unreachable = format!("localhost:{}", support::free_ports());
+    for (setting, name) in [("", "localhost"), ("server_name = 'kafka.test'", "kafka.test")] {
+        let node = Node::start();
+        node.state().tls = Some(tls.clone());
+        node.state().nodes = vec![(1, unreachable.clone())];
+        let mapping = format!("[upstream.addresses]\n'{unreachable}' = '{}'", node.address);
+        let gateway = Gateway::start(&unreachable, &format!("{mapping}\n[upstream.tls]\nca = '{ca}'\n{setting}"));
+        let learned = ports(&mut gateway.client());
+        assert_eq!(ports(&mut support::Client::connect(learned[0])), learned);
+        assert_eq!(node.state().server_name.as_deref(), Some(name));
+    }
+}
+
+#[test]
+fn the_token_file_is_read_for_each_login() {
+    let node = Node::start();
+    node.state().secret = Some("auth=Bearer first\x01pool=a\x01");
+    let path = file("token", "first\n");
+    let login = format!("[upstream.login]\nmechanism = 'OAUTHBEARER'\ntoken_file = '{path}'\nextensions.pool = 'a'");
+    let gateway = Gateway::start(&node.address, &login);
+    file("token", "");
+    assert!(is_served(&gateway));
+    gateway.wait_for("the previous token stays in use");
+
+    node.state().secret = Some("auth=Bearer second\x01");
+    assert!(!is_served(&gateway));
+    eventually(|| gateway.page("/health").1.contains("refuses the token"));
+    file("token", "second");
+    eventually(|| is_served(&gateway));
 }

@@ -1,0 +1,24 @@
+//! Why the gateway cannot start or reload.
+
+use crate::transport::sockets::BindError;
+use crate::{config, upstream};
+use std::io;
+use std::net::SocketAddr;
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error(transparent)]
+    Config(#[from] config::Error),
+    #[error("{0}")]
+    Tls(String),
+    #[error(transparent)]
+    Upstream(#[from] upstream::SetupError),
+    #[error(transparent)]
+    Bind(#[from] BindError),
+    #[error("metrics {0}: {1}")]
+    Metrics(SocketAddr, io::Error),
+    #[error("the gateway cannot handle signals: {0}")]
+    Signals(io::Error),
+    #[error("limits.buffer is too large for the limits.memory of the start: restart the gateway")]
+    BufferTooLarge,
+}

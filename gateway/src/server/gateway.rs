@@ -1,0 +1,108 @@
+//! Opens a configuration, in the place of the previous one.
+
+use super::error::Error;
+use super::listener::{Listener, Shared};
+use super::prepared::Prepared;
+use super::state::ProcessState;
+use crate::config::{Address, Config};
+use crate::sync::{lock, spawn_vital};
+use crate::transport::memory;
+use crate::upstream::discover;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::task::JoinHandle;
+use tracing::{info, warn};
+
+/// The configuration that new connections get.
+pub struct Gateway {
+    config: Config,
+    pub shared: Arc<Shared>,
+    listeners: Vec<Arc<Listener>>,
+    discovery: JoinHandle<()>,
+}
+
+impl Gateway {
+    /// Opens the ports. After an error, `previous` works as before.
+    pub fn open(prepared: Prepared, process: Arc<ProcessState>, previous: Option<&Self>) -> Result<Self, Error> {
+        let Prepared { config, dialer, acceptors } = prepared;
+        config.listeners.iter().try_for_each(|listener| process.sockets.open(listener.listen))?;
+
+        let shared = Shared::new(&config, dialer, process, previous.map(|gateway| &*gateway.shared));
+        let mut all = previous.map(|gateway| gateway.listeners.clone()).unwrap_or_default();
+        let old = all.len();
+        for (listener, tls) in config.listeners.iter().zip(acceptors) {
+            all.push(Listener::new(shared.clone(), listener.clone(), tls, &all));
+        }
+        let listeners = all.split_off(old);
+        let is_removed = |old: &&Arc<Listener>| config.listeners.iter().all(|new| new.listen != old.config.listen);
+        all.iter().filter(is_removed).for_each(|listener| lock(&listener.endpoint).close());
+        let nodes = shared.upstream.nodes();
+        for listener in &listeners {
+            lock(&listener.endpoint).open(&listener.config, shared.process.sockets.clone(), &nodes);
+        }
+        let discovery = spawn_vital(follow_nodes(shared.clone(), listeners.clone()));
+        Ok(Gateway { config, shared, listeners, discovery })
+    }
+
+    /// Switches to another configuration, or keeps this one. Open connections stay.
+    pub fn reload(&mut self, config: Config) -> Result<(), Error> {
+        let process = self.shared.process.clone();
+        if memory::share(usize::MAX, config.limits.buffer) > process.requests.bytes {
+            return Err(Error::BufferTooLarge);
+        }
+        let new = Self::open(Prepared::new(config)?, process, Some(self)).inspect_err(|_| self.close_other_ports())?;
+        let fixed = |config: &Config| (config.threads, config.metrics, config.limits.memory);
+        if fixed(&new.config) != fixed(&self.config) {
+            warn!("threads, metrics and limits.memory change at the next start");
+        }
+        new.close_other_ports();
+        *self = new;
+        Ok(())
+    }
+
+    /// Logs that it is ready.
+    pub fn announce(&self) {
+        let addresses: Vec<_> = self.config.listeners.iter().map(|listener| listener.listen.to_string()).collect();
+        let cluster: Vec<_> = self.config.upstream.bootstrap.iter().map(Address::to_string).collect();
+        info!("clients connect to {}, the cluster is {}", addresses.join(", "), cluster.join(", "));
+    }
+
+    /// The listener and the node that a listening socket belongs to.
+    pub fn route(&self, socket: SocketAddr) -> Option<(Arc<Listener>, Option<i32>)> {
+        self.listeners.iter().find_map(|listener| {
+            let (_, node) = lock(&listener.endpoint).sockets().find(|(address, _)| *address == socket)?;
+            Some((listener.clone(), node))
+        })
+    }
+
+    /// Closes all ports. Open connections stay.
+    pub fn close(self) {
+        self.listeners.iter().for_each(|listener| lock(&listener.endpoint).close());
+        self.shared.process.sockets.retain(&[]);
+    }
+
+    fn close_other_ports(&self) {
+        // The locks keep a connection on another thread from opening a port in between.
+        let endpoints: Vec<_> = self.listeners.iter().map(|listener| lock(&listener.endpoint)).collect();
+        let own = endpoints.iter().flat_map(|endpoint| endpoint.sockets()).map(|(address, _)| address);
+        self.shared.process.sockets.retain(&own.collect::<Vec<_>>());
+    }
+}
+
+impl Drop for Gateway {
+    fn drop(&mut self) {
+        self.discovery.abort();
+    }
+}
+
+/// Passes what discovery finds to the listeners.
+async fn follow_nodes(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
+    let on_nodes = |has_changed| {
+        let nodes = shared.upstream.nodes();
+        listeners.iter().for_each(|listener| lock(&listener.endpoint).set_nodes(&nodes));
+        if has_changed {
+            listeners.iter().for_each(|listener| listener.forget_answers());
+        }
+    };
+    discover(shared.upstream.clone(), on_nodes).await;
+}

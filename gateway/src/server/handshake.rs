@@ -1,0 +1,59 @@
+//! What comes before a client's first request: the PROXY header, TLS and SNI.
+
+use super::listener::Listener;
+use crate::sync::lock;
+use crate::transport::connection::{Connection, plain, set_up, wrapped};
+use crate::transport::{proxy, tls};
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout};
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// A load balancer's TCP check, for example.
+    #[error("closed without a request")]
+    Silent,
+    #[error("the client did not finish the {0}")]
+    TimedOut(&'static str),
+    #[error(transparent)]
+    Proxy(#[from] proxy::Error),
+    #[error("{}", tls::explain(.0, tls::Peer::Client))]
+    Tls(io::Error),
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// Returns the connection, and the node that it names by SNI. A PROXY header replaces `client`, even if TLS then fails.
+pub async fn handshake(
+    listener: &Listener,
+    mut stream: TcpStream,
+    client: &mut SocketAddr,
+) -> Result<(Connection, Option<i32>), Error> {
+    let start = Instant::now();
+    let left = || listener.shared.limits.connect().saturating_sub(start.elapsed());
+    let first = peek(&stream, left()).await?;
+    if listener.config.proxy_protocol {
+        let header = timeout(left(), proxy::read_header(&mut stream)).await;
+        *client = header.map_err(|_| Error::TimedOut("PROXY header"))??.unwrap_or(*client);
+        peek(&stream, left()).await?;
+    } else if proxy::is_header(&first) {
+        return Err(proxy::Error::Unexpected.into());
+    }
+    set_up(&stream)?;
+    let Some(tls) = &listener.tls else { return Ok((plain(stream), None)) };
+    let accepted = timeout(left(), Box::pin(tls.accept(stream))).await;
+    let stream = accepted.map_err(|_| Error::TimedOut("TLS handshake"))?.map_err(Error::Tls)?;
+    let node = stream.get_ref().1.server_name().and_then(|name| lock(&listener.endpoint).node_named(name));
+    Ok((wrapped(stream), node))
+}
+
+/// Waits for bytes, and leaves them in the socket. Those that have not arrived are 0.
+async fn peek(stream: &TcpStream, limit: Duration) -> Result<[u8; proxy::SIGNATURE_LEN], Error> {
+    let mut bytes = [0; proxy::SIGNATURE_LEN];
+    match timeout(limit, stream.peek(&mut bytes)).await {
+        Ok(Ok(1..)) => Ok(bytes),
+        _ => Err(Error::Silent),
+    }
+}

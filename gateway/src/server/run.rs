@@ -1,0 +1,89 @@
+//! The main loop: new connections and signals.
+
+use super::accept::accept;
+use super::error::Error;
+use super::gateway::Gateway;
+use super::prepared::Prepared;
+use super::state::ProcessState;
+use crate::config::Config;
+use crate::telemetry::monitor;
+use crate::upstream::{self, Upstream};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::{error, info, warn};
+
+/// The pause after accepting has failed, most likely because too many files are open.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Serves until a signal ends it. SIGHUP reads the configuration at `path` again, with the files that it names.
+pub async fn run(prepared: Prepared, path: Option<&Path>) -> Result<(), Error> {
+    let signal = |kind| signal(kind).map_err(Error::Signals);
+    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut hangup = signal(SignalKind::hangup())?;
+    let (process, metrics) = (Arc::new(ProcessState::new(&prepared.config.limits)), prepared.config.metrics);
+    let mut gateway = Gateway::open(prepared, process.clone(), None)?;
+    let (upstream, current) = watch::channel(Some(gateway.shared.upstream.clone()));
+    if let Some(address) = metrics {
+        let served = monitor::serve(address, process.metrics.clone(), move || health(current.borrow().clone()));
+        served.await.map_err(|error| Error::Metrics(address, error))?;
+    }
+    gateway.announce();
+    loop {
+        tokio::select! {
+            (socket, accepted) = process.sockets.accept() => match (accepted, gateway.route(socket)) {
+                (Ok((stream, peer)), Some((listener, node))) => accept(listener, stream, peer, node),
+                (Ok(_), None) => {}
+                (Err(error), _) => {
+                    warn!(listener = %socket, "a connection failed: {error}");
+                    sleep(ACCEPT_PAUSE).await;
+                }
+            },
+            _ = hangup.recv() => if let Some(path) = path {
+                reload(&mut gateway, path);
+                upstream.send_replace(Some(gateway.shared.upstream.clone()));
+            },
+            _ = terminate.recv() => break,
+            _ = interrupt.recv() => break,
+        }
+    }
+    upstream.send_replace(None);
+    tokio::select! {
+        () = drain(gateway, &process) => {}
+        // The user is in a hurry.
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
+    Ok(())
+}
+
+fn reload(gateway: &mut Gateway, path: &Path) {
+    match Config::read(path).map_err(Error::Config).and_then(|config| gateway.reload(config)) {
+        Ok(()) => gateway.announce(),
+        Err(error) => error!("the old configuration stays: {error}"),
+    }
+}
+
+async fn drain(gateway: Gateway, process: &ProcessState) {
+    // The connections end by themselves, each after `limits.shutdown_seconds` at the latest.
+    let patience = gateway.shared.limits.shutdown().saturating_add(Duration::from_secs(1));
+    gateway.close();
+    info!("ending: requests in flight may finish");
+    process.stop.send_replace(true);
+    let _ = timeout(patience, process.connections.subscribe().wait_for(|open| *open == 0)).await;
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Unhealthy {
+    #[error("the cluster cannot be reached: {0}")]
+    Cluster(#[from] upstream::Error),
+    #[error("the gateway is shutting down")]
+    Draining,
+}
+
+async fn health(upstream: Option<Upstream>) -> Result<(), Unhealthy> {
+    Ok(upstream.ok_or(Unhealthy::Draining)?.health().await?)
+}

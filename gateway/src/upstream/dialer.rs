@@ -1,0 +1,65 @@
+//! Opens a connection to one address: the address mapping, DNS, TCP and TLS.
+
+use super::error::{Cause, Error, SetupError};
+use super::login::Login;
+use super::race::race;
+use crate::config::{self, Address, Limits};
+use crate::transport::connection::{Connection, plain, set_up, wrapped};
+use crate::transport::sockets::Sockets;
+use crate::transport::tls;
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::pki_types::ServerName;
+
+/// The settings of `[upstream]`, with their certificates and secrets.
+pub struct Dialer {
+    pub(super) config: config::Upstream,
+    pub(super) login: Option<Arc<Login>>,
+    tls: Option<TlsConnector>,
+    timeout: Duration,
+}
+
+impl Dialer {
+    /// Reads the files that the settings name.
+    pub fn new(config: &config::Upstream, limits: &Limits) -> Result<Self, SetupError> {
+        Ok(Dialer {
+            config: config.clone(),
+            login: config.login.as_ref().map(Login::new).transpose()?.map(Arc::new),
+            tls: config.tls.as_ref().map(tls::connector).transpose().map_err(SetupError::Tls)?,
+            timeout: limits.connect(),
+        })
+    }
+
+    /// Connects to a broker, unless its address leads back to one of the gateway's `own` sockets.
+    pub(super) async fn dial(&self, address: &Address, stagger: Duration, own: &Sockets) -> Result<Connection, Cause> {
+        let target = self.config.mapped(address);
+        let attempts = lookup_host((target.host.as_str(), target.port)).await?.map(TcpStream::connect).collect();
+        let stream = race(attempts, stagger, ErrorKind::AddrNotAvailable.into()).await?;
+        if own.is_peer_of(&stream) {
+            return Err(Cause::Loop);
+        }
+        set_up(&stream)?;
+        let Some(tls) = &self.tls else { return Ok(plain(stream)) };
+        // The certificate is the broker's, wherever a tunnel starts.
+        let name = self.config.tls.as_ref().and_then(|tls| tls.server_name.as_ref()).unwrap_or(&address.host);
+        let name = ServerName::try_from(name.clone()).map_err(|_| Cause::ServerName)?;
+        Ok(wrapped(Box::pin(tls.connect(name, stream)).await.map_err(Cause::Tls)?))
+    }
+
+    /// Limits an exchange with a broker to `limits.connect_seconds`, and names the address in its error.
+    pub(super) async fn limit<T>(
+        &self,
+        address: &Address,
+        exchange: impl Future<Output = Result<T, Cause>>,
+    ) -> Result<T, Error> {
+        let result = timeout(self.timeout, exchange).await.unwrap_or(Err(Cause::TimedOut(self.timeout.as_secs())));
+        result.map_err(|cause| match cause {
+            Cause::Closed if self.tls.is_none() => Cause::ClosedPlaintext.at(self.config.mapped(address)),
+            cause => cause.at(self.config.mapped(address)),
+        })
+    }
+}

@@ -1,0 +1,174 @@
+//! Decides when to probe the cluster, and records what the probes find.
+
+use super::client::Answer;
+use super::probe::{Question, probe};
+use super::router::Upstream;
+use crate::config::Address;
+use crate::sync::lock;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, sleep_until};
+use tracing::{info, warn};
+
+/// The shortest time between probes, however many clients fail.
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time between probes that have no other reason.
+const ROUTINE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The pauses after a cluster has refused to name its nodes without a login. The broker logs each refusal.
+const REFUSAL_PAUSES: [Duration; 3] = [MIN_INTERVAL, Duration::from_secs(30), Duration::from_secs(3600)];
+
+/// Follows the cluster forever. Calls `on_nodes` after each full list of nodes, with whether the list has changed.
+pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
+    let cluster = &upstream.cluster;
+    let (mut schedule, mut reason) = (Schedule::new(), Reason::Routine);
+    let (mut previous, mut is_down) = (None, false);
+    loop {
+        let question = schedule.question(reason);
+        // Only a new connection shows what a new client would meet. Before a login, a broker answers only once.
+        let may_reuse = reason == Reason::HealthCheck && question == Question::Versions && schedule.refusals == 0;
+        match probe(&upstream, question, addresses(&upstream, reason), previous.take().filter(|_| may_reuse)).await {
+            Ok(reply) => {
+                cluster.answered(&reply.address);
+                schedule.answered(reason, &reply.answer);
+                if std::mem::take(&mut is_down) {
+                    info!("the cluster answers again");
+                }
+                match reply.answer {
+                    Answer::Nodes(nodes) => {
+                        let has_changed = lock(&cluster.nodes).learn_all(nodes);
+                        on_nodes(has_changed);
+                    }
+                    Answer::LoginRequired if schedule.refusals == 2 => {
+                        info!("the cluster answers only clients that log in, and the responses to them name its nodes");
+                    }
+                    Answer::Versions(_) if may_reuse => previous = Some(reply),
+                    Answer::Versions(_) | Answer::LoginRequired => {}
+                }
+            }
+            Err(error) => {
+                cluster.health.report(Err(error.clone()));
+                schedule.failed();
+                is_down = true;
+                warn!("the cluster cannot be reached: {error}");
+            }
+        }
+        sleep(MIN_INTERVAL).await;
+        reason = tokio::select! {
+            biased;
+            () = cluster.doubted.notified() => Reason::Doubt,
+            () = sleep_until(schedule.routine_at) => Reason::Routine,
+            () = cluster.health.wanted() => Reason::HealthCheck,
+        };
+    }
+}
+
+/// A routine probe starts at a bootstrap address even if all have failed, so that the gateway returns to them.
+fn addresses(upstream: &Upstream, reason: Reason) -> Vec<Address> {
+    let mut addresses = upstream.candidates(None);
+    let bootstrap = lock(&upstream.cluster.failover).rank(upstream.dialer.config.bootstrap.iter());
+    if let (Reason::Routine, Some(first)) = (reason, bootstrap.into_iter().next()) {
+        addresses.retain(|address| *address != first);
+        addresses.insert(0, first);
+    }
+    addresses
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Reason {
+    Routine,
+    /// A client has failed while the cluster seemed up, or the reverse.
+    Doubt,
+    HealthCheck,
+}
+
+struct Schedule {
+    routine_at: Instant,
+    /// The pause after the latest failure. It is zero after an answer.
+    backoff: Duration,
+    /// How often in a row the cluster has refused to name its nodes, and when to ask again.
+    refusals: usize,
+    nodes_at: Instant,
+}
+
+impl Schedule {
+    fn new() -> Self {
+        Schedule { routine_at: Instant::now(), backoff: Duration::ZERO, refusals: 0, nodes_at: Instant::now() }
+    }
+
+    fn question(&self, reason: Reason) -> Question {
+        let may_have_changed = reason != Reason::HealthCheck || !self.backoff.is_zero();
+        if may_have_changed && Instant::now() >= self.nodes_at { Question::Nodes } else { Question::Versions }
+    }
+
+    fn answered(&mut self, reason: Reason, answer: &Answer) {
+        let now = Instant::now();
+        match answer {
+            Answer::Nodes(_) => (self.refusals, self.routine_at) = (0, now + ROUTINE_INTERVAL),
+            Answer::LoginRequired => {
+                let [.., longest] = REFUSAL_PAUSES;
+                self.nodes_at = now + REFUSAL_PAUSES.get(self.refusals).copied().unwrap_or(longest);
+                self.routine_at = self.nodes_at.min(now + ROUTINE_INTERVAL);
+                self.refusals += 1;
+            }
+            // A probe for a health check has overtaken the question for the nodes.
+            Answer::Versions(_) if self.question(reason) == Question::Nodes => self.routine_at = now,
+            Answer::Versions(_) if reason == Reason::Routine => self.routine_at = now + ROUTINE_INTERVAL,
+            Answer::Versions(_) => {}
+        }
+        self.backoff = Duration::ZERO;
+    }
+
+    fn failed(&mut self) {
+        self.backoff = (self.backoff * 2).clamp(MIN_INTERVAL, ROUTINE_INTERVAL);
+        self.routine_at = Instant::now() + self.backoff;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::transport::connection::wrapped;
+
+    fn versions() -> Answer {
+        Answer::Versions(wrapped(tokio::io::empty()))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_cluster_that_wants_a_login_is_asked_rarely_but_forever() {
+        let (mut schedule, start, mut asked) = (Schedule::new(), Instant::now(), Vec::new());
+        while start.elapsed().as_secs() < 8000 {
+            if schedule.question(Reason::Routine) == Question::Nodes {
+                asked.push(start.elapsed().as_secs());
+                schedule.answered(Reason::Routine, &Answer::LoginRequired);
+            } else {
+                schedule.answered(Reason::Routine, &versions());
+            }
+            assert_eq!(schedule.question(Reason::Doubt), Question::Versions);
+            sleep_until(schedule.routine_at).await;
+        }
+        assert_eq!(asked, [0, 1, 31, 3631, 7231]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn failures_back_off_and_end_with_a_question_for_the_nodes() {
+        let mut schedule = Schedule::new();
+        for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
+            schedule.failed();
+            assert_eq!((schedule.routine_at - Instant::now()).as_secs(), seconds);
+        }
+        assert_eq!(schedule.question(Reason::HealthCheck), Question::Nodes);
+        schedule.answered(Reason::HealthCheck, &versions());
+        assert_eq!(schedule.routine_at, Instant::now());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn health_checks_do_not_postpone_discovery() {
+        let (mut schedule, start) = (Schedule::new(), Instant::now());
+        schedule.answered(Reason::Routine, &Answer::Nodes([].into()));
+        sleep(ROUTINE_INTERVAL / 2).await;
+        assert_eq!(schedule.question(Reason::HealthCheck), Question::Versions);
+        schedule.answered(Reason::HealthCheck, &versions());
+        assert_eq!(schedule.routine_at, start + ROUTINE_INTERVAL);
+    }
+}

@@ -1,0 +1,63 @@
+//! Why the cluster cannot be used.
+
+use crate::config::{self, Address};
+use crate::transport::tls;
+use std::io;
+use std::sync::Arc;
+
+/// Why the cluster cannot be reached. One failed attempt answers many clients, so it can be cloned.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Error {
+    #[error("{0}: {1}")]
+    Broker(Address, Arc<Cause>),
+    #[error("no broker has answered in time")]
+    Silent,
+}
+
+/// What went wrong with one broker.
+#[derive(Debug, thiserror::Error)]
+pub enum Cause {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("no answer in {0} s")]
+    TimedOut(u64),
+    #[error("this is the gateway itself: correct upstream.bootstrap, or advertised.listeners of the broker")]
+    Loop,
+    #[error("its host is no valid name for TLS: set upstream.tls.server_name")]
+    ServerName,
+    #[error("{}", tls::explain(.0, tls::Peer::Cluster))]
+    Tls(io::Error),
+    #[error("it speaks TLS on this port: add [upstream.tls]")]
+    ExpectsTls,
+    #[error("it does not speak Kafka on this port")]
+    NotKafka,
+    #[error("it closed the connection without an answer")]
+    Closed,
+    #[error("it closed the connection without an answer; if it expects TLS, add [upstream.tls]")]
+    ClosedPlaintext,
+    #[error("the cluster does not offer {wanted}, but {}", offered.join(", "))]
+    Mechanism { wanted: &'static str, offered: Vec<String> },
+    #[error("the cluster refuses the login of {user}: {message}")]
+    PasswordRejected { user: String, message: String },
+    #[error("the cluster refuses the token in upstream.login.token_file: {message}")]
+    TokenRejected { message: String },
+    #[error("the login was interrupted")]
+    Interrupted,
+    #[error(transparent)]
+    Client(#[from] kafka_view_client::Error),
+}
+
+impl Cause {
+    pub fn at(self, address: &Address) -> Error {
+        Error::Broker(address.clone(), Arc::new(self))
+    }
+}
+
+/// Why a file or secret of `[upstream]` cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SetupError {
+    #[error(transparent)]
+    Secret(#[from] config::SecretError),
+    #[error("{0}")]
+    Tls(String),
+}

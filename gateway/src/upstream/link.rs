@@ -1,0 +1,81 @@
+//! What a session knows about its connection to a broker.
+
+use super::cluster::Cluster;
+use super::dialer::Dialer;
+use super::error::Error;
+use super::login::Round;
+use crate::config::Address;
+use crate::sync::lock;
+use crate::transport::connection::Connection;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+
+/// How long the first response may take before other clients try another broker first.
+const FIRST_RESPONSE: Duration = Duration::from_secs(2);
+
+/// Accompanies a connection to a broker, and reports how it fares.
+pub struct Link {
+    cluster: Arc<Cluster>,
+    dialer: Arc<Dialer>,
+    /// The node that the client wants.
+    node: Option<i32>,
+    address: Address,
+    reauthenticate_at: Mutex<Option<Instant>>,
+    first_response: Mutex<Option<oneshot::Sender<()>>>,
+}
+
+impl Link {
+    /// The broker comes under suspicion if its first response is late, or if the link is dropped without one.
+    pub(super) fn new(
+        cluster: Arc<Cluster>,
+        dialer: Arc<Dialer>,
+        node: Option<i32>,
+        address: Address,
+        reauthenticate_at: Option<Instant>,
+    ) -> Self {
+        let (first_response, answered) = oneshot::channel();
+        let link = Link {
+            cluster: cluster.clone(),
+            dialer,
+            node,
+            address: address.clone(),
+            reauthenticate_at: Mutex::new(reauthenticate_at),
+            first_response: Mutex::new(Some(first_response)),
+        };
+        tokio::spawn(async move {
+            if timeout(FIRST_RESPONSE, answered).await != Ok(Ok(())) {
+                cluster.doubt(&address);
+            }
+        });
+        link
+    }
+
+    /// Reports a response from the broker.
+    pub fn answered(&self) {
+        let Some(first_response) = lock(&self.first_response).take() else { return self.cluster.health.confirm() };
+        let _ = first_response.send(());
+        self.cluster.served(&self.address);
+    }
+
+    /// Whether the node has moved, or was unknown and has turned out to be elsewhere.
+    pub fn is_misrouted(&self) -> bool {
+        self.node.is_some_and(|id| lock(&self.cluster.nodes).address(id).is_some_and(|at| *at != self.address))
+    }
+
+    /// From when on the next request has to wait for [`reauthenticate`](Self::reauthenticate).
+    pub fn reauthenticate_at(&self) -> Option<Instant> {
+        *lock(&self.reauthenticate_at)
+    }
+
+    /// Renews the gateway's login, even an expired one. No request may be in flight.
+    pub async fn reauthenticate(&self, connection: Connection) -> Result<Connection, Error> {
+        let Some(login) = &self.dialer.login else { return Ok(connection) };
+        let renewal = Box::pin(self.cluster.newest(login).run(connection, Round::Renewal));
+        let ready =
+            self.dialer.limit(&self.address, renewal).await.inspect_err(|_| self.cluster.doubt(&self.address))?;
+        *lock(&self.reauthenticate_at) = ready.reauthenticate_at;
+        Ok(ready.connection)
+    }
+}

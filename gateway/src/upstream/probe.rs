@@ -1,0 +1,86 @@
+//! Gets an answer from any broker.
+
+use super::client::{Answer, ask_nodes, ask_versions};
+use super::error::{Cause, Error};
+use super::router::Upstream;
+use crate::config::Address;
+use crate::sync::lock;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The head start of a probe before a waiting health check gets another.
+const HEDGE_DELAY: Duration = Duration::from_secs(1);
+
+/// When that other probe starts over. TCP's own retransmissions back off too far to notice the end of an outage in time.
+const HEDGE_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Question {
+    Versions,
+    Nodes,
+}
+
+/// A successful probe.
+pub struct Reply {
+    pub address: Address,
+    pub answer: Answer,
+    reauthenticate_at: Option<Instant>,
+}
+
+/// Asks on the connection of the `previous` probe if that still works, or else at these addresses.
+pub async fn probe(
+    upstream: &Upstream,
+    question: Question,
+    addresses: Vec<Address>,
+    previous: Option<Reply>,
+) -> Result<Reply, Error> {
+    let probe = async {
+        match ask_again(upstream, previous).await {
+            Some(reply) => Ok(reply),
+            None => ask(upstream, question, addresses).await,
+        }
+    };
+    let is_slow_link = lock(&upstream.cluster.failover).is_slow();
+    tokio::select! {
+        result = probe => result,
+        result = hedge(upstream), if !is_slow_link => result,
+    }
+}
+
+async fn hedge(upstream: &Upstream) -> Result<Reply, Error> {
+    sleep(HEDGE_DELAY).await;
+    loop {
+        upstream.cluster.health.wanted().await;
+        if let Ok(result) = timeout(HEDGE_TIMEOUT, ask(upstream, Question::Versions, upstream.candidates(None))).await {
+            return result;
+        }
+    }
+}
+
+async fn ask_again(upstream: &Upstream, previous: Option<Reply>) -> Option<Reply> {
+    let previous = previous.filter(|reply| reply.reauthenticate_at.is_none_or(|at| Instant::now() < at))?;
+    let Answer::Versions(connection) = previous.answer else { return None };
+    let answer = upstream.dialer.limit(&previous.address, Box::pin(ask_versions(connection))).await.ok()?;
+    Some(Reply { answer, ..previous })
+}
+
+async fn ask(upstream: &Upstream, question: Question, addresses: Vec<Address>) -> Result<Reply, Error> {
+    let attempt = |address: Address| async move {
+        upstream.attempt(&address, Box::pin(ask_at(upstream, question, &address))).await
+    };
+    Ok(upstream.first(addresses, attempt).await?.1)
+}
+
+async fn ask_at(upstream: &Upstream, question: Question, address: &Address) -> Result<Reply, Cause> {
+    let start = Instant::now();
+    let ready = upstream.open(address).await?;
+    let answer = match question {
+        Question::Versions => ask_versions(ready.connection).await?,
+        Question::Nodes => ask_nodes(ready.connection).await?,
+    };
+    if matches!(answer, Answer::LoginRequired) && upstream.has_login() {
+        return Err(Cause::Closed);
+    }
+    lock(&upstream.cluster.failover).measured(start.elapsed());
+    Ok(Reply { address: address.clone(), answer, reauthenticate_at: ready.reauthenticate_at })
+}

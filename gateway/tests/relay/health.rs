@@ -1,0 +1,41 @@
+//! The health check, through outages.
+
+use super::node::{Fault, Node, eventually};
+use crate::support::{Broker, Gateway};
+use kafka_view::ApiKey;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use std::sync::atomic::Ordering;
+
+/// No client helps, and no attempt times out during the test.
+#[test]
+fn health_follows_an_outage() {
+    let outage = |fault, secret| {
+        let node = Node::start();
+        node.state().secret = secret;
+        let gateway = Gateway::start(&node.address, "[limits]\nconnect_seconds = 100");
+        for (fault, status) in [(None, 200), (Some(fault), 503), (None, 200)] {
+            node.state().fault = fault;
+            eventually(|| gateway.page("/health").0 == status);
+        }
+        assert!(node.state().violations <= secret.map_or(0, |_| 3));
+    };
+    std::thread::scope(|scope| {
+        for fault in [Fault::HangsUp, Fault::Silent] {
+            scope.spawn(move || outage(fault, None));
+            scope.spawn(move || outage(fault, Some("only clients know it")));
+        }
+    });
+}
+
+#[test]
+fn a_draining_gateway_is_unhealthy() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
+    broker.delay.store(60_000, Ordering::Relaxed);
+    let mut client = gateway.client();
+    client.send(&HeartbeatRequest::default(), 4);
+    eventually(|| !broker.requests_to(ApiKey::HEARTBEAT).is_empty());
+    gateway.signal("TERM");
+    gateway.wait_for("requests in flight may finish");
+    assert_eq!(gateway.page("/health"), (503, "the gateway is shutting down\n".into()));
+}
