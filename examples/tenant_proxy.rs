@@ -13,13 +13,12 @@
 
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::{InFlight, Received, Sent};
-use kafka_view::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
-use kafka_view::messages::header::RequestHeaderView;
-use kafka_view::rewrite::{Editor, Rewriter};
+use kafka_view::rewrite::{Editor, Rewriter, mask_api_versions, narrow_api_versions};
 use kafka_view::schema::{Entity, Value};
-use kafka_view::{ApiKey, Encode, Str};
+use kafka_view::{ApiKey, Str};
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
+use std::ops::RangeInclusive;
 use std::process::ExitCode;
 use std::sync::{Condvar, Mutex};
 use std::thread;
@@ -123,7 +122,9 @@ impl Connection<'_> {
         let mut client = BufReader::new(&self.client);
         let (mut frame, mut changed) = (Vec::new(), Vec::new());
         while read_frame(&mut client, &mut frame)? {
-            hide_unknown_api_versions(&mut frame);
+            if let Some(start) = mask_api_versions(&frame) {
+                frame[..start.len()].copy_from_slice(&start);
+            }
             let request = &frame[frame::PREFIX..];
             let in_flight = self.in_flight.lock().unwrap();
             let has_room = self.answered.wait_while(in_flight, |in_flight| in_flight.len() == MAX_IN_FLIGHT);
@@ -147,10 +148,13 @@ impl Connection<'_> {
             self.answered.notify_one();
             changed.clear();
             if let Received::Response(answer) = received {
-                match answer.request.api_key {
-                    ApiKey::API_VERSIONS => append_known_versions(response, answer.version, &mut changed)?,
-                    api_key => rewriter.append_response(api_key, answer.version, response, &mut changed)?,
-                };
+                if answer.request.api_key == ApiKey::API_VERSIONS {
+                    changed.resize(frame.len(), 0);
+                    let len = narrow_api_versions(response, answer.version, allowed_versions, &mut changed)?;
+                    changed.truncate(len);
+                } else {
+                    rewriter.append_response(answer.request.api_key, answer.version, response, &mut changed)?;
+                }
             }
             (&self.client).write_all(if changed.is_empty() { &frame } else { &changed })?;
         }
@@ -194,10 +198,11 @@ impl Tenant {
         let prefix = self.prefix.as_str();
         let pattern_start = format!(r"\Q{prefix}\E(?:");
         Rewriter::new(&[Entity::NAMES, &others].concat(), move |field| match (field.entity(), field.value()) {
-            // Without a broker, its address is empty.
-            (Entity::Host, Value::String(host)) if !host.is_empty() => field.replace(HOST),
-            (Entity::Port, Value::Int(port)) if port > 0 => {
-                field.replace(i64::from(self.port) + i64::from(field.broker_id().unwrap_or(0)));
+            (Entity::Host | Entity::Port, _) => {
+                let Some(address) = field.address() else { return };
+                let port = address.broker_id.and_then(|id| self.port.checked_add(id.try_into().ok()?));
+                // Clients cannot connect to port 0, so they do not reach the wrong node.
+                field.replace_address(HOST, port.unwrap_or(0));
             }
             (Entity::ErrorMessage, Value::String(text)) => {
                 field.replace(text.to_string().replace(prefix, "").as_str());
@@ -218,23 +223,8 @@ impl Tenant {
     }
 }
 
-/// Makes an unknown version of an ApiVersions request one that the broker does not know either. It then answers in version 0, and
-/// the client asks again. Otherwise the proxy could not read the answer.
-fn hide_unknown_api_versions(frame: &mut [u8]) {
-    let request = RequestHeaderView::preamble(&frame[frame::PREFIX..]);
-    if request.is_ok_and(|request| {
-        request.api_key == ApiKey::API_VERSIONS && !ApiVersionsRequest::SCHEMA.has_version(request.api_version)
-    }) {
-        frame[frame::PREFIX + 2..][..2].copy_from_slice(&i16::MAX.to_be_bytes());
-    }
-}
-
-/// Appends an ApiVersions response with the APIs and versions that this crate knows, because the proxy has to read them. Clients that
-/// do not find DescribeTopicPartitions ask for Metadata: its pages may end at a topic of another tenant.
-fn append_known_versions(response: &[u8], version: i16, out: &mut Vec<u8>) -> Result<Option<usize>> {
-    let (correlation_id, response) = frame::decode_response::<ApiVersionsRequest>(response, version)?;
-    let shown = response.api_keys.iter().filter(|api| api.api_key != ApiKey::DESCRIBE_TOPIC_PARTITIONS);
-    let known: Vec<_> = shown.filter_map(|api| api.narrowed()).collect();
-    let response = ApiVersionsResponse { api_keys: (&known).into(), ..response.into() };
-    Ok(Some(frame::append_response(&response, version, correlation_id, out)?))
+/// The versions that the proxy can read. A page of DescribeTopicPartitions may end at another tenant's topic, so clients have to
+/// use Metadata instead.
+fn allowed_versions(api_key: ApiKey) -> Option<RangeInclusive<i16>> {
+    api_key.versions().filter(|_| api_key != ApiKey::DESCRIBE_TOPIC_PARTITIONS)
 }

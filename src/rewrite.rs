@@ -26,15 +26,22 @@
 //! assert_eq!(changed.map(|len| &out[..len]), Some(&body[..len])); // `None`: forward the original
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! Every proxy also has to replace the addresses of brokers ([`Field::address`]), and keep clients to versions that it can read
+//! ([`narrow_api_versions`], [`refuse_api_versions`]).
 
+mod address;
 mod draft;
 mod editor;
 mod in_chunks;
 mod padding;
 mod pass;
+mod versions;
 
+pub use address::Address;
 pub use editor::{Array, Editor, Field};
 pub use in_chunks::{ChunkedRewrite, Piece};
+pub use versions::{mask_api_versions, narrow_api_versions, refuse_api_versions};
 
 use crate::ApiKey;
 use crate::error::{DecodeError, EncodeError};

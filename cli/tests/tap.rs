@@ -309,7 +309,8 @@ fn newer_versions() {
     let tap = Tap::start(&listener, &[]);
     let [client, server] = tap.connect(&listener);
     let api = |api_key, max_version| ApiVersion { api_key, max_version, ..Default::default() };
-    let apis = [api(ApiKey::METADATA, 99), api(ApiKey::HEARTBEAT, 99), api(ApiKey(999), 3)];
+    let apis =
+        [api(ApiKey::METADATA, 99), api(ApiKey::HEARTBEAT, 99), api(ApiKey(999), 3), api(ApiKey::API_VERSIONS, 99)];
     let answer = response(&ApiVersionsResponse { api_keys: (&apis).into(), ..Default::default() }, 3);
     pass(&client, &server, &request(&ApiVersionsRequest::default(), 3));
     (&server).write_all(&answer).unwrap();
@@ -317,7 +318,7 @@ fn newer_versions() {
     let (_, answer) = frame::decode_response::<ApiVersionsRequest>(&content, 3).unwrap();
     let found: Vec<_> = answer.api_keys.iter().map(|api| (api.api_key.0, api.max_version)).collect();
     let newest = *ApiKey::METADATA.versions().unwrap().end();
-    assert_eq!(found, [(3, newest), (12, 99), (999, 3)]);
+    assert_eq!(found, [(3, newest), (12, 99), (999, 3), (18, *ApiKey::API_VERSIONS.versions().unwrap().end())]);
 
     // Neither the tap nor the broker knows version 77 of ApiVersions.
     let mut asked = request(&ApiVersionsRequest::default(), 3);

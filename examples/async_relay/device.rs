@@ -7,11 +7,10 @@ use core::pin::pin;
 use core::task::Poll;
 use embedded_io_async::{Read, Write};
 use kafka_view::frame::{self, PREFIX};
-use kafka_view::in_flight::{CorrelationError, InFlight, Received, Response};
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse, ApiVersionsResponseView};
-use kafka_view::rewrite::{ChunkedRewrite, Piece, RewriteError, Rewriter};
-use kafka_view::schema::{Entity, Value};
-use kafka_view::{ApiKey, Decode, DecodeError, EncodeError, Window};
+use kafka_view::in_flight::{CorrelationError, InFlight, Received};
+use kafka_view::rewrite::{ChunkedRewrite, Piece, RewriteError, Rewriter, mask_api_versions, narrow_api_versions};
+use kafka_view::schema::Entity;
+use kafka_view::{ApiKey, DecodeError, Window};
 
 /// Larger messages end the connection. This costs no memory.
 const MAX_MESSAGE: usize = 100 << 20;
@@ -44,12 +43,6 @@ pub enum RelayError {
 impl From<DecodeError> for RelayError {
     fn from(error: DecodeError) -> Self {
         RelayError::Decode(error)
-    }
-}
-
-impl From<EncodeError> for RelayError {
-    fn from(error: EncodeError) -> Self {
-        RelayError::Rewrite(error.into())
     }
 }
 
@@ -101,7 +94,13 @@ async fn requests(
         })
         .await
         .map_err(RelayError::Correlation)?;
-        pass(&mut from, &mut to, &mut window, len).await?;
+        let mut left = len;
+        if let Some(start) = mask_api_versions(window.unread()) {
+            to.write_all(&start).await.map_err(|_| RelayError::Io)?;
+            window.consume(start.len());
+            left -= start.len();
+        }
+        pass(&mut from, &mut to, &mut window, left).await?;
     }
     Ok(())
 }
@@ -115,10 +114,11 @@ async fn responses(
     host: &str,
     first_port: u16,
 ) -> Result<(), RelayError> {
-    let mut rewriter = Rewriter::new(&[Entity::Host, Entity::Port], |field| match (field.value(), field.broker_id()) {
-        (Value::String(old), _) if !old.is_empty() => field.replace(host),
-        (Value::Int(port), Some(id)) if port > 0 => field.replace(i32::from(first_port) + id),
-        _ => {}
+    let mut rewriter = Rewriter::new(Entity::ADDRESSES, |field| {
+        let Some(address) = field.address() else { return };
+        let port = address.broker_id.and_then(|id| first_port.checked_add(id.try_into().ok()?));
+        // Clients cannot connect to port 0, so they do not reach the wrong node.
+        field.replace_address(host, port.unwrap_or(0));
     });
     while receive(&mut from, &mut window, PREFIX).await? {
         let kind = in_flight.borrow().response_kind();
@@ -132,7 +132,7 @@ async fn responses(
             continue;
         };
         if response.request.api_key == ApiKey::API_VERSIONS {
-            let n = narrow(&response, content, changed)?;
+            let n = narrow_api_versions(content, response.version, ApiKey::versions, changed)?;
             to.write_all(changed.get(..n).unwrap_or_default()).await.map_err(|_| RelayError::Io)?;
             to.flush().await.map_err(|_| RelayError::Io)?;
             window.consume(len);
@@ -171,16 +171,6 @@ async fn pass(
         left -= n;
     }
     to.flush().await.map_err(|_| RelayError::Io)
-}
-
-/// Writes an ApiVersions response without the versions that this crate does not know: their addresses would pass unseen.
-fn narrow(response: &Response, content: &[u8], out: &mut [u8]) -> Result<usize, RelayError> {
-    let (_, body) = response.split(content)?;
-    let view = ApiVersionsResponseView::decode(body, response.version)?;
-    let known: heapless::Vec<ApiVersion<'_>, 128> =
-        view.api_keys.iter().filter_map(|api| api.narrowed()).take(128).collect();
-    let narrowed = ApiVersionsResponse { api_keys: known.as_slice().into(), ..view.into() };
-    Ok(frame::encode_response(&narrowed, response.version, response.request.correlation_id, out)?)
 }
 
 /// Receives until the window has this many bytes. `false` if the connection ends before the first one.

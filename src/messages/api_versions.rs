@@ -3,53 +3,14 @@
 //! # Narrow what a client sees
 //!
 //! A client uses the highest version that it shares with the broker. A proxy that reads or changes messages has to know that
-//! version too, so it removes the others from the response:
-//!
-//! ```
-//! use kafka_view::messages::api_versions::{ApiVersionsResponse, ApiVersionsResponseView};
-//! use kafka_view::{Encode, EncodeError};
-//!
-//! /// Writes the response with the versions that this crate supports. Returns its length.
-//! fn narrow(response: ApiVersionsResponseView<'_>, version: i16, buf: &mut [u8]) -> Result<usize, EncodeError> {
-//!     let api_keys: Vec<_> = response.api_keys.iter().filter_map(|api| api.narrowed()).collect();
-//!     ApiVersionsResponse { api_keys: api_keys.as_slice().into(), ..response.into() }.encode(version, buf)
-//! }
-//!
-//! // ShareFetch in versions 1 to 9, and an API of the future.
-//! let body = [0, 0, 0, 0, 0, 2, 0, 78, 0, 1, 0, 9, 3, 231, 0, 0, 0, 6];
-//! let (response, version, _) = ApiVersionsResponseView::decode_or_fallback(&body, 0)?;
-//! let mut buf = [0; 64];
-//! let n = narrow(response, version, &mut buf)?;
-//! assert_eq!(buf[..n], [0, 0, 0, 0, 0, 1, 0, 78, 0, 1, 0, 2]);
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
+//! version too, so it removes the others with [`narrow_api_versions`](crate::rewrite::narrow_api_versions).
 //!
 //! # Answer a newer client
 //!
 //! The first request of a client is ApiVersions, in the newest version that the client knows. A broker that does not know
 //! the version refuses it with error 35, in the layout of version 0 and with the versions of ApiVersions that it supports.
-//! The client then asks again (KIP-511). A proxy does the same if this crate does not know the version:
-//!
-//! ```
-//! use kafka_view::messages::{api_versions::ApiVersionsResponse, header::RequestHeaderView};
-//! use kafka_view::{ApiKey, EncodeError, frame};
-//!
-//! /// Writes the answer to a request that must not reach the broker. Returns its length, or `None` for any other request.
-//! fn refuse(request: &[u8], buf: &mut [u8]) -> Result<Option<usize>, EncodeError> {
-//!     match RequestHeaderView::preamble(request) {
-//!         Ok(asked) if asked.api_key == ApiKey::API_VERSIONS && !asked.api_key.has_version(asked.api_version) => {
-//!             frame::encode_response(&ApiVersionsResponse::refusal(), 0, asked.correlation_id, buf).map(Some)
-//!         }
-//!         _ => Ok(None),
-//!     }
-//! }
-//!
-//! let mut buf = [0; 64];
-//! let n = refuse(b"\0\x12\0\x63\0\0\0\x07\0\x02me\0..", &mut buf)?.expect("version 99 is unknown");
-//! assert_eq!(buf[..n], *b"\0\0\0\x10\0\0\0\x07\0\x23\0\0\0\x01\0\x12\0\0\0\x05");
-//! assert_eq!(refuse(b"\0\x12\0\x04\0\0\0\x07\0\x02me\0..", &mut buf)?, None);
-//! # Ok::<(), EncodeError>(())
-//! ```
+//! The client then asks again (KIP-511). A proxy does the same with
+//! [`refuse_api_versions`](crate::rewrite::refuse_api_versions).
 
 use crate::{ApiKey, Decode, DecodeError, ErrorCode, Request, Str, TaggedFields, VersionError};
 
@@ -137,7 +98,7 @@ impl<'a> ApiVersionsRequest<'a> {
 impl<'a> ApiVersionView<'a> {
     /// This API with the versions that both the broker and this crate support. `None` if there are none.
     ///
-    /// The [module](self) shows how a proxy uses it.
+    /// [`narrow_api_versions`](crate::rewrite::narrow_api_versions) narrows a whole response.
     #[must_use]
     pub fn narrowed(&self) -> Option<ApiVersion<'a>> {
         let (min_version, max_version) = self.api_key.common_versions(self.min_version, self.max_version)?.into_inner();
@@ -174,7 +135,7 @@ impl ApiVersionsResponse<'static> {
     /// The answer to a request in a version that this crate does not support: error 35, and the versions of ApiVersions
     /// that it supports. Encode it in version 0 (KIP-511).
     ///
-    /// The [module](self) shows how a proxy uses it.
+    /// [`refuse_api_versions`](crate::rewrite::refuse_api_versions) returns it as a frame.
     #[must_use]
     pub fn refusal() -> Self {
         static SUPPORTED: [ApiVersion<'static>; 1] = [ApiVersion {

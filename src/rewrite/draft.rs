@@ -170,6 +170,11 @@ impl<'b> Draft<'b> {
         fill(self.buf.bytes().get_mut(length.place..new_end).unwrap_or_default(), new);
     }
 
+    /// Copies the message even if nothing changes.
+    pub(super) fn force_copy(&mut self) {
+        self.is_changed = true;
+    }
+
     /// Keeps an error, unless there is an earlier one.
     pub(super) fn fail(&mut self, kind: EncodeErrorKind, field: FieldId) {
         let offset = clamp(self.len);

@@ -1,5 +1,6 @@
 //! What a rewriter shows its editor: a selected field, and the end of an array.
 
+use super::address::{Address, FirstHalf};
 use super::draft::{Draft, FieldContext};
 use crate::error::{EncodeErrorKind as Kind, FieldId};
 use crate::schema::{self, Entity, FieldType, Found, Value};
@@ -54,11 +55,12 @@ pub struct Field<'f, 'b> {
     pub(super) place: usize,
     pub(super) context: FieldContext,
     pub(super) draft: &'f mut Draft<'b>,
+    pub(super) first_half: &'f Option<FirstHalf<'b>>,
     /// Whether the element around it is to be left out.
     pub(super) is_removed: bool,
 }
 
-impl<'b> Field<'_, 'b> {
+impl<'f, 'b> Field<'f, 'b> {
     /// What the value identifies.
     #[must_use]
     pub fn entity(&self) -> Entity {
@@ -112,6 +114,47 @@ impl<'b> Field<'_, 'b> {
             }
             pieces.iter().for_each(|piece| w.raw(piece));
         });
+    }
+
+    /// Returns the address that this field completes. Select [`Entity::ADDRESSES`] to get each address once, at its second field.
+    ///
+    /// An empty host is not an address: brokers send it when there is no node, such as in a failed FindCoordinator response.
+    ///
+    /// ```
+    /// use kafka_view::{ApiKey, rewrite::Rewriter, schema::Entity};
+    ///
+    /// let mut rewriter = Rewriter::new(Entity::ADDRESSES, |field| {
+    ///     if let Some(address) = field.address() {
+    ///         field.replace_address("proxy", address.port.saturating_add(1));
+    ///     }
+    /// });
+    /// let (frame, mut out) = (b"\0\0\0\x07\0\0\0\0\0\x01\0\x06broker\0\0\x23\x84", [0; 64]);
+    /// let len = rewriter.response(ApiKey::FIND_COORDINATOR, 0, frame, &mut out)?.unwrap();
+    /// assert!(out[..len].ends_with(b"\0\x05proxy\0\0\x23\x85"));
+    /// # Ok::<(), kafka_view::rewrite::RewriteError>(())
+    /// ```
+    #[must_use]
+    pub fn address(&self) -> Option<Address<'b>> {
+        Address::new(self.broker_id(), [self.first_half()?.value, self.value()])
+    }
+
+    /// Replaces both fields of the [`address`](Self::address).
+    ///
+    /// The errors are those of [`replace`](Self::replace). Any field but the second of an address has the
+    /// [`WrongType`](Kind::WrongType).
+    pub fn replace_address(&mut self, host: &str, port: u16) {
+        let Some(half) = self.first_half() else { return self.write(&mut |w| w.fail(Kind::WrongType)) };
+        let (host, port) = (Value::from(host), Value::Int(port.into()));
+        let (first, second) = if self.entity == Entity::Port { (host, port) } else { (port, host) };
+        let context = FieldContext { field: half.field, ..self.context };
+        self.draft.remove(half.place, half.at.start, half.at.end);
+        self.draft.write(context, &mut |w| schema::write_value(w, half.field_type, Some(first)));
+        self.place = self.draft.place_of(self.at.start);
+        self.replace(second);
+    }
+
+    fn first_half(&self) -> Option<&'f FirstHalf<'b>> {
+        self.first_half.as_ref().filter(|half| self.entity.is_address() && half.precedes(self.id(), self.at.start))
     }
 
     fn write(&mut self, write: &mut dyn FnMut(&mut Writer<'_>)) {

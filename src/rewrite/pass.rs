@@ -2,6 +2,7 @@
 
 #![expect(clippy::arithmetic_side_effects, reason = "positions stay inside the original")]
 
+use super::address::FirstHalf;
 use super::draft::{Draft, Encoding, FieldContext, Length};
 use super::editor::{Array, Editor, Field};
 use crate::Decode;
@@ -23,6 +24,8 @@ pub(super) struct Pass<'p, 'b> {
     /// The open arrays and tagged fields, outermost first. There is room for every schema: a test checks it.
     containers: Vec<Container, MAX_CONTAINERS>,
     left_out: LeftOut,
+    /// The latest host or port.
+    first_half: Option<FirstHalf<'b>>,
 }
 
 /// The array element that was left out last.
@@ -63,7 +66,16 @@ impl<'p, 'b> Pass<'p, 'b> {
         version: i16,
         start: usize,
     ) -> Self {
-        Pass { editor, draft, schema, version, start, containers: Vec::new(), left_out: LeftOut::default() }
+        Pass {
+            editor,
+            draft,
+            schema,
+            version,
+            start,
+            containers: Vec::new(),
+            left_out: LeftOut::default(),
+            first_half: None,
+        }
     }
 
     /// Shows the selected fields of the body to the editor.
@@ -128,9 +140,25 @@ impl<'p, 'b> Pass<'p, 'b> {
         let (start, end) = (self.position(found.start), self.position(found.end));
         let place = self.draft.place_of(start);
         let at = start..end;
-        let mut field = Field { found, entity, value, field, at, place, context, draft: self.draft, is_removed: false };
+        let mut field = Field {
+            found,
+            entity,
+            value,
+            field,
+            at,
+            place,
+            context,
+            draft: self.draft,
+            first_half: &self.first_half,
+            is_removed: false,
+        };
         self.editor.field(&mut field);
-        if field.is_removed {
+        let Field { field, at, is_removed, .. } = field;
+        if entity.is_address() {
+            self.first_half =
+                Some(FirstHalf { value: *value, field: found.field, field_type: field.field_type(), at, place });
+        }
+        if is_removed {
             self.remove_element(context, body);
         }
         self.draft.is_original_from(start)

@@ -99,6 +99,9 @@ impl Entity {
     pub const NAMES: &'static [Entity] =
         &[Entity::TopicName, Entity::GroupId, Entity::TransactionalId, Entity::CoordinatorKey];
 
+    /// The two fields of a broker's address, which [`Field::address`](crate::rewrite::Field::address) pairs.
+    pub const ADDRESSES: &'static [Entity] = &[Entity::Host, Entity::Port];
+
     const fn bit(self) -> u32 {
         const { assert!(Entity::ALL.len() <= u32::BITS as usize, "`Entities` needs more bits") };
         1u32.wrapping_shl(self as u32)
@@ -131,7 +134,7 @@ impl Entity {
     }
 
     /// Whether this is part of a broker's address.
-    pub(super) fn is_address(self) -> bool {
+    pub(crate) fn is_address(self) -> bool {
         matches!(self, Entity::Host | Entity::Port)
     }
 

@@ -55,6 +55,14 @@ impl Selection {
     }
 }
 
+impl Schema {
+    /// Whether this version of the message has a field that may identify the entity, at any depth.
+    #[must_use]
+    pub fn has_entity(&'static self, entity: Entity, version: i16) -> bool {
+        !Selection::new(self, version, Entities::of(&[entity])).is_empty()
+    }
+}
+
 /// Marks the structs that may have a field with one of the entities, from this one inwards. Returns whether this is one.
 ///
 /// It calls itself for structs inside structs, whose depth is that of the schema.

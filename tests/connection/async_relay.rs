@@ -63,17 +63,22 @@ fn relayed<R: Request>(request: &R, response: &impl Response, version: i16) -> V
     frame::append_request(request, version, 5, None, &mut asked).unwrap();
     let mut answered = Vec::new();
     frame::append_response(response, version, 5, &mut answered).unwrap();
+    let (to_broker, to_client) = exchange(&asked, &answered);
+    assert_eq!(to_broker, asked);
+    to_client
+}
 
+/// What the broker and the client receive.
+fn exchange(asked: &[u8], answered: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let (to_broker, to_client) = (RefCell::default(), RefCell::default());
-    let client = Bytes { bytes: &asked, at: Cell::new(0), after: None };
-    let broker = Bytes { bytes: &answered, at: Cell::new(0), after: Some((&to_broker, asked.len())) };
+    let client = Bytes { bytes: asked, at: Cell::new(0), after: None };
+    let broker = Bytes { bytes: answered, at: Cell::new(0), after: Some((&to_broker, asked.len())) };
     let mut memory = Memory::new();
     let peers = ((&client, Sent(&to_client)), (&broker, Sent(&to_broker)));
     let mut relay = pin!(device::relay(peers.0, peers.1, "device", 100, &mut memory));
     // The broker closes the connection after the response.
     while relay.as_mut().poll(&mut Context::from_waker(Waker::noop())).map(Result::unwrap).is_pending() {}
-    assert_eq!(*to_broker.borrow(), asked);
-    to_client.take()
+    (to_broker.take(), to_client.take())
 }
 
 #[test]
@@ -99,4 +104,13 @@ fn messages_can_be_larger_than_memory() {
     assert_eq!(topic.partitions.iter().next().unwrap().records.unwrap().as_bytes(), records);
     let node = response.node_endpoints.iter().next().unwrap();
     assert_eq!((node.host.to_string().as_str(), node.port), ("device", 102));
+}
+
+#[test]
+fn a_newer_client_learns_a_version_that_the_relay_can_read() {
+    let refusal = b"\0\0\0\x10\0\0\0\x07\0\x23\0\0\0\x01\0\x12\0\0\0\x63";
+    let (to_broker, to_client) = exchange(b"\0\0\0\x0b\0\x12\0\x63\0\0\0\x07\xff\xff\0", refusal);
+    assert_eq!(to_broker, b"\0\0\0\x0b\0\x12\x7f\xff\0\0\0\x07\xff\xff\0");
+    let newest = *kafka_view::ApiKey::API_VERSIONS.versions().unwrap().end();
+    assert_eq!(to_client, [&refusal[..18], &newest.to_be_bytes()].concat());
 }

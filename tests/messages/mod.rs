@@ -13,3 +13,4 @@ mod rewrite;
 mod storage;
 mod texts;
 mod vectors;
+mod versions;

@@ -147,6 +147,67 @@ fn addresses_have_the_id_of_their_broker() {
     assert!(found > 100, "{found}");
 }
 
+/// Pairing hosts with ports gives the same bytes as replacing each field on its own.
+#[test]
+fn addresses_are_paired_in_every_message() {
+    let mut covered = Vec::new();
+    for (message, version, body) in vectors::bodies() {
+        let values = |entity| Select::new(message.schema(), &body, version, &[entity]).unwrap().map(Result::unwrap);
+        let mut expected = Vec::new();
+        for (host, port) in values(Entity::Host).zip(values(Entity::Port)) {
+            let (Value::String(name), Value::Int(port)) = (host.value, port.value) else { panic!("{message:?}") };
+            let address = (host.broker_id.filter(|id| *id >= 0), name.to_string(), port.try_into().unwrap_or(0));
+            expected.push((!name.is_empty()).then_some(address));
+        }
+        if expected.is_empty() {
+            continue;
+        }
+        let (mut found, mut paired, mut separate) = (Vec::new(), Vec::new(), Vec::new());
+        let host = "h".repeat(130);
+        let mut in_pairs = Rewriter::new(Entity::ADDRESSES, |field| {
+            let Some(address) = field.address() else { return };
+            found.push((address.broker_id, address.host.to_string(), address.port));
+            field.replace_address("only the last replacement counts", 1);
+            field.replace_address(&host, 65_535);
+        });
+        in_pairs.append_message(message.schema(), version, &body, &mut paired).unwrap();
+        let mut has_node = expected.iter().flat_map(|address| [address.is_some(); 2]);
+        let mut one_by_one =
+            Rewriter::new(Entity::ADDRESSES, |field| match (has_node.next().unwrap(), field.entity()) {
+                (true, Entity::Host) => field.replace(host.as_str()),
+                (true, _) => field.replace(65_535),
+                (false, _) => {}
+            });
+        one_by_one.append_message(message.schema(), version, &body, &mut separate).unwrap();
+        assert_eq!(paired, separate, "{message:?} v{version}");
+        assert_eq!(found, expected.into_iter().flatten().collect::<Vec<_>>(), "{message:?} v{version}");
+        covered.extend(found.first().map(|_| message));
+    }
+    for message in Message::all() {
+        let has_host = message.schema().versions().any(|version| message.schema().has_entity(Entity::Host, version));
+        assert_eq!(covered.contains(&message), has_host, "{message:?}");
+    }
+}
+
+#[test]
+fn addresses_are_paired_across_chunks() {
+    // Metadata 0 has nothing but the ID between two addresses.
+    let frame = b"\0\0\0\x22\0\0\0\x07\0\0\0\x02\0\0\0\x01\0\x01a\0\0\0\x08\0\0\0\x02\0\x01b\0\0\0\x09\0\0\0\0";
+    let wanted = b"\0\0\0\x24\0\0\0\x07\0\0\0\x02\0\0\0\x01\0\x02a8\0\0\0\x05\0\0\0\x02\0\x02b9\0\0\0\x05\0\0\0\0";
+    let mut rewriter = Rewriter::new(Entity::ADDRESSES, |field| {
+        let Some(address) = field.address() else { return };
+        field.replace_address(&format!("{}{}", address.host, address.port), 5);
+    });
+    for chunk in 1..frame.len() {
+        assert_eq!(in_chunks(&mut rewriter, frame, Some((ApiKey::METADATA, 0)), (64, chunk)).unwrap(), wanted);
+    }
+    for entity in Entity::ADDRESSES {
+        let mut half_selected = Rewriter::new(&[*entity], |field| field.replace_address("h", 5));
+        let result = half_selected.response(ApiKey::METADATA, 0, &frame[4..], &mut [0; 64]);
+        assert!(matches!(result, Err(RewriteError::Encode(error)) if error.kind == EncodeErrorKind::WrongType));
+    }
+}
+
 #[test]
 fn vectors_change_as_their_trees_do() {
     let bodies: Vec<_> = vectors::bodies().into_iter().step_by(one_of(6)).collect();

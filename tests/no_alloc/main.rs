@@ -35,7 +35,7 @@ use kafka_view::records::{
     BatchEvent, BatchSettings, Batches, BuildError, ControlRecord, ControlType, NewRecord, ReadCommitted, Record,
     RecordBatch, RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordReader, TimestampType,
 };
-use kafka_view::rewrite::{Array, ChunkedRewrite, Editor, Field, Piece, Rewriter};
+use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, Piece, Rewriter};
 use kafka_view::schema::{Entity, FieldType, MessageKind, Select, Strict, Value, Walk, first_error, locate, skip};
 use kafka_view::storage::{Store, Topic};
 use kafka_view::{
@@ -810,6 +810,26 @@ fn rewriting_does_not_allocate() {
         assert!(matches!(piece, Piece::Send(bytes) if bytes.len() == heartbeat.len() + 4));
         request.passed(request.passing());
         assert_eq!(request.left(), 0);
+    });
+}
+
+#[test]
+fn addresses_and_versions_do_not_allocate() {
+    let mut out = [0; 64];
+    let mut rewriter = Rewriter::new(Entity::ADDRESSES, |field| {
+        let Some(address) = field.address() else { return };
+        write!(Nowhere, "{address:?}").unwrap();
+        field.replace_address("proxy", 1);
+    });
+    armed(|| {
+        let coordinator = b"\0\0\0\x07\0\0\0\0\0\x01\0\x01b\0\0\x23\x84";
+        assert_eq!(rewriter.response(ApiKey::FIND_COORDINATOR, 0, coordinator, &mut out), Ok(Some(25)));
+        assert!(!ApiVersionsResponseView::SCHEMA.has_entity(Entity::Host, 3));
+
+        let request = b"\0\0\0\x08\0\x12\0\x63\0\0\0\x07";
+        assert!(rewrite::mask_api_versions(request).is_some());
+        let refusal = rewrite::refuse_api_versions(RequestHeaderView::preamble(&request[4..]).unwrap()).unwrap();
+        assert_eq!(rewrite::narrow_api_versions(&refusal[4..], 99, ApiKey::versions, &mut out), Ok(refusal.len()));
     });
 }
 

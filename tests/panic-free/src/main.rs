@@ -44,7 +44,7 @@ use kafka_view::records::{
     BatchSettings, Batches, BuildError, ControlRecord, ControlType, NewRecord, ReadCommitted, Record, RecordBatch,
     RecordBatchBuilder, RecordBatchMut, RecordHeader, RecordIter, RecordReader, TimestampType,
 };
-use kafka_view::rewrite::{Array, ChunkedRewrite, Editor, Field, RewriteError, Rewriter};
+use kafka_view::rewrite::{self, Array, ChunkedRewrite, Editor, Field, RewriteError, Rewriter};
 use kafka_view::schema::{self, Entity, FieldInfo, FieldType, Names, Schema, Select, Strict, Tree, Value, Walk};
 use kafka_view::storage::cluster_metadata::MetadataRecord;
 use kafka_view::storage::consumer_offsets::GroupKey;
@@ -538,6 +538,8 @@ impl Editor for Changes {
         match number() {
             0 => field.replace(field.value()),
             1 => field.replace_pieces(&[input(), input()]),
+            2 => field.replace_address(black_box("host"), number().unsigned_abs()),
+            3 => show(field.address()),
             _ => field.remove_element(),
         }
     }
@@ -557,6 +559,7 @@ fn rewrite() {
             output(write!(Text, "{} {select:?}", select.path().with(message.names())));
         }
         show(schema::first_error(message.schema(), input(), number()));
+        output(message.schema().has_entity(black_box(Entity::Host), number()));
     }
     let look = |result: Result<Option<usize>, RewriteError>| match result {
         Ok(len) => output(len),
@@ -568,6 +571,9 @@ fn rewrite() {
     for message in Message::all() {
         look(rewriter.message(message.schema(), number(), input(), &mut buf));
     }
+    look(rewrite::narrow_api_versions(input(), number(), |_| black_box(Some(0..=1)), &mut buf).map(Some));
+    output(RequestHeaderView::preamble(input()).map(rewrite::refuse_api_versions));
+    output(rewrite::mask_api_versions(input()));
     look(rewriter.request(input(), &mut buf));
     look(rewriter.response(ApiKey(number()), number(), input(), &mut buf));
 

@@ -8,14 +8,16 @@ use crate::traffic::{Connection, Dir, MAX_LENGTH};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::{InFlight, Received, Response};
 use kafka_view::messages::Message;
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use kafka_view::messages::header::RequestHeaderView;
-use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
-use kafka_view::schema::{Entity, MessageKind, Schema, Value};
-use kafka_view::{ApiKey, Encode, Window};
+use kafka_view::rewrite::{
+    Address, ChunkedRewrite, Field, Piece, RewriteError, Rewriter, mask_api_versions, narrow_api_versions,
+};
+use kafka_view::schema::{Entity, MessageKind};
+use kafka_view::{ApiKey, Window};
 use std::cell::RefCell;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
+use std::ops::RangeInclusive;
 use std::sync::{Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 
@@ -139,10 +141,9 @@ impl<'r> Relay<'r> {
                 break;
             }
             let mut left = PREFIX.saturating_add(length);
-            let hidden = hide_unknown_api_versions(window.unread());
-            let start = hidden.as_ref().map_or(window.unread(), |start| &start[..]);
+            let start = window.unread();
             self.remember(start.get(PREFIX..left.min(start.len())).unwrap_or_default());
-            if let Some(start) = hidden {
+            if let Some(start) = mask_api_versions(start) {
                 (&self.broker).write_all(&start)?;
                 window.consume(start.len());
                 left = left.saturating_sub(start.len());
@@ -168,24 +169,13 @@ impl<'r> Relay<'r> {
         let mut memory = vec![0; WINDOW];
         let mut window = Window::new(&mut memory);
         let tap = self.client.local_addr()?.ip().to_canonical().to_string();
-        let (mut host, failure) = (String::new(), RefCell::new(None));
-        let rewriter = Rewriter::new(&[Entity::Host, Entity::Port], |field| match (field.entity(), field.value()) {
-            // Without a broker, the host is empty.
-            (Entity::Host, Value::String(name)) => {
-                host = name.to_string();
-                if !host.is_empty() {
-                    field.replace(tap.as_str());
-                }
+        let failure = RefCell::new(None);
+        let rewriter = Rewriter::new(Entity::ADDRESSES, |field| {
+            let Some(Address { host, port, .. }) = field.address() else { return };
+            match (self.hooks.port)(&host.to_string(), port) {
+                Ok(port) => field.replace_address(&tap, port),
+                Err(error) => *failure.borrow_mut() = Some(format!("no port for the broker {host}: {error}")),
             }
-            (Entity::Port, Value::Int(port)) if !host.is_empty() => {
-                let port =
-                    u16::try_from(port).map_err(io::Error::other).and_then(|port| (self.hooks.port)(&host, port));
-                match port {
-                    Ok(port) => field.replace(i64::from(port)),
-                    Err(error) => *failure.borrow_mut() = Some(format!("no port for the broker {host}: {error}")),
-                }
-            }
-            _ => {}
         });
         let mut changes = Changes { stream, rewriter, out: vec![0; 4 * WINDOW], failure: &failure };
         if stream.is_encrypted(&mut window)? {
@@ -390,26 +380,8 @@ impl<F: FnMut(&mut Field<'_, '_>)> Changes<'_, F> {
 
 /// Whether a response contains the addresses of brokers. Unknown versions are like the newest known one.
 fn has_address(api_key: ApiKey, version: i16) -> bool {
-    fn has(schema: &'static Schema, struct_id: u8, version: i16) -> bool {
-        schema.fields(struct_id).iter().filter(|field| field.is_in(version)).any(|field| {
-            field.entity() == Some(Entity::Host) || field.struct_id().is_some_and(|inner| has(schema, inner, version))
-        })
-    }
     let schema = Message::of(api_key, MessageKind::Response).map(Message::schema);
-    schema.is_some_and(|schema| has(schema, 0, version.min(*schema.versions().end())))
-}
-
-/// Makes an unknown version of an ApiVersions request one that the broker does not know either. It then answers in version
-/// 0, and the client asks again. Otherwise the answer could not be read. Returns the changed start of the frame.
-fn hide_unknown_api_versions(frame: &[u8]) -> Option<[u8; PREFIX + 8]> {
-    let mut start = *frame.first_chunk::<{ PREFIX + 8 }>()?;
-    let preamble = RequestHeaderView::preamble(frame.get(PREFIX..)?).ok()?;
-    let is_known = ApiVersionsRequest::SCHEMA.has_version(preamble.api_version);
-    if preamble.api_key != ApiKey::API_VERSIONS || is_known {
-        return None;
-    }
-    start.get_mut(PREFIX.saturating_add(2)..)?.get_mut(..2)?.copy_from_slice(&i16::MAX.to_be_bytes());
-    Some(start)
+    schema.is_some_and(|schema| schema.has_entity(Entity::Host, version.min(*schema.versions().end())))
 }
 
 /// Forwards an ApiVersions response. Returns `false` if the stream ends before.
@@ -417,35 +389,17 @@ fn pass_api_versions(stream: &Stream<'_>, version: i16, size: usize, window: &mu
     if size > window.capacity() || !stream.wait_for(size, window)? {
         return stream.pass(size, window);
     }
-    match window.unread().get(PREFIX..size).and_then(|content| narrowed(content, version)) {
-        Some(changed) => {
-            { stream.to }.write_all(&changed)?;
-            window.consume(size);
-            Ok(true)
-        }
-        None => stream.pass(size, window),
-    }
+    let (content, mut out) = (window.unread().get(PREFIX..size).unwrap_or_default(), vec![0; size]);
+    let Ok(len) = narrow_api_versions(content, version, relayed_versions, &mut out) else {
+        return stream.pass(size, window);
+    };
+    out.truncate(len);
+    { stream.to }.write_all(&out)?;
+    window.consume(size);
+    Ok(true)
 }
 
-/// An ApiVersions response without the versions whose addresses cannot be replaced. `None` if there are none.
-fn narrowed(content: &[u8], version: i16) -> Option<Vec<u8>> {
-    let (correlation_id, response) = frame::decode_response::<ApiVersionsRequest>(content, version).ok()?;
-    let mut is_changed = false;
-    let mut api_keys = Vec::new();
-    for api in response.api_keys {
-        let newest = Message::of(api.api_key, MessageKind::Response).map(|of| *of.schema().versions().end());
-        match newest.filter(|&newest| newest < api.max_version && has_address(api.api_key, newest)) {
-            Some(newest) => {
-                is_changed = true;
-                if newest >= api.min_version {
-                    api_keys.push(ApiVersion { max_version: newest, ..api.into() });
-                }
-            }
-            None => api_keys.push(api.into()),
-        }
-    }
-    let response = ApiVersionsResponse { api_keys: (&api_keys).into(), ..response.into() };
-    let mut out = Vec::new();
-    frame::append_response(&response, version, correlation_id, &mut out).ok()?;
-    is_changed.then_some(out)
+/// The versions that clients may use. The tap only has to read responses with addresses.
+fn relayed_versions(api_key: ApiKey) -> Option<RangeInclusive<i16>> {
+    if has_address(api_key, i16::MAX) { api_key.versions() } else { Some(i16::MIN..=i16::MAX) }
 }
