@@ -272,7 +272,8 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// Use only one of the two on a message.
     ///
     /// With each event, it returns the length of the content that follows. Consume that many bytes from the window before the
-    /// next call, for example with a [`ChunkedPayload`](crate::records::ChunkedPayload). Each call reads a truncated event again.
+    /// next call, for example with a [`ChunkedPayload`](crate::records::ChunkedPayload). An incomplete event is parsed again
+    /// on each call, so receive as much as you can between calls.
     ///
     /// # Errors
     /// Same as [`next`](Self::next).

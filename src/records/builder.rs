@@ -692,7 +692,7 @@ impl Deltas {
 
     /// Writes a record without its length.
     fn write(&self, record: &NewRecord<'_>, value: impl Field, w: &mut Writer<'_>) -> Result<(), BuildError> {
-        w.byte(0);
+        w.byte(0); // attributes
         w.varlong(self.timestamp);
         w.varint(self.offset);
         record.key.write(w)?;
@@ -715,7 +715,7 @@ fn batch_length(size: usize) -> Result<i32, BuildError> {
     length(size.saturating_sub(UNCOUNTED))
 }
 
-/// A length or count as it is written.
+/// Converts a length or count to its wire type.
 #[inline]
 fn length(n: usize) -> Result<i32, BuildError> {
     i32::try_from(n).map_err(|_| BuildError::TooLarge)

@@ -67,12 +67,12 @@ impl ChunkedPayload {
         self.end - self.at
     }
 
-    /// Takes the bytes of the payload that the window holds, as they are.
+    /// Takes the payload bytes that are in the window, without decompressing them.
     pub fn take<'x>(&mut self, window: &'x mut Window<'_>) -> &'x [u8] {
         self.advance(self.left(), window)
     }
 
-    /// Returns the next decompressed bytes, or `None` after the last. If they are empty, receive more into the window.
+    /// Returns the next decompressed bytes, or `None` after the last. An empty slice means that the window needs more input.
     ///
     /// Use the decompressor for nothing else until the payload ends. The window must hold a compressed block, as with
     /// [`ChunkedEvents::next_with`](crate::ChunkedEvents::next_with).
@@ -139,7 +139,7 @@ impl<'a> BatchHeader<'a> {
         }
     }
 
-    /// Same as [`Record::decode_prefix`], for a record of this batch: it has its true offset, timestamp and sequence.
+    /// Same as [`Record::decode_prefix`], but resolves the offset, timestamp and sequence against this header.
     ///
     /// # Errors
     /// Same as [`Record::decode_prefix`].

@@ -30,10 +30,10 @@ pub(crate) struct ChunkedRecords {
     start: usize,
     end: usize,
     records: RecordsToCome,
-    /// The checksum in the batch header, and the checksum of the bytes before position `summed`.
+    /// The checksum in the batch header, and the checksum of the bytes before position `crc_end`.
     stated_crc: u32,
     crc: Checksum,
-    summed: usize,
+    crc_end: usize,
     large: Large,
     /// Whether records, or parts of one, were skipped after the latest event.
     has_skipped: bool,
@@ -92,7 +92,7 @@ impl ChunkedRecords {
             records: RecordsToCome { left: 0, base: Base::ZERO, payload: 0 },
             stated_crc: 0,
             crc: Checksum::crc32c(),
-            summed: 0,
+            crc_end: 0,
             large: Large { end: 0, part_end: 0, headers: 0 },
             has_skipped: false,
             follows_skip: false,
@@ -118,7 +118,7 @@ impl ChunkedRecords {
     pub(crate) fn short_record<'x>(&mut self, bytes: &'x [u8], at: usize) -> Option<(Record<'x>, usize)> {
         let (State::Record, 1..) = (self.state, self.records.left) else { return None };
         let mut r = Short { bytes: bytes.get(..self.end - at).unwrap_or(bytes), at: 0 };
-        self.sum(r.bytes, at);
+        self.update_crc(r.bytes, at);
         let record = Record::read_short(&mut r, &self.records.base)?;
         self.records.left -= 1;
         self.follows_skip = false;
@@ -204,18 +204,18 @@ impl ChunkedRecords {
 
     /// Takes `n` bytes, and makes sure that they are in the checksum.
     fn take<'x>(&mut self, n: usize, input: &mut Input<'x>) -> &'x [u8] {
-        self.sum(input.bytes_to(self.end), input.at());
+        self.update_crc(input.bytes_to(self.end), input.at());
         input.take(n)
     }
 
-    /// Adds to the checksum what it lacks of `arrived`, the available bytes of the entry from position `at` on.
+    /// Extends the checksum to the end of `arrived`, the received bytes of the entry that start at position `at`.
     ///
     /// The checksum runs ahead of the records, because it is much faster on long pieces.
     #[inline(always)]
-    fn sum(&mut self, arrived: &[u8], at: usize) {
-        if let Some(new @ [_, ..]) = arrived.get(self.summed.wrapping_sub(at)..) {
+    fn update_crc(&mut self, arrived: &[u8], at: usize) {
+        if let Some(new @ [_, ..]) = arrived.get(self.crc_end.wrapping_sub(at)..) {
             self.crc.update(new);
-            self.summed += new.len();
+            self.crc_end += new.len();
         }
     }
 
@@ -254,7 +254,7 @@ impl ChunkedRecords {
             return Ok(None);
         }
         let header = BatchHeader::new(front(HEADER_LEN, input)?, self.start);
-        (self.stated_crc, self.crc, self.summed) = (header.crc(), Checksum::crc32c(), self.start + ATTRIBUTES_AT);
+        (self.stated_crc, self.crc, self.crc_end) = (header.crc(), Checksum::crc32c(), self.start + ATTRIBUTES_AT);
         self.state = match RecordsToCome::new(&header) {
             Err(_) => State::Count,
             Ok(records) => {

@@ -9,7 +9,7 @@ use crate::varint::{self, short_uvarint, unzigzag};
 /// An error in a record, and its offset from the start of the record.
 pub(super) type Fault = (Kind, usize);
 
-/// Reads fields with short numbers.
+/// Reads fields whose numbers are *short*: varints of at most three bytes.
 pub(super) struct Short<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) at: usize,

@@ -16,7 +16,7 @@ use zerocopy::{FromBytes, FromZeros};
 
 /// Whether code size matters more than speed, as on microcontrollers.
 ///
-/// `build.rs` decides by the target. `--cfg kafka_view_small` selects their code on any target.
+/// `build.rs` decides by the target. `--cfg kafka_view_small` selects the small code on any target.
 pub const SMALL: bool = cfg!(kafka_view_small);
 
 /// The position after an error. No slice is that long.

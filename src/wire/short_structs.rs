@@ -2,14 +2,14 @@
 //!
 //! A struct is *flat* if it has only fixed-size fields and arrays of fixed-size elements; strings and bytes count as such
 //! arrays. It is *short* if each array has a one-byte length and is not null, and no tagged fields follow. Most structs in large
-//! responses are both. The fast path stops at the first other one, and leaves it and all errors to the general reader.
+//! responses are both. The fast path stops at any other struct, and leaves it and all errors to the general reader.
 
 use heapless::Vec;
 
 /// The maximum number of arrays in a [`FlatLayout`], and in structs that are compared with their predecessor.
 const MAX_ARRAYS: usize = 4;
 
-/// What the length of a flat struct depends on, computed at compile time.
+/// The field sizes of a flat struct, computed at compile time.
 #[derive(Clone, Copy)]
 pub struct FlatLayout {
     /// The first version with this layout. All later ones have it, too.
@@ -61,22 +61,22 @@ pub(super) fn after_short_structs(
 ) -> (usize, u32) {
     let Some(mut unread) = bytes.get(start..) else { return (start, count) };
     'structs: while count > 0 {
-        // Where each array of the struct has its length, and the length.
+        // The position and value of each array's length.
         let mut lengths = Vec::<(usize, u8), MAX_ARRAYS>::new();
-        let mut are_known = true;
+        let mut has_all_lengths = true;
         // Nothing overflows: each number is small, and `at` was inside the bytes before it grew.
         let mut at = 0usize;
         for (before, width) in arrays.clone() {
             at = at.wrapping_add(before);
             let Some(&length @ 1..0x80) = unread.get(at) else { break 'structs };
-            are_known &= lengths.push((at, length)).is_ok();
+            has_all_lengths &= lengths.push((at, length)).is_ok();
             at = at.wrapping_add(1).wrapping_add(usize::from(length).wrapping_sub(1).wrapping_mul(width));
         }
         let tags_at = at.wrapping_add(rest);
         let Some([0, after @ ..]) = unread.get(tags_at..) else { break };
         (unread, count) = (after, count.wrapping_sub(1));
-        // Many arrays are as long as in the struct before. Then the next position is known without waiting for their lengths.
-        while count > 0 && are_known {
+        // Consecutive structs often have the same lengths. Assuming so lets the processor run ahead of loading them.
+        while count > 0 && has_all_lengths {
             let Some([0, after @ ..]) = unread.get(tags_at..) else { break };
             if !lengths.iter().all(|&(at, length)| unread.get(at) == Some(&length)) {
                 break;

@@ -13,17 +13,20 @@
 /// wait for the stores before it.
 const TAPS: [usize; 5] = [260, 261, 266, 379, 437];
 
-/// The bytes of one XOR. Builds that optimize for size do not vectorize loops, but they keep a `u128` in a vector register.
+/// The width of one XOR. Builds that optimize for size do not vectorize loops, but they keep a `u128` in a vector register.
 const WORD: usize = size_of::<u128>();
-/// The bytes of one step.
+/// The number of input bytes per step.
 const BLOCK: usize = 64;
 /// The length of the remainder, and of the part of the quotient that a step looks back at.
 const SPAN: usize = TAPS[4].next_multiple_of(BLOCK);
-/// The bytes of the quotient that fit into the history before it has to slide.
+/// The number of quotient bytes that fit into the history before it has to slide.
 pub(crate) const SLIDE: usize = 1536;
 
 /// The shortest input for which folding is faster than the tables alone.
 pub(crate) const MIN_LEN: usize = 1024;
+
+// A step must not depend on its own output, and the input must be longer than the remainder.
+const _: () = assert!(TAPS[0] >= BLOCK && MIN_LEN >= SPAN + BLOCK);
 
 /// The latest bytes of the quotient, aligned so that no store crosses a cache line.
 #[repr(align(64))]

@@ -1,4 +1,4 @@
-//! What frames need from a back end.
+//! The interface between the frame reader and a back end.
 
 use crate::compression::decompress_error::DecompressErrorKind as Kind;
 use alloc::boxed::Box;
@@ -8,7 +8,7 @@ pub(crate) trait BlockDecoder {
     /// Starts a frame with a window of at least `history` bytes. It may reuse the decoder of the previous frame.
     fn start(previous: Option<Box<Self>>, history: u64) -> Result<Box<Self>, Kind>;
 
-    /// Decodes one whole block, including its header. No output may be ready.
+    /// Decodes one whole block, including its header. All ready output must have been read.
     fn decode(&mut self, block: &[u8]) -> Result<(), Kind>;
 
     /// An upper bound on the output that is ready, and 0 if there is none. After the last block, all output is ready.

@@ -1,4 +1,4 @@
-//! The parts of the zstd format that frames and back ends share.
+//! The parts of the zstd format that the frame reader and the back ends share.
 
 pub(super) const MAGIC: [u8; 4] = 0xfd2f_b528u32.to_le_bytes();
 
@@ -26,7 +26,7 @@ pub(super) fn body_len([a, b, c]: [u8; BLOCK]) -> Option<usize> {
     }
 }
 
-/// The header of a frame with a window of at least `history` bytes, which are at least [`MAX_BLOCK`].
+/// The header of a frame with a window of at least `history` bytes. `history` must be at least [`MAX_BLOCK`].
 pub(super) fn header(checksum: u8, history: u64) -> [u8; 6] {
     let [a, b, c, d] = MAGIC;
     let exponent = history.next_power_of_two().trailing_zeros() - 10;

@@ -54,7 +54,7 @@ impl BlockDecoder for Decoder {
 }
 
 impl Decoder {
-    /// Passes on input, which reaches at most to the end of a block, and reads one byte ahead.
+    /// Feeds libzstd input up to the end of the current block at most, and reads one byte of output ahead.
     fn feed(&mut self, input: &[u8]) -> Result<(), Kind> {
         let mut next = [0];
         self.next = (self.stream(input, &mut next)? > 0).then_some(next[0]);
