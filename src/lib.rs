@@ -183,3 +183,8 @@ pub use wire::{ElementPlace, EncodeWith, WrittenElement};
 
 #[doc(hidden)]
 pub use crate::compat::root::*;
+
+/// Whether the library is built for a microcontroller, where it prefers small code and stack frames to speed.
+///
+/// That is the case for bare metal and real-time systems below 64 bits, and with `--cfg kafka_view_small`.
+pub const IS_MICROCONTROLLER: bool = cfg!(kafka_view_small);

@@ -290,10 +290,10 @@ struct Totals {
 }
 
 /// The numbers of a record in wire format.
-struct Deltas {
-    length: i32,
-    timestamp: i64,
-    offset: i32,
+pub(super) struct Deltas {
+    pub(super) length: i32,
+    pub(super) timestamp: i64,
+    pub(super) offset: i32,
 }
 
 /// A field of a record that begins with its length: bytes, or the value of a control record.
@@ -676,10 +676,22 @@ impl Totals {
 }
 
 impl Deltas {
+    #[inline(always)]
+    pub(super) fn numbers_size(&self) -> usize {
+        varlong_size(self.timestamp).wrapping_add(varint_size(self.offset)).wrapping_add(1)
+    }
+
+    /// Writes what comes between the length and the key.
+    #[inline(always)]
+    pub(super) fn write_numbers(&self, w: &mut Writer<'_>) {
+        w.byte(0);
+        w.varlong(self.timestamp);
+        w.varint(self.offset);
+    }
+
     /// The number of bytes that [`write`](Self::write) writes.
     fn size(&self, record: &NewRecord<'_>, value: impl Field) -> Result<usize, BuildError> {
-        let numbers = varlong_size(self.timestamp).wrapping_add(varint_size(self.offset)).wrapping_add(1);
-        let mut size = numbers.saturating_add(record.key.size()?).saturating_add(value.size()?);
+        let mut size = self.numbers_size().saturating_add(record.key.size()?).saturating_add(value.size()?);
         if record.headers.len() == 0 {
             return Ok(size.saturating_add(1));
         }
@@ -692,9 +704,7 @@ impl Deltas {
 
     /// Writes a record without its length.
     fn write(&self, record: &NewRecord<'_>, value: impl Field, w: &mut Writer<'_>) -> Result<(), BuildError> {
-        w.byte(0); // attributes
-        w.varlong(self.timestamp);
-        w.varint(self.offset);
+        self.write_numbers(w);
         record.key.write(w)?;
         value.write(w)?;
         if record.headers.len() == 0 {
@@ -717,7 +727,7 @@ fn batch_length(size: usize) -> Result<i32, BuildError> {
 
 /// Converts a length or count to its wire type.
 #[inline]
-fn length(n: usize) -> Result<i32, BuildError> {
+pub(super) fn length(n: usize) -> Result<i32, BuildError> {
     i32::try_from(n).map_err(|_| BuildError::TooLarge)
 }
 

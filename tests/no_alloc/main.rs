@@ -877,6 +877,30 @@ fn payloads_in_chunks_do_not_allocate() {
     });
 }
 
+#[test]
+fn framing_a_batch_in_place_does_not_allocate() {
+    use kafka_view::records::{Batches, HEADER_LEN, ProduceHeader, RecordPrefix};
+    armed(|| {
+        let prefix = RecordPrefix { timestamp_delta: 64, offset_delta: 0, content_len: 3 };
+        let mut bytes = [0; HEADER_LEN + 8];
+        assert_eq!((prefix.write(&mut [0; 4]), prefix.write(&mut bytes[HEADER_LEN..])), (None, Some(5)));
+        assert_eq!(RecordPrefix::read(&bytes[HEADER_LEN..]), Some((prefix, 5)));
+        let header = ProduceHeader {
+            codec: kafka_view::compression::Codec::None,
+            records_count: 1,
+            base_timestamp: 1,
+            max_timestamp: 65,
+            producer_id: 2,
+            producer_epoch: 3,
+            base_sequence: 4,
+        };
+        header.seal(&mut bytes).unwrap();
+        let batch = Batches::new(&bytes).next().unwrap().unwrap();
+        let record = batch.records().unwrap().next().unwrap().unwrap();
+        assert_eq!((batch.verify_crc(), record.timestamp, record.sequence), (Ok(()), 65, Some(4)));
+    });
+}
+
 #[cfg(feature = "embedded-io")]
 #[test]
 fn sockets_do_not_allocate() {

@@ -194,6 +194,12 @@ fn codecs(batch: &RecordBatch<'_>) {
         output(payload.decompress(&mut window, &mut decompressor));
         output((payload.take(&mut window), payload.left(), payload.verify_crc(), header.decode_record(rest)));
         show(payload);
+        if let Some((prefix, _)) = kafka_view::records::RecordPrefix::read(rest) {
+            output(black_box(prefix).write(black_box(&mut memory[..])));
+        }
+        if let Some(header) = black_box(None::<kafka_view::records::ProduceHeader>) {
+            output(header.seal(black_box(&mut memory[..])));
+        }
     }
     let mut records = match RecordReader::new(batch, &mut decompressor) {
         Ok(records) => records,
