@@ -1,75 +1,40 @@
-// franz-go: produces with every codec and in a transaction, and consumes in a group.
+// Produces with every codec and consumes in a group, with one of three Go clients.
 //
-// go run . BOOTSTRAP NAME
+// go run . BOOTSTRAP franz-go|sarama|kafka-go
 package main
 
 import (
 	"context"
 	"fmt"
+	"log"
 	"os"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const records = 300
 
+var clients = map[string]func(ctx context.Context, bootstrap, name string){
+	"franz-go": runFranz,
+	"sarama":   runSarama,
+	"kafka-go": runKafkaGo,
+}
+
 func main() {
-	bootstrap, name := os.Args[1], os.Args[2]
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	if len(os.Args) != 3 || clients[os.Args[2]] == nil {
+		log.Fatal("usage: go run . BOOTSTRAP franz-go|sarama|kafka-go")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	common := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ClientID(name), kgo.AllowAutoTopicCreation()}
-	codecs := map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
-		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-	}
-	for codec, option := range codecs {
-		topic := name + "-" + codec
-		client := connect(append(common, kgo.ProducerBatchCompression(option))...)
-		produce(ctx, client, topic)
-		client.Close()
-		check(codec, consume(ctx, common, topic))
-	}
-
-	topic := name + "-transactional"
-	client := connect(append(common, kgo.TransactionalID("transaction-"+name))...)
-	must(client.BeginTransaction())
-	produce(ctx, client, topic)
-	must(client.EndTransaction(ctx, kgo.TryCommit))
-	client.Close()
-	check("transactional", consume(ctx, common, topic))
+	clients[os.Args[2]](ctx, os.Args[1], os.Args[2])
 }
 
-func connect(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(options...)
-	must(err)
-	return client
-}
-
-func produce(ctx context.Context, client *kgo.Client, topic string) {
-	for i := range records {
-		record := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "value %d", i)}
-		client.Produce(ctx, record, func(_ *kgo.Record, err error) { must(err) })
-	}
-	must(client.Flush(ctx))
-}
-
-func consume(ctx context.Context, common []kgo.Opt, topic string) map[string]int {
-	client := connect(append(common, kgo.ConsumerGroup("group-"+topic), kgo.ConsumeTopics(topic),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
-	defer client.Close()
-	values := map[string]int{}
-	for len(values) < records {
-		fetches := client.PollFetches(ctx)
-		must(fetches.Err())
-		fetches.EachRecord(func(record *kgo.Record) { values[string(record.Value)]++ })
-	}
-	return values
+func value(i int) []byte {
+	return fmt.Appendf(nil, "value %d", i)
 }
 
 func check(what string, values map[string]int) {
 	for i := range records {
-		if count := values[fmt.Sprintf("value %d", i)]; count != 1 || len(values) != records {
+		if count := values[string(value(i))]; count != 1 || len(values) != records {
 			panic(fmt.Sprintf("%s: value %d came %d times", what, i, count))
 		}
 	}

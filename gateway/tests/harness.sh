@@ -1,0 +1,68 @@
+# shellcheck shell=bash
+# Sourced by the scripts that run the gateway. They build what they need, unless these variables name it:
+#
+#   GATEWAY   the absolute path of the gateway
+#   TOOLS     the absolute path of a folder with `compare` and `relay`, the programs of gateway/tests/compare
+
+# shellcheck source=tests/kafka/harness.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../../tests/kafka/harness.sh"
+
+# The scripts leave their configurations and logs here.
+out=$root/target/gateway/$(basename "$PWD")-${0##*/}
+mkdir -p "$out"
+declare -A pid
+
+fail() { echo "${0##*/}: $*" >&2; exit 1; }
+
+# build_gateway PROFILE
+build_gateway() {
+  [ -n "${GATEWAY-}" ] || cargo build --quiet --profile "$1" -p kafka-view-gateway
+  export GATEWAY=${GATEWAY:-$root/target/${1/#dev/debug}/kafka-view-gateway}
+  [ -x "$GATEWAY" ] || fail "GATEWAY is not the absolute path of a program: $GATEWAY"
+}
+
+build_tools() {
+  [ -n "${TOOLS-}" ] || cargo build --quiet --profile small -p compare
+  export TOOLS=${TOOLS:-$root/target/small}
+}
+
+# start NAME COMMAND...: runs a command until clean_up, with its output in NAME.log and its process ID in pid[NAME].
+start() {
+  : >"$out/$1.log"
+  "${@:2}" >>"$out/$1.log" 2>&1 </dev/null &
+  pid[$1]=$!
+  defer kill $!
+}
+
+# wait_for NAME COMMAND...: repeats a command until it succeeds. Fails if the process NAME exits, or after two minutes.
+wait_for() {
+  local deadline=$((SECONDS + 120))
+  until "${@:2}"; do
+    if ((SECONDS > deadline)) || ! kill -0 "${pid[$1]}" 2>/dev/null; then
+      tail "$out/$1.log" >&2
+      fail "$1: gave up waiting for: ${*:2}"
+    fi
+    sleep 0.2
+  done
+}
+
+# start_gateway NAME [COMMAND...]: starts a gateway with the configuration on standard input, and waits until it listens.
+start_gateway() {
+  local name=$1
+  shift
+  cat >"$out/$name.toml"
+  start "$name" "${@:-$GATEWAY}" --config "$out/$name.toml"
+  wait_for "$name" grep -q "clients connect to" "$out/$name.log"
+}
+
+# Writes a self-signed certificate.pem for 127.0.0.1, and its key.pem.
+make_certificate() {
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=gateway \
+    -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE -keyout "$out/key.pem" -out "$out/certificate.pem"
+}
+
+# publish MARKER FILE: prints a file, and puts it between the markers of this name in docs/performance.md.
+publish() {
+  cat "$2"
+  sed -i -e "/<!-- $1 -->/,/<!-- \/$1 -->/{/<!--/!d}" -e "/<!-- $1 -->/r $2" "$root/docs/performance.md"
+}
