@@ -1,18 +1,24 @@
 //! A client that measures a proxy.
 //!
-//! compare ADDRESS produce TOPIC MEGABYTES     writes records, and prints the milliseconds
-//! compare ADDRESS fetch TOPIC MEGABYTES       reads them
+//! compare ADDRESS produce TOPIC MEGABYTES     writes records, and prints the bytes and the microseconds
+//! compare ADDRESS small TOPIC COUNT           the same with requests of 200 bytes
+//! compare ADDRESS fetch TOPIC MEGABYTES       reads the records
+//! compare ADDRESS delete TOPIC                deletes a topic
 //! compare ADDRESS latency TOPIC COUNT         writes one small record after the other, and prints p50 and p99 in microseconds
 //! compare ADDRESS idle COUNT SECONDS          opens connections that ask once and then wait
 //! compare ADDRESS rude CLIENTS SECONDS        never reads, leaves within a request, closes one direction, or sends garbage
 
+mod client;
+
+use client::{Client, encode, leader};
 use kafka_view::frame::FrameKind;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
+use kafka_view::messages::delete_topics::DeleteTopicsRequest;
 use kafka_view::messages::fetch::*;
 use kafka_view::messages::metadata::*;
 use kafka_view::messages::produce::*;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
-use kafka_view::{ErrorCode, Request, frame};
+use kafka_view::{ErrorCode, frame};
 use std::collections::VecDeque;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -21,60 +27,11 @@ use std::time::{Duration, Instant};
 /// The requests that wait for a response, as in Kafka's producer.
 const IN_FLIGHT: usize = 5;
 
-struct Client {
-    stream: TcpStream,
-    answer: Vec<u8>,
-}
-
-impl Client {
-    fn connect(address: &str) -> Self {
-        let stream = TcpStream::connect(address).unwrap();
-        stream.set_nodelay(true).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
-        Client { stream, answer: Vec::new() }
-    }
-
-    fn receive<R: Request>(&mut self, version: i16) -> R::Response<'_> {
-        let mut prefix = [0; 4];
-        self.stream.read_exact(&mut prefix).unwrap();
-        self.answer.resize(u32::from_be_bytes(prefix) as usize, 0);
-        self.stream.read_exact(&mut self.answer).unwrap();
-        frame::decode_response::<R>(&self.answer, version).unwrap().1
-    }
-
-    fn call<R: Request>(&mut self, request: &R, version: i16) -> R::Response<'_> {
-        self.stream.write_all(&encode(request, version)).unwrap();
-        self.receive::<R>(version)
-    }
-}
-
-fn encode(request: &impl Request, version: i16) -> Vec<u8> {
-    let mut frame = Vec::new();
-    frame::append_request(request, version, 1, Some("compare".into()), &mut frame).unwrap();
-    frame
-}
-
-/// A connection to the leader of the topic, as the proxy says where it is.
-fn leader(address: &str, topic: &str) -> Client {
-    let topics = [MetadataRequestTopic { name: Some(topic.into()), ..Default::default() }];
-    let request = MetadataRequest { topics: Some((&topics).into()), ..Default::default() };
-    let mut client = Client::connect(address);
-    loop {
-        let metadata = client.call(&request, 9);
-        let topic = metadata.topics.iter().next().unwrap();
-        let leader = topic.partitions.iter().next().map(|partition| partition.leader_id);
-        if let Some(node) = metadata.brokers.iter().find(|node| Some(node.node_id) == leader) {
-            return Client::connect(&format!("{}:{}", node.host, node.port));
-        }
-        std::thread::sleep(Duration::from_millis(50));
-    }
-}
-
-/// A Produce request with this many records of 1000 bytes.
-fn produce(topic: &str, records: usize) -> Vec<u8> {
-    let mut scratch = vec![0; records * 1100 + 100];
+/// A Produce request with this many records of `len` bytes.
+fn produce(topic: &str, records: usize, len: usize) -> Vec<u8> {
+    let mut scratch = vec![0; records * (len + 100) + 100];
     let mut builder = RecordBatchBuilder::new(&mut scratch, BatchSettings::default()).unwrap();
-    let value: Vec<u8> = (0..1000u32).map(|i| (i * 31 % 251) as u8).collect();
+    let value: Vec<u8> = (0..len).map(|i| (i * 31 % 251) as u8).collect();
     for _ in 0..records {
         builder.push(&NewRecord { value: Some(&value), ..Default::default() }).unwrap();
     }
@@ -84,29 +41,51 @@ fn produce(topic: &str, records: usize) -> Vec<u8> {
     encode(&ProduceRequest { acks: 1, timeout_ms: 30_000, topic_data: (&topics).into(), ..Default::default() }, 9)
 }
 
-fn check(response: ProduceResponseView<'_>) {
-    let topic = response.responses.iter().next().unwrap();
-    assert_eq!(topic.partition_responses.iter().next().unwrap().error_code, ErrorCode::NONE);
+fn receive_error(client: &mut Client) -> ErrorCode {
+    let topic = client.receive::<ProduceRequest>(9).responses.iter().next().unwrap();
+    topic.partition_responses.iter().next().unwrap().error_code
+}
+
+/// Sends a request `count` times, and prints the bytes and the microseconds.
+fn repeat(mut client: Client, request: &[u8], count: usize) {
+    // The metadata lists a new partition before its leader is ready.
+    let is_ready = (0..100).any(|attempt| {
+        std::thread::sleep(Duration::from_millis(attempt * 10));
+        client.send(request);
+        receive_error(&mut client) == ErrorCode::NONE
+    });
+    assert!(is_ready, "the broker refuses the request");
+    let start = Instant::now();
+    for sent in 0..count + IN_FLIGHT {
+        if sent >= IN_FLIGHT {
+            assert_eq!(receive_error(&mut client), ErrorCode::NONE);
+        }
+        if sent < count {
+            client.send(request);
+        }
+    }
+    println!("{} {}", count * request.len(), start.elapsed().as_micros());
 }
 
 fn main() {
     let args: Vec<_> = std::env::args().collect();
-    let (address, topic, count) = (&args[1], &args[3], args[4].parse::<usize>().unwrap());
+    let (address, topic, count) = (&args[1], &args[3], args.get(4).map_or(0, |count| count.parse::<usize>().unwrap()));
     let start = Instant::now();
     match args[2].as_str() {
         "produce" => {
-            let mut client = leader(address, topic);
-            let request = produce(topic, 100);
-            let requests = count * 1_000_000 / request.len();
-            for sent in 0..requests + IN_FLIGHT {
-                if sent >= IN_FLIGHT {
-                    check(client.receive::<ProduceRequest>(9));
-                }
-                if sent < requests {
-                    client.stream.write_all(&request).unwrap();
-                }
-            }
-            println!("{}", start.elapsed().as_millis());
+            let request = produce(topic, 100, 1000);
+            repeat(leader(address, topic), &request, count * 1_000_000 / request.len());
+        }
+        "small" => {
+            let request = (0..200).map(|len| produce(topic, 1, len)).find(|request| request.len() >= 200).unwrap();
+            repeat(leader(address, topic), &request, count);
+        }
+        "delete" => {
+            let names = [topic.as_str().into()];
+            let request =
+                DeleteTopicsRequest { topic_names: (&names).into(), timeout_ms: 30_000, ..Default::default() };
+            let error = Client::connect(address).call(&request, 5).responses.iter().next().unwrap().error_code;
+            assert_eq!(error, ErrorCode::NONE);
         }
         "fetch" => {
             let mut client = leader(address, topic);
@@ -129,16 +108,16 @@ fn main() {
                     bytes += batch.size();
                 }
             }
-            println!("{}", start.elapsed().as_millis());
+            println!("{bytes} {}", start.elapsed().as_micros());
         }
         "latency" => {
             let mut client = leader(address, topic);
-            let request = produce(topic, 1);
+            let request = produce(topic, 1, 1000);
             let mut times: Vec<_> = (0..count)
                 .map(|_| {
                     let start = Instant::now();
-                    client.stream.write_all(&request).unwrap();
-                    check(client.receive::<ProduceRequest>(9));
+                    client.send(&request);
+                    assert_eq!(receive_error(&mut client), ErrorCode::NONE);
                     start.elapsed().as_micros()
                 })
                 .collect();
@@ -177,7 +156,7 @@ fn main() {
                             open.pop_front();
                         }
                     }
-                    1 => drop(stream.write_all(&produce("steady", 100)[..70_000])),
+                    1 => drop(stream.write_all(&produce("steady", 100, 1000)[..70_000])),
                     2 => drop(stream.write_all(&[0x5a; 1000])),
                     _ => {
                         let _ = stream.write_all(&encode(&MetadataRequest::default(), 9));

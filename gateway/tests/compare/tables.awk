@@ -1,0 +1,53 @@
+# Turns the samples of `run`, sorted by value, into Markdown tables. Exits with 1 if the gateway misses a target.
+
+{ samples[$1, $2, ++count[$1, $2]] = $3 }
+
+function median(name, figure) {
+  return samples[name, figure, int((count[name, figure] + 1) / 2)]
+}
+
+function cell(name, figure, digits) {
+  return count[name, figure] ? sprintf(" %." digits "f |", median(name, figure)) : " |"
+}
+
+function work(name, figure, digits) {
+  return cell(name, figure, digits) cell(name, figure "-cpu", 2)
+}
+
+function target(what, value, limit) {
+  printf "%s: %s is %.2f, limit %.2f\n", (value < limit ? "met" : "MISSED"), what, value, limit >"/dev/stderr"
+  if (value >= limit) missed = 1
+}
+
+function compare(mode, figure, other, limit) {
+  if (count[other "-" mode, figure])
+    target(mode " " figure " relative to " other, median("gateway-" mode, figure) / median(other "-" mode, figure), limit)
+}
+
+END {
+  title["gateway"] = "**gateway**"; title["baseline"] = "gateway, " baseline; title["direct"] = "no proxy"
+  title["relay"] = "relay"; title["tap"] = "`tap`"; title["shotover"] = "Shotover 0.7.4"; title["kroxylicious"] = "Kroxylicious 0.12"
+  title["plain"] = "plaintext"; title["tls"] = "TLS"; title["tenant"] = "tenant"
+
+  large = "| listener | proxy | produce, MB/s | CPU s/GB | fetch, MB/s | CPU s/GB | MB idle | MB peak |\n|---|---|--:|--:|--:|--:|--:|--:|\n"
+  small = "| proxy | 200-byte requests, MB/s | CPU s/GB | latency p50, µs | p99 | MB with 1,000 connections |\n|---|--:|--:|--:|--:|--:|\n"
+  rows = split(names, row)
+  for (i = 1; i <= rows; i++) {
+    name = row[i]; split(name, part, "-"); proxy = part[1]; mode = part[2]
+    large = large "| " title[mode] " | " title[proxy] " |" work(name, "produce", 0) work(name, "fetch", 0)
+    large = large cell(name, "idle", 1) cell(name, "peak", 1) "\n"
+    if (mode != "plain") continue
+    small = small "| " title[proxy] " |" work(name, "small", 1) cell(name, "p50", 0) cell(name, "p99", 0)
+    small = small (proxy == "direct" || count[name, "connections"] ? cell(name, "connections", 0) : " fails |") "\n"
+  }
+  printf "%s\n%s", large, small
+
+  split("produce-cpu fetch-cpu small-cpu", figures)
+  for (i = 1; i <= 3; i++) {
+    compare("plain", figures[i], "baseline", 1.1)
+    compare("plain", figures[i], "shotover", 1)
+    compare("tls", figures[i], "shotover", 1)
+  }
+  target("idle memory in MB", median("gateway-plain", "idle"), 6)
+  exit missed
+}
