@@ -6,6 +6,7 @@ mod support;
 mod relay {
     mod addresses;
     mod cache;
+    mod capacity;
     mod command;
     mod connections;
     mod health;

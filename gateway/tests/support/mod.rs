@@ -29,12 +29,13 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Starts a gateway. `listener` is added to the settings of its listener.
+    /// Starts a gateway. `listener` is added to the settings of its listener. The variable `GATEWAY` selects another build.
     pub fn start(broker: &str, listener: &str) -> Self {
         let port = free_ports();
         let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
         std::fs::write(&config, configuration(broker, port, listener)).unwrap();
-        let mut process = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
+        let program = std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into());
+        let mut process = Command::new(program)
             .arg("--config")
             .arg(&config)
             .stderr(Stdio::piped())
@@ -318,7 +319,7 @@ impl Broker {
     }
 }
 
-fn answer(request: &[u8], port: u16) -> Vec<u8> {
+pub fn answer(request: &[u8], port: u16) -> Vec<u8> {
     let (header, body) = RequestHeaderView::split(request).unwrap();
     let (api, version, id) = (header.request_api_key, header.request_api_version, header.correlation_id);
     let mut out = Vec::new();
@@ -367,7 +368,7 @@ fn answer(request: &[u8], port: u16) -> Vec<u8> {
 }
 
 /// The response to a request with this body.
-fn respond(request: &[u8], body: &[u8]) -> Vec<u8> {
+pub fn respond(request: &[u8], body: &[u8]) -> Vec<u8> {
     let request = RequestHeaderView::preamble(request).unwrap();
     let header = ResponseHeader { correlation_id: request.correlation_id, ..Default::default() };
     let version = request.api_key.response_header_version(request.api_version).unwrap();

@@ -1,0 +1,152 @@
+//! With its default limits, the gateway fits into 64 MB: a large cluster, every connection in use and the worst requests, at once.
+
+mod cluster;
+mod load;
+
+use crate::all_topics;
+use crate::support::{self, Client, Gateway};
+use kafka_view::frame;
+use kafka_view::messages::fetch::FetchRequest;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::produce::ProduceRequest;
+use load::{Load, Manner, Ports};
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The default of `limits.connections`.
+const CONNECTIONS: usize = 200;
+
+/// Longer than a stalled client may keep memory that others wait for.
+const WAVE: Duration = Duration::from_secs(25);
+
+const PATIENCE: Duration = Duration::from_secs(180);
+
+#[test]
+#[ignore = "needs Linux, two minutes, and an optimized program in GATEWAY"]
+fn the_worst_load_fits_into_64_mb() {
+    let [large_tenant, read_only, compressing] = [(); 3].map(|()| support::free_ports());
+    let listener = |port, settings: &str| format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8\n{settings}\n");
+    let settings = [
+        "prefix = 'a.'\ncache_seconds = 1\ncompress = 'zstd'\n".to_owned(),
+        listener(large_tenant, &format!("prefix = '{}'", cluster::LARGE_TENANT)),
+        listener(read_only, "read_only = true\ncache_seconds = 60"),
+        listener(compressing, "compress = 'zstd'"),
+    ];
+    let gateway = Gateway::start(&cluster::start(), &settings.concat());
+    let loads = load::all(&Ports { small_tenant: gateway.port, large_tenant, read_only, compressing });
+
+    // Clients that stall keep the pool from others, so the first wave has none.
+    for manners in [&[Manner::Eager][..], &[Manner::Deaf], &[Manner::Eager, Manner::Deaf, Manner::Stalled]] {
+        let (rounds, slowest) = wave(&gateway, &loads, manners);
+        let peak = gateway.peak_memory().unwrap();
+        println!("{manners:?}: a peak of {peak} KB; {rounds} rounds of good clients, the slowest in {slowest:.1?}");
+        assert!(peak < 64_000_000 / 1024);
+        wait_for_connections(&gateway, 0);
+    }
+    assert_eq!(gateway.count("panicked"), 0);
+}
+
+/// Fills all connections. Returns the number of rounds that the good clients made, and the time of the slowest.
+fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> (usize, Duration) {
+    let connect = |port| {
+        let mut client = Client::connect(port);
+        client.stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        client.call(&HeartbeatRequest::default(), 4, |_| ());
+        client
+    };
+    let good = [list_topics, produce, produce, fetch, fetch].map(|work| (work, connect(gateway.port)));
+    let kinds = manners.iter().flat_map(|&manner| loads.iter().map(move |load| (load, manner)));
+    let bad: Vec<_> = kinds.cycle().take(CONNECTIONS - good.len()).map(|kind| (kind, connect(kind.0.port))).collect();
+    wait_for_connections(gateway, CONNECTIONS);
+
+    let end = Instant::now() + WAVE;
+    thread::scope(|scope| {
+        for ((load, manner), client) in bad {
+            scope.spawn(move || {
+                let mut stream = client.stream;
+                while misbehave(stream, &load.frames, manner, end).is_err() {
+                    thread::sleep(Duration::from_secs(1));
+                    stream = Client::connect(load.port).stream;
+                }
+            });
+        }
+        let good = good.map(|(work, client)| scope.spawn(move || behave(work, client, end)));
+        let times = good.map(|thread| thread.join().unwrap()).concat();
+        (times.len(), times.into_iter().max().unwrap())
+    })
+}
+
+/// Repeats some work on one connection, and returns the time of each round.
+fn behave(work: fn(&mut Client), mut client: Client, end: Instant) -> Vec<Duration> {
+    let mut times = Vec::new();
+    while Instant::now() < end {
+        let start = Instant::now();
+        work(&mut client);
+        times.push(start.elapsed());
+        thread::sleep(Duration::from_millis(500));
+    }
+    assert!(times.len() > 1, "a good client was not served until the load ended");
+    times
+}
+
+fn list_topics(client: &mut Client) {
+    client.call(&all_topics(), 12, |response| {
+        assert!(response.topics.iter().map(|topic| topic.name.unwrap()).eq(["0", "1", "2"]));
+    });
+}
+
+fn produce(client: &mut Client) {
+    client.stream.write_all(&load::produce(1, 1, &load::batch(100_000), 13)).unwrap();
+    let answer = client.receive();
+    let (_, response) = frame::decode_response::<ProduceRequest>(&answer, 13).unwrap();
+    assert_eq!(response.throttle_time_ms, cluster::SIGNATURE);
+}
+
+fn fetch(client: &mut Client) {
+    client.stream.write_all(&load::fetch(0..1, 17)).unwrap();
+    let answer = client.receive();
+    let (_, response) = frame::decode_response::<FetchRequest>(&answer, 17).unwrap();
+    let partition = response.responses.iter().next().unwrap().partitions.iter().next().unwrap();
+    assert!(partition.records.unwrap().as_bytes() == cluster::RECORDS);
+}
+
+/// Sends the frames again and again until `end`. Fails if the gateway closes the connection.
+fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, end: Instant) -> io::Result<()> {
+    let moved = |result: io::Result<usize>| match result {
+        Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
+        Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(0),
+        other => other,
+    };
+    stream.set_nonblocking(true)?;
+    let (mut unsent, mut received) =
+        (&frames[..frames.len() - usize::from(manner == Manner::Stalled)], vec![0; 1 << 20]);
+    while Instant::now() < end {
+        if !unsent.is_empty() {
+            unsent = &unsent[moved(stream.write(unsent))?..];
+        } else if manner != Manner::Stalled {
+            unsent = frames;
+        }
+        if manner != Manner::Deaf {
+            moved(stream.read(&mut received))?;
+        }
+        thread::sleep(Duration::from_millis(100));
+    }
+    // A reset discards the requests that are still in the socket.
+    socket2::SockRef::from(&stream).set_linger(Some(Duration::ZERO))
+}
+
+fn wait_for_connections(gateway: &Gateway, expected: usize) {
+    let start = Instant::now();
+    loop {
+        let metrics = gateway.page("/metrics").1;
+        let gauges = metrics.lines().filter(|line| line.starts_with("kafka_gateway_connections{"));
+        let open: usize = gauges.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum();
+        if open == expected {
+            return;
+        }
+        assert!(start.elapsed() < PATIENCE, "{open} connections instead of {expected}");
+        thread::sleep(Duration::from_millis(200));
+    }
+}
