@@ -40,6 +40,9 @@ mod fuzzing {}
 #[doc = include_str!("../../docs/gateway/configuration.md")]
 mod gateway_configuration {}
 
+#[doc = include_str!("../../docs/gateway/deployment.md")]
+mod gateway_deployment {}
+
 #[doc = include_str!("../../docs/gateway/isolation.md")]
 mod gateway_isolation {}
 
