@@ -1,124 +1,146 @@
-//! Why a connection ended before its time.
+//! Why a connection ended before its time, and which side caused it.
 
 use crate::policy::refuse;
+use crate::upstream;
 use kafka_view::in_flight::CorrelationError;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::rewrite::RewriteError;
-use kafka_view::{DecodeError, EncodeError};
+use kafka_view::{ApiKey, DecodeError, EncodeError, ErrorCode};
 use std::{fmt, io};
 
-/// Why a connection ended before its time.
-#[derive(Debug)]
+/// Where to look for the cause of a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Side {
+    Client,
+    Cluster,
+    /// One of the gateway's limits.
+    Gateway,
+}
+
+impl fmt::Display for Side {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Side::Client => "client",
+            Side::Cluster => "cluster",
+            Side::Gateway => "gateway",
+        })
+    }
+}
+
+/// The failure that ended a session.
+#[derive(Debug, thiserror::Error)]
+#[error("{failure}")]
+pub struct SessionError {
+    pub side: Side,
+    pub failure: Failure,
+}
+
+/// Why a frame could not be relayed.
+#[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// A peer closed the connection in the middle of something.
-    Cut,
-    /// The client closed the connection, and never asked for anything.
+    #[error("the {0} closed the connection in the middle of a message")]
+    Cut(Side),
+    #[error("nothing moved for limits.stall_seconds: the {0} has stopped")]
+    Stalled(Side),
+    #[error("the {0} was too slow while others waited for the memory of its message")]
+    Slow(Side),
+    #[error("the connection to the {0} failed: {1}")]
+    Io(Side, io::Error),
+    #[error("the client asked for nothing")]
     Probe,
-    /// A peer took no bytes for too long, or stopped within a message.
-    Stalled,
-    /// A peer was slow, and others needed the memory for its message.
-    Slow,
-    /// Other connections use all the memory for large messages.
+    #[error("the broker closed the connection without answering any request")]
+    Unanswered,
+    #[error("the cluster cannot be reached: {0}")]
+    Unreachable(Box<upstream::Error>),
+    #[error("re-authentication failed: {0}")]
+    Reauthentication(Box<upstream::Error>),
+
+    #[error("other connections use all the memory for large messages: raise limits.memory")]
     Memory,
-    /// Other connections use up the bytes per second.
+    #[error("other connections use up bytes_per_second: raise it")]
     Quota,
-    /// A message needs more memory than this limit.
+    #[error("a message that has to be seen whole needs more than {0} bytes: raise limits.buffer")]
     Buffer(usize),
-    /// An answer of this length exceeds all the memory that the listener may use.
+    #[error("a refusal of {0} bytes exceeds the listener's memory: raise limits.memory")]
     Answer(usize),
-    /// A message is longer than this limit.
+    #[error("a message has more than the {0} bytes of limits.message")]
     Message(usize),
-    Unreachable(String),
-    Protocol(String),
-    Correlation(CorrelationError),
-    Decode(DecodeError),
-    /// A guard could not read this request.
+
+    #[error(transparent)]
+    Protocol(#[from] Violation),
+    #[error(transparent)]
+    Correlation(#[from] CorrelationError),
+    #[error(transparent)]
+    Refusal(#[from] refuse::Error),
+    #[error("not a valid Kafka message: {0}")]
+    Decode(#[from] DecodeError),
+    #[error("a message could not be changed: {0}")]
+    Rewrite(#[from] RewriteError),
+}
+
+/// What a peer must not send.
+#[derive(Debug, thiserror::Error)]
+pub enum Violation {
+    #[error("the client speaks TLS, but the listener has no [listener.tls]")]
+    TlsClient,
+    #[error("the client speaks HTTP, not Kafka")]
+    HttpClient,
+    #[error("the cluster speaks TLS on this port: add [upstream.tls]")]
+    TlsCluster,
+    #[error("the cluster does not speak Kafka on this port")]
+    OtherCluster,
+    #[error("the client uses {} version {}, which this listener does not allow", .0.api_key, .0.api_version)]
+    Version(RequestPreamble),
+    #[error("the client sent an invalid SASL token")]
+    Token,
+    #[error("the header of a request is invalid")]
+    Header,
+    #[error("the start of a Produce request is invalid")]
+    ProduceStart,
+    #[error("refused an unreadable {api} request of version {version}: {1}", api = .0.api_key, version = .0.api_version)]
     Unreadable(RequestPreamble, DecodeError),
-    Rewrite(RewriteError),
-    Refusal(refuse::Error),
-    Io(io::Error),
+    /// A guard refused a request whose start had gone upstream.
+    #[error("cut off a {0} request: {1}")]
+    CutOff(ApiKey, ErrorCode),
+    /// Closing the connection is the only way to tell the producer. Kafka does the same.
+    #[error("refused a Produce request with acks=0: {0}")]
+    RefusedOneWay(ErrorCode),
 }
 
 impl Failure {
-    /// Whether the cause is a message's content or size, so that both connections still work.
-    pub fn is_about_message(&self) -> bool {
-        use Failure::{Answer, Buffer, Decode, Message, Protocol, Refusal, Rewrite, Unreadable};
+    /// A failed read or write on the connection to `peer`.
+    pub fn io(peer: Side, error: io::Error) -> Self {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, NotConnected, UnexpectedEof};
+        match error.kind() {
+            ConnectionReset | BrokenPipe | NotConnected | UnexpectedEof => Failure::Cut(peer),
+            _ => Failure::Io(peer, error),
+        }
+    }
+
+    /// Whether a connection has failed. Otherwise, earlier requests can still get their responses.
+    pub fn is_about_connection(&self) -> bool {
+        use Failure::*;
         matches!(
             self,
-            Answer(_) | Buffer(_) | Decode(_) | Message(_) | Protocol(_) | Refusal(_) | Rewrite(_) | Unreadable(..)
+            Cut(_) | Stalled(_) | Slow(_) | Io(..) | Probe | Unanswered | Unreachable(_) | Reauthentication(_)
         )
     }
-}
 
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Failure::Cut => f.write_str("the connection was closed in the middle of a message"),
-            Failure::Probe => f.write_str("the client asked for nothing"),
-            Failure::Stalled => {
-                f.write_str("nothing moved for limits.stall_seconds: the client or the cluster has stopped")
-            }
-            Failure::Slow => f.write_str("the peer was too slow while others waited for the memory of its message"),
-            Failure::Memory => {
-                f.write_str("other connections use all the memory for large messages: raise limits.memory")
-            }
-            Failure::Quota => f.write_str("other connections use up bytes_per_second: raise it"),
-            Failure::Buffer(limit) => {
-                write!(f, "a message that has to be seen whole needs more than {limit} bytes: raise limits.buffer")
-            }
-            Failure::Answer(len) => {
-                write!(f, "a refusal of {len} bytes exceeds the listener's memory: raise limits.memory")
-            }
-            Failure::Message(limit) => write!(f, "a message has more than the {limit} bytes of limits.message"),
-            Failure::Unreachable(reason) => write!(f, "the cluster cannot be reached: {reason}"),
-            Failure::Protocol(reason) => f.write_str(reason),
-            Failure::Correlation(error) => error.fmt(f),
-            Failure::Decode(error) => write!(f, "not a valid Kafka message: {error}"),
-            Failure::Unreadable(RequestPreamble { api_key, api_version, .. }, error) => {
-                write!(f, "refused an unreadable {api_key} request of version {api_version}: {error}")
-            }
-            Failure::Rewrite(error) => write!(f, "a message could not be changed: {error}"),
-            Failure::Refusal(error) => error.fmt(f),
-            Failure::Io(error) => error.fmt(f),
-        }
-    }
-}
-
-impl From<io::Error> for Failure {
-    fn from(error: io::Error) -> Self {
-        match error.kind() {
-            io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe | io::ErrorKind::UnexpectedEof => Failure::Cut,
-            _ => Failure::Io(error),
-        }
-    }
-}
-
-impl From<CorrelationError> for Failure {
-    fn from(error: CorrelationError) -> Self {
-        Failure::Correlation(error)
-    }
-}
-
-impl From<refuse::Error> for Failure {
-    fn from(error: refuse::Error) -> Self {
-        Failure::Refusal(error)
-    }
-}
-
-impl From<DecodeError> for Failure {
-    fn from(error: DecodeError) -> Self {
-        Failure::Decode(error)
+    /// Finds the side that caused this failure of a frame from `sender`.
+    pub fn in_frame_from(self, sender: Side) -> SessionError {
+        use Failure::*;
+        let side = match self {
+            Cut(side) | Stalled(side) | Slow(side) | Io(side, _) => side,
+            Unanswered | Unreachable(_) | Reauthentication(_) => Side::Cluster,
+            Memory | Quota | Buffer(_) | Answer(_) | Message(_) | Refusal(refuse::Error::TooLarge) => Side::Gateway,
+            Probe | Protocol(_) | Correlation(_) | Decode(_) | Rewrite(_) | Refusal(_) => sender,
+        };
+        SessionError { side, failure: self }
     }
 }
 
 impl From<EncodeError> for Failure {
     fn from(error: EncodeError) -> Self {
         Failure::Rewrite(error.into())
-    }
-}
-
-impl From<RewriteError> for Failure {
-    fn from(error: RewriteError) -> Self {
-        Failure::Rewrite(error)
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::config::{Address, Compression, Config, ListenerTls};
 use crate::server::listener::Listener;
-use crate::session::Session;
+use crate::session::{Broker, Session};
 use crate::transport::connection::{split, wrapped};
 use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use kafka_view::frame::{self, FrameKind};
@@ -130,14 +130,12 @@ struct Seen {
 /// Sends the request, answers what arrives, and returns when nothing more happens.
 async fn exchange(listener: &Arc<Listener>, request: &[u8], response: &[u8], chunk: usize) -> Seen {
     let ((mut client, to_gateway), (mut broker, to_cluster)) = (duplex(1 << 20), duplex(1 << 20));
-    let [sent, received] = &listener.metrics.client([127, 0, 0, 1].into());
+    let traffic = listener.metrics.client([127, 0, 0, 1].into());
     let (from_client, to_client) = split(wrapped(to_gateway));
-    let session = Session::new(listener, None, to_client, received);
-    let relay = session.run(
-        from_client,
-        async { Ok((wrapped(to_cluster), listener.shared.upstream.detached_link(None))) },
-        sent,
-    );
+    let session = Session::new(listener, None, to_client, &traffic);
+    let mut upstream = Broker::new(&session);
+    upstream.attach(wrapped(to_cluster), listener.shared.upstream.detached_link(None).into());
+    let relay = session.run(from_client, &mut upstream);
 
     let mut seen = Seen { to_broker: Vec::new(), to_client: Vec::new() };
     let peers = async {

@@ -7,11 +7,16 @@ pub mod refuse;
 pub mod request;
 
 use crate::config::Listener;
-use guard::{Allowed, Denied, Verdict};
-use kafka_view::messages::api_versions::{ApiVersion, ApiVersionView};
+use guard::{Allowed, Denied, Guard, Verdict};
 use kafka_view::schema::{Entity, Value};
 use kafka_view::{ApiKey, ErrorCode};
 use std::ops::RangeInclusive;
+
+/// The topic to which brokers write a share group's undeliverable records (KIP-1191). No other setting of a group or topic in
+/// Kafka 4.4 holds a name.
+///
+/// Adding the tenant's prefix would not do: by default, brokers require these names to start with `dlq.`.
+pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// Whether a listener limits what its clients may do.
 pub fn is_restricted(listener: &Listener) -> bool {
@@ -42,19 +47,15 @@ fn versions(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
         ApiKey::ADD_PARTITIONS_TO_TXN if listener.prefix.is_some() => Some(first..=3),
         // After version 0, frames have no header until the login ends, so the gateway would not see what they ask for.
         ApiKey::SASL_HANDSHAKE if is_restricted(listener) => Some(1..=last),
-        // Earlier versions create missing topics.
-        ApiKey::METADATA if listener.read_only => Some(4..=last),
         _ => Some(first..=last),
     }
 }
 
-/// What a client learns about an API of the cluster.
-pub fn offered<'a>(listener: &Listener, api: &ApiVersionView<'a>) -> Option<ApiVersion<'a>> {
-    let (first, last) = versions(listener, api.api_key)?.into_inner();
+/// The versions of an API that ApiVersions may list.
+pub fn offered(listener: &Listener, api: ApiKey) -> Option<RangeInclusive<i16>> {
+    let (first, last) = versions(listener, api)?.into_inner();
     // librdkafka up to 2.11.0 uses SASL only if version 0 is listed, and then sends version 1.
-    let first = if api.api_key == ApiKey::SASL_HANDSHAKE { 0 } else { first };
-    let (min_version, max_version) = (api.min_version.max(first), api.max_version.min(last));
-    (min_version <= max_version).then(|| ApiVersion { min_version, max_version, ..(*api).into() })
+    Some(if api == ApiKey::SASL_HANDSHAKE { 0..=last } else { first..=last })
 }
 
 /// Whether a client may use this version.
@@ -75,24 +76,46 @@ pub fn guard_api(listener: &Listener, api: ApiKey) -> Verdict {
     }
 }
 
-/// The guard for the single values of a request, which works while the request streams.
-pub fn guard_values(listener: &Listener, api: ApiKey) -> impl Fn(Option<Entity>, Value<'_>) -> Verdict {
-    /// The replica IDs of an ordinary consumer and of a debugging one.
-    const CONSUMERS: [i64; 2] = [-1, -2];
-    let refuses_followers = api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only);
-    let prefix = listener.prefix.as_ref().map_or(0, String::len);
-    move |entity, value| match (entity, value) {
-        // A follower's Fetch reports a replica's progress, which moves the high watermark.
-        (Some(Entity::BrokerId), Value::Int(id)) if refuses_followers && !CONSUMERS.contains(&id) => {
-            Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED))
-        }
-        (_, Value::String(text)) => {
-            use Entity::{ConfigResource, CoordinatorKey, GroupId, TopicName, TransactionalId};
-            let is_name =
-                matches!(entity, Some(TopicName | GroupId | TransactionalId | CoordinatorKey | ConfigResource));
-            guard_length(if is_name { prefix } else { 0 }, text.as_bytes())
-        }
+/// Refuses a client's own login if the gateway logs in for it.
+pub fn guard_login(has_login: bool, api: ApiKey) -> Verdict {
+    match api {
+        ApiKey::SASL_HANDSHAKE if has_login => Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM)),
         _ => Ok(Allowed),
+    }
+}
+
+/// The guard for the single values of a request, which works while the request streams.
+pub struct Values {
+    refuses_followers: bool,
+    /// The length of the tenant's prefix.
+    prefix: usize,
+}
+
+impl Values {
+    pub fn new(listener: &Listener, api: ApiKey) -> Self {
+        let refuses_followers = api == ApiKey::FETCH && (listener.prefix.is_some() || listener.read_only);
+        Values { refuses_followers, prefix: listener.prefix.as_ref().map_or(0, String::len) }
+    }
+}
+
+impl Guard for Values {
+    fn value(&self, entity: Option<Entity>, value: Value<'_>) -> Verdict {
+        /// The replica IDs of an ordinary consumer and of a debugging one.
+        const CONSUMERS: [i64; 2] = [-1, -2];
+        let Values { refuses_followers, prefix } = *self;
+        match (entity, value) {
+            // A follower's Fetch reports a replica's progress, which moves the high watermark.
+            (Some(Entity::BrokerId), Value::Int(id)) if refuses_followers && !CONSUMERS.contains(&id) => {
+                Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED))
+            }
+            (_, Value::String(text)) => {
+                use Entity::{ConfigResource, CoordinatorKey, GroupId, TopicName, TransactionalId};
+                let is_name =
+                    matches!(entity, Some(TopicName | GroupId | TransactionalId | CoordinatorKey | ConfigResource));
+                guard_length(if is_name { prefix } else { 0 }, text.as_bytes())
+            }
+            _ => Ok(Allowed),
+        }
     }
 }
 
@@ -111,9 +134,15 @@ fn is_allowed(listener: &Listener, api: ApiKey) -> bool {
         || apis.iter().any(|name| api.name() == Some(name))
 }
 
-/// Whether answers about the cluster may be wrong after a request.
-pub fn changes_metadata(api: ApiKey) -> bool {
-    matches!(api, ApiKey::CREATE_TOPICS | ApiKey::CREATE_PARTITIONS | ApiKey::DELETE_TOPICS | ApiKey::ELECT_LEADERS)
+/// The error message of a refusal.
+pub fn reason(api: ApiKey, code: ErrorCode) -> String {
+    match code {
+        ErrorCode::INVALID_REGULAR_EXPRESSION => "The gateway cannot confine this regular expression.".into(),
+        ErrorCode::INVALID_REQUEST => "A string is too long for Kafka to write.".into(),
+        ErrorCode::UNKNOWN_TOPIC_ID => "There is no topic with this ID.".into(),
+        ErrorCode::POLICY_VIOLATION => format!("A tenant cannot set {DEAD_LETTER_TOPIC}."),
+        _ => format!("The gateway does not allow this {api} request."),
+    }
 }
 
 struct Access {

@@ -11,6 +11,65 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// A value that one future lends to another, and can ask back.
+pub struct Loan<T> {
+    lent: Slot<T>,
+    returned: Slot<T>,
+    recall: Notify,
+}
+
+impl<T> Loan<T> {
+    pub fn new() -> Self {
+        let slot = || Slot { value: Mutex::new(None), filled: Notify::new() };
+        Loan { lent: slot(), returned: slot(), recall: Notify::new() }
+    }
+
+    pub fn lend(&self, value: T) {
+        self.lent.put(value);
+    }
+
+    /// Asks for the value, and waits until the borrower gives it back.
+    pub async fn recall(&self) -> T {
+        self.recall.notify_one();
+        self.returned.take().await
+    }
+
+    /// Waits until the value is lent.
+    pub async fn borrow(&self) -> T {
+        self.lent.take().await
+    }
+
+    /// Waits until the lender asks for the value.
+    pub async fn recalled(&self) {
+        self.recall.notified().await;
+    }
+
+    pub fn give_back(&self, value: T) {
+        self.returned.put(value);
+    }
+}
+
+struct Slot<T> {
+    value: Mutex<Option<T>>,
+    filled: Notify,
+}
+
+impl<T> Slot<T> {
+    fn put(&self, value: T) {
+        *lock(&self.value) = Some(value);
+        self.filled.notify_one();
+    }
+
+    async fn take(&self) -> T {
+        loop {
+            if let Some(value) = lock(&self.value).take() {
+                return value;
+            }
+            self.filled.notified().await;
+        }
+    }
+}
+
 /// Runs a task that the gateway cannot do without. If it panics, the program ends, so that it can be started again.
 pub fn spawn_vital<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     struct Vital;

@@ -9,6 +9,7 @@ mod relay {
     mod capacity;
     mod command;
     mod connections;
+    mod delivery;
     mod health;
     mod memory;
     mod node;

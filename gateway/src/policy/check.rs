@@ -1,15 +1,15 @@
 //! Validates a request while it streams.
 
-use super::guard::{Allowed, Denied, Verdict};
+use super::guard::{Allowed, Denied, Guard};
 use kafka_view::frame::PREFIX;
 use kafka_view::messages::Message;
-use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::schema::{Entity, Field, FieldType, MessageKind, Schema, Value};
-use kafka_view::{DecodeError, DecodeErrorKind as Kind, varint};
+use kafka_view::{ApiKey, DecodeError, DecodeErrorKind as Kind, varint};
 
 /// Reads a request of any size by its schema, and tells which bytes may go upstream.
 ///
-/// It clears the last byte only if the whole request is valid, and `guard` allows each string and 32-bit number. A broker discards a
+/// It clears the last byte only if the whole request is valid, and `guard` allows each string, 32-bit number and error code. A broker discards a
 /// frame that is cut short.
 pub struct Check<G> {
     schema: &'static Schema,
@@ -43,13 +43,28 @@ enum Halt {
     Denied(Denied),
 }
 
-impl<G: Fn(Option<Entity>, Value<'_>) -> Verdict> Check<G> {
+impl<G: Guard> Check<G> {
     /// Starts on a frame of `len` bytes. `content` is what has arrived after its length.
     pub fn new(content: &[u8], len: usize, guard: G) -> Result<Self, Denied> {
         let (header, schema, body) = split(content)?;
-        guard(None, header.client_id.map_or(Value::Null, Value::String))?;
+        guard.value(None, header.client_id.map_or(Value::Null, Value::String))?;
         let (version, body_len) = (header.request_api_version, len - PREFIX - (content.len() - body.len()));
-        Ok(Check { schema, version, guard, parts: vec![Part::Struct(0, 0)], at: 0, end: body_len, body_len })
+        Ok(Self::body(schema, version, body_len, guard))
+    }
+
+    /// The same for a response. `None` if its header is unreadable.
+    pub fn response(api: ApiKey, version: i16, content: &[u8], len: usize, guard: G) -> Option<Self> {
+        let (_, body) = ResponseHeaderView::split(content, api, version).ok()?;
+        let schema = Message::of(api, MessageKind::Response)?.schema();
+        Some(Self::body(schema, version, len - PREFIX - (content.len() - body.len()), guard))
+    }
+
+    fn body(schema: &'static Schema, version: i16, body_len: usize, guard: G) -> Self {
+        /// Enough for Produce and Fetch.
+        const USUAL_DEPTH: usize = 12;
+        let mut parts = Vec::with_capacity(USUAL_DEPTH);
+        parts.push(Part::Struct(0, 0));
+        Check { schema, version, guard, parts, at: 0, end: body_len, body_len }
     }
 
     /// Returns how many of the frame's last `left` bytes are cleared. `received` starts with the first of them.
@@ -143,11 +158,12 @@ impl<G: Fn(Option<Entity>, Value<'_>) -> Verdict> Check<G> {
                 Value::String(input.take(len)?.into())
             }
             FieldType::Int32 => Value::Int(input.int(size_of::<i32>())?),
+            FieldType::ErrorCode => Value::Int(input.int(size_of::<i16>())?),
             fixed if fixed.width() > 0 => return input.take(fixed.width()).map(|_| None),
             // No request has a field of another type.
             _ => return Err(input.error(Kind::UnsupportedVersion)),
         };
-        (self.guard)(field.entity(), value).map(|Allowed| None).map_err(Halt::Denied)
+        self.guard.value(field.entity(), value).map(|Allowed| None).map_err(Halt::Denied)
     }
 
     /// Reads a length or count, which has `width` bytes unless it is compact. Null counts as 0.
@@ -163,6 +179,11 @@ impl<G: Fn(Option<Entity>, Value<'_>) -> Verdict> Check<G> {
 }
 
 impl<G> Check<G> {
+    /// Whether the last byte is cleared.
+    pub fn is_done(&self) -> bool {
+        self.parts.is_empty()
+    }
+
     /// Whether the unread part of the request may have a name or an ID.
     pub fn expects_names(&self) -> bool {
         self.parts.iter().any(|part| match *part {

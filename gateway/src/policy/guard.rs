@@ -3,12 +3,18 @@
 //! Kafka reads some bytes that the library rejects, such as a known tag with a wrong size. A decode error therefore says nothing about
 //! what a broker would do with the request, and must never count as "nothing found".
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Violation};
 use kafka_view::messages::header::RequestPreamble;
+use kafka_view::schema::{Entity, Value};
 use kafka_view::{DecodeError, ErrorCode};
 
 /// A guard's result: allowed, refused or unreadable. `?` turns a decode error into the last.
 pub type Verdict = Result<Allowed, Denied>;
+
+/// A guard that needs to see only one value at a time.
+pub trait Guard {
+    fn value(&self, entity: Option<Entity>, value: Value<'_>) -> Verdict;
+}
 
 /// A guard has read all fields that concern it, and has no objection.
 #[derive(Debug, PartialEq)]
@@ -27,8 +33,8 @@ impl Denied {
     /// The reason to close the connection. A refusal is one, too, if the start of the request has gone upstream.
     pub fn failure(self, request: RequestPreamble) -> Failure {
         match self {
-            Denied::Refused(code) => Failure::Protocol(format!("cut off a {} request: {code}", request.api_key)),
-            Denied::Unreadable(error) => Failure::Unreadable(request, error),
+            Denied::Refused(code) => Violation::CutOff(request.api_key, code).into(),
+            Denied::Unreadable(error) => Violation::Unreadable(request, error).into(),
         }
     }
 }

@@ -1,6 +1,10 @@
 //! Bytes per second, limited in Kafka's way: the response says how long to pause, and the next request waits that long.
 
 use crate::failure::Failure;
+use crate::fields::{self, field};
+use crate::sync::lock;
+use kafka_view::ApiKey;
+use kafka_view::messages::fetch::FetchResponse;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
@@ -46,6 +50,39 @@ impl Quota {
             done.duration_since(now).saturating_sub(BURST)
         };
         timeout(PATIENCE, pass).await.map_err(|_| Failure::Quota)
+    }
+}
+
+/// The time until which a quota keeps one connection from sending.
+#[derive(Default)]
+pub struct Pause(std::sync::Mutex<Option<Instant>>);
+
+impl Pause {
+    /// Makes the pause last at least this much longer.
+    pub fn extend(&self, pause: Duration) {
+        let mut until = lock(&self.0);
+        *until = (*until).max(Some(Instant::now() + pause));
+    }
+
+    /// Raises the throttle time in a response to what is left of the pause.
+    pub fn announce(&self, response: &mut [u8], api: ApiKey, version: i16) {
+        if let Some(left) = self.left() {
+            let left = i64::try_from(left.as_millis()).unwrap_or(i64::MAX);
+            fields::change_response(response, api, version, field!(FetchResponse.throttle_time_ms), |time| {
+                time.max(left)
+            });
+        }
+    }
+
+    /// Waits for the end of the pause.
+    pub async fn end(&self) {
+        while let Some(left) = self.left() {
+            sleep(left).await;
+        }
+    }
+
+    fn left(&self) -> Option<Duration> {
+        lock(&self.0).map(|until| until.saturating_duration_since(Instant::now())).filter(|left| !left.is_zero())
     }
 }
 

@@ -101,7 +101,7 @@ async fn follow_nodes(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
         let nodes = shared.upstream.nodes();
         listeners.iter().for_each(|listener| lock(&listener.endpoint).set_nodes(&nodes));
         if has_changed {
-            listeners.iter().for_each(|listener| listener.forget_answers());
+            shared.process.changes.note();
         }
     };
     discover(shared.upstream.clone(), on_nodes).await;

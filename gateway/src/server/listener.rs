@@ -52,7 +52,9 @@ impl Listener {
             Some(other) => other.tenant.clone(),
             None => config.prefix.as_deref().map(Tenant::new).map(Arc::new),
         };
-        let cache = config.cache_seconds.map(|seconds| Cache::new(Duration::from_secs(seconds)));
+        let cache = config
+            .cache_seconds
+            .map(|seconds| Cache::new(Duration::from_secs(seconds), shared.process.changes.clone()));
         let metrics = process.metrics.of(config.listen);
         Arc::new(Listener { shared, config, tenant, cache, memory, metrics, tls, endpoint, quotas })
     }

@@ -68,8 +68,7 @@ fn reload(gateway: &mut Gateway, path: &Path) {
 }
 
 async fn drain(gateway: Gateway, process: &ProcessState) {
-    // The connections end by themselves, each after `limits.shutdown_seconds` at the latest.
-    let patience = gateway.shared.limits.shutdown().saturating_add(Duration::from_secs(1));
+    let patience = gateway.shared.limits.shutdown();
     gateway.close();
     info!("ending: requests in flight may finish");
     process.stop.send_replace(true);

@@ -4,6 +4,7 @@ use crate::config::Limits;
 use crate::telemetry::metrics::AllMetrics;
 use crate::transport::memory::Pool;
 use crate::transport::sockets::Sockets;
+use crate::upstream::cache::Changes;
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -16,6 +17,8 @@ pub struct ProcessState {
     pub requests: Arc<Pool>,
     pub responses: Arc<Pool>,
     pub sockets: Arc<Sockets>,
+    /// Ends cached answers.
+    pub changes: Changes,
     /// Becomes true when the gateway ends.
     pub stop: watch::Sender<bool>,
 }
@@ -28,6 +31,7 @@ impl ProcessState {
             requests: Pool::new(limits.memory / 2),
             responses: Pool::new(limits.memory / 2),
             sockets: Arc::default(),
+            changes: Changes::default(),
             stop: watch::Sender::new(false),
         }
     }

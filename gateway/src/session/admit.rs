@@ -1,23 +1,27 @@
-//! Runs the guards on a request, and forwards only what they have admitted.
+//! Admit: decides whether a request may pass, and accounts for its response.
 
-use super::{Reply, Session, content};
-use crate::failure::Failure;
-use crate::fields::field;
+use super::broker::Broker;
+use super::principal::Principal;
+use super::state::{Context, Matched, Pending, Session};
+use crate::failure::{Failure, Side, Violation};
+use crate::fields::{self, field};
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
-use crate::policy::{self, check::Check};
+use crate::policy::{self, Values, check::Check};
+use crate::sync::lock;
 use crate::tenant::Tenant;
-use crate::transport::buffer::{Buffer, Writer};
-use crate::transport::connection::Input;
+use crate::transport::frame::Frame;
 use kafka_view::frame::{self, PREFIX};
-use kafka_view::messages::fetch::FetchRequest;
-use kafka_view::messages::header::RequestPreamble;
+use kafka_view::in_flight::gets_response;
+use kafka_view::messages::fetch::{FetchRequest, FetchResponse};
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
-use kafka_view::schema::{Entity, Value};
+use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
+use kafka_view::schema::{Entity, MessageKind, Value};
 use kafka_view::{ApiKey, DecodeError, ErrorCode, Uuid};
 use std::sync::atomic::Ordering;
 use tokio::sync::oneshot;
+use tracing::debug;
 
 /// A version of Metadata that finds topics by their IDs.
 const OWNERS_VERSION: i16 = 12;
@@ -25,85 +29,97 @@ const OWNERS_VERSION: i16 = 12;
 /// Maximum number of topic IDs to look up at once, so that memory does not grow with their number in a request.
 const MAX_LOOKUP: usize = 512;
 
-/// Permission to send a request upstream. Only `admit` gives it, and `forward` needs it.
-pub struct Admitted {
-    request: RequestPreamble,
-    /// Whether its end must be validated as it streams.
-    is_partial: bool,
+pub enum Admission {
+    Admitted(Admitted),
+    /// The client gets this error.
+    Refused(RequestPreamble, ErrorCode),
 }
 
-/// Why `admit` gave no permission.
-pub enum NotAdmitted {
+/// Permission to send a request upstream. Only the guards give it, and sending needs it.
+pub struct Admitted {
+    /// The request as the client sent it.
+    pub request: RequestPreamble,
+    /// The check of a request that streams, until it has cleared the last byte.
+    rest: Option<Check<Values>>,
+}
+
+impl Admitted {
+    /// Whether all of the request may be sent.
+    pub fn is_cleared(&self) -> bool {
+        self.rest.is_none()
+    }
+
+    /// Continues where the guards stopped. See [`Check::clear`].
+    pub fn clear(&mut self, received: &[u8], left: usize) -> Result<usize, Failure> {
+        let Some(check) = &mut self.rest else { return Ok(left) };
+        let cleared = check.clear(received, left).map_err(|denied| denied.failure(self.request))?;
+        self.rest.take_if(|check| check.is_done());
+        Ok(cleared)
+    }
+}
+
+/// Why the guards gave no permission.
+enum NotAdmitted {
     Denied(Denied),
     Failed(Failure),
 }
 
 impl Session<'_> {
-    /// Receives as much of a request of `len` bytes as the guards need, and runs them.
-    pub async fn admit(
+    /// Decides about a request. Fails where a broker would close the connection.
+    pub(super) async fn admit(
         &self,
-        buffer: &mut Buffer,
-        len: usize,
-        request: RequestPreamble,
-        from: &mut Input,
-        to: &mut Writer<'_>,
-    ) -> Result<Admitted, NotAdmitted> {
-        let (config, api) = (&self.listener.config, request.api_key);
-        policy::guard_api(config, api)?;
-        if api == ApiKey::SASL_HANDSHAKE && self.listener.shared.upstream.has_login() {
-            // The gateway has logged in already.
-            return Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM).into());
+        frame: &mut Frame<'_>,
+        context: &mut Context,
+        broker: &mut Broker<'_>,
+    ) -> Result<Admission, Failure> {
+        let request = RequestHeaderView::preamble(frame.content())?;
+        if !policy::is_offered(&self.listener.config, request.api_key, request.api_version) {
+            return match request.api_key {
+                // The client asks again in a version that the gateway knows.
+                ApiKey::API_VERSIONS => Ok(Admission::Refused(request, ErrorCode::UNSUPPORTED_VERSION)),
+                _ => Err(Violation::Version(request).into()),
+            };
         }
-        if !policy::is_restricted(config) {
-            return Ok(Admitted { request, is_partial: false });
+        gets_response(frame.content()).ok_or(Violation::ProduceStart)?;
+        match self.guard(frame, request, broker).await {
+            Ok(admitted) => {
+                context.login = lock(&self.principal).request(request, frame.content())?.map(Box::new);
+                Ok(Admission::Admitted(admitted))
+            }
+            Err(NotAdmitted::Denied(Denied::Refused(code))) => Ok(Admission::Refused(request, code)),
+            Err(NotAdmitted::Denied(denied)) => Err(denied.failure(request)),
+            Err(NotAdmitted::Failed(failure)) => Err(failure),
         }
-        if policy::needs_whole(config, api, len <= self.listener.shared.limits.buffer) {
-            buffer.fill(from, len).await?;
-        }
-        let mut check = Check::new(content(buffer, len), len, policy::guard_values(config, api))?;
-        while check.clear(buffer.bytes(), len)? < len && self.listener.tenant.is_some() && check.expects_names() {
-            buffer.more(from).await?;
-        }
-        let is_partial = buffer.bytes().len() < len;
-        if let Some(tenant) = &self.listener.tenant {
-            let content = content(buffer, len);
-            let fields = if is_partial { Request::start(content, &check) } else { Request::whole(content) }?;
-            self.guard_fetch_session(&fields)?;
-            tenant.guard(&fields)?;
-            self.guard_topic_ids(tenant, &fields, request.correlation_id, buffer, to).await?;
-        }
-        Ok(Admitted { request, is_partial })
     }
 
-    /// Sends a request of `len` bytes upstream, with the cluster's names in place of a tenant's.
-    pub async fn forward(
+    /// Receives as much of a request as the guards need, and runs them.
+    async fn guard(
         &self,
-        Admitted { request, is_partial }: Admitted,
-        buffer: &mut Buffer,
-        len: usize,
-        from: &mut Input,
-        to: &mut Writer<'_>,
-    ) -> Result<(), Failure> {
-        let tenant = self.listener.tenant.as_ref();
-        if tenant.is_none() && !is_partial {
-            return buffer.copy(len, from, to).await;
+        frame: &mut Frame<'_>,
+        request: RequestPreamble,
+        broker: &mut Broker<'_>,
+    ) -> Result<Admitted, NotAdmitted> {
+        let (config, api, len) = (&self.listener.config, request.api_key, frame.len());
+        policy::guard_api(config, api)?;
+        policy::guard_login(self.listener.shared.upstream.has_login(), api)?;
+        if !policy::is_restricted(config) {
+            return Ok(Admitted { request, rest: None });
         }
-        let message = ChunkedRewrite::request(buffer.bytes(), self.listener.shared.limits.message)?;
-        let entities = if tenant.is_some() { Tenant::in_requests(request.api_key) } else { &[] };
-        let mut rewriter = Rewriter::new(entities, |field| {
-            if let Some(tenant) = tenant {
-                tenant.edit_request(field);
-            }
-        });
-        let failure = |denied: Denied| denied.failure(request);
-        let guard = policy::guard_values(&self.listener.config, request.api_key);
-        let mut check =
-            is_partial.then(|| Check::new(content(buffer, len), len, guard)).transpose().map_err(failure)?;
-        let clear = |received: &[u8], left| match &mut check {
-            Some(check) => check.clear(received, left).map_err(failure),
-            None => Ok(left),
-        };
-        buffer.rewrite(message, &mut rewriter, clear, from, to).await
+        if policy::needs_whole(config, api, len <= self.listener.shared.limits.buffer) {
+            frame.receive_all().await?;
+        }
+        let mut check = Check::new(frame.content(), len, Values::new(config, api))?;
+        while check.clear(frame.bytes(), len)? < len && self.listener.tenant.is_some() && check.expects_names() {
+            frame.receive_more().await?;
+        }
+        if let Some(tenant) = &self.listener.tenant {
+            let content = frame.content();
+            let fields = if frame.is_whole() { Request::whole(content) } else { Request::start(content, &check) }?;
+            self.guard_fetch_session(&fields)?;
+            tenant.guard(&fields)?;
+            self.guard_topic_ids(tenant, &fields, request.correlation_id, frame, broker).await?;
+        }
+        Ok(Admitted { request, rest: (!check.is_done()).then_some(check) })
     }
 
     /// Refuses the fetch session of another connection. A session remembers its topics, which may be another tenant's.
@@ -122,8 +138,8 @@ impl Session<'_> {
         tenant: &Tenant,
         request: &Request<'_>,
         correlation_id: i32,
-        buffer: &Buffer,
-        to: &mut Writer<'_>,
+        frame: &Frame<'_>,
+        broker: &mut Broker<'_>,
     ) -> Result<Allowed, NotAdmitted> {
         let mut fields = request.select(&[Entity::TopicId])?;
         loop {
@@ -144,18 +160,68 @@ impl Session<'_> {
             if unknown.is_empty() {
                 return Ok(Allowed);
             }
-            let are_own = buffer.wait(self.are_own(unknown, correlation_id, to)).await?;
+            let are_own = frame.wait(Side::Cluster, Box::pin(self.are_own(unknown, correlation_id, broker))).await??;
             Tenant::guard_ownership(request.api, are_own)?;
         }
     }
 
     /// Asks the cluster whether all of these topics are the tenant's.
-    async fn are_own(&self, ids: Vec<Uuid>, correlation_id: i32, to: &mut Writer<'_>) -> Result<bool, Failure> {
+    async fn are_own(&self, ids: Vec<Uuid>, correlation_id: i32, broker: &mut Broker<'_>) -> Result<bool, Failure> {
         let frame = lookup(&ids, correlation_id)?;
         let (answer, answered) = oneshot::channel();
-        self.register(frame.get(PREFIX..).unwrap_or_default(), frame.len(), Reply::Owners(ids, answer))?;
+        let to = broker.ready().await?;
+        self.register(frame.get(PREFIX..).unwrap_or_default(), Pending::Owners(ids, answer))?;
         to.write(&frame).await?;
-        answered.await.map_err(|_| Failure::Cut)
+        answered.await.map_err(|_| Failure::Cut(Side::Cluster))
+    }
+
+    /// Counts a response, learns what it says about the client and the cluster, and applies the quota.
+    pub(super) async fn admit_response(&self, frame: &mut Frame<'_>, response: &mut Matched) -> Result<(), Failure> {
+        let Matched { api, version, ref mut context } = *response;
+        let error = self.listener.shared.process.changes.inspect(api, version, frame.content());
+        context.miss.take_if(|_| error.is_some());
+        self.count(api, version, context, frame.len(), error, Side::Cluster);
+        if let (ApiKey::METADATA, Some(cache)) = (api, &self.listener.cache) {
+            cache.compare_leaders(frame.content(), version);
+        }
+        if let Some(credentials) = &context.login
+            && let Ok((_, login)) = frame::decode_response::<SaslAuthenticateRequest>(frame.content(), version)
+            && login.error_code == ErrorCode::NONE
+        {
+            *lock(&self.principal) = Principal::User(**credentials);
+        }
+        if api == ApiKey::FETCH && self.listener.tenant.is_some() {
+            let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
+            let session = fields::find(api, MessageKind::Response, version, body, field!(FetchResponse.session_id))?;
+            let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
+            self.fetch_session.store(id, Ordering::Relaxed);
+        }
+        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, self.listener.quotas().as_deref()) {
+            self.pause.extend(received.pass(frame.len()).await?);
+        }
+        self.pause.announce(frame.content_mut(), api, version);
+        Ok(())
+    }
+
+    /// The same for a frame that the gateway has made, from which there is nothing to learn.
+    pub(super) fn admit_answer(
+        &self,
+        answer: &mut [u8],
+        request: RequestPreamble,
+        context: &Context,
+        error: Option<ErrorCode>,
+    ) {
+        let RequestPreamble { api_key: api, api_version: version, .. } = request;
+        self.count(api, version, context, answer.len(), error, Side::Gateway);
+        self.pause.announce(answer.get_mut(PREFIX..).unwrap_or_default(), api, version);
+    }
+
+    /// Adds a request and its response of `len` bytes to the metrics and the log.
+    fn count(&self, api: ApiKey, version: i16, context: &Context, len: usize, error: Option<ErrorCode>, by: Side) {
+        let time = context.since.elapsed();
+        self.listener.metrics.answered(api, time, (context.len, len), error);
+        let (milliseconds, error) = (time.as_millis(), error.map(tracing::field::display));
+        debug!(%api, version, request = context.len, response = len, milliseconds, error, "answered by the {by}");
     }
 }
 

@@ -1,8 +1,9 @@
 //! Who a client is for the cluster. Its login passes through, so the gateway only sees what the client says, and whether the cluster agrees.
 
-use kafka_view::Decode;
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequestView;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequestView;
+use kafka_view::{ApiKey, Decode, DecodeError};
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 
 /// A digest of a SASL mechanism and of what identifies a client in it. Clients with equal credentials may share cached answers.
@@ -36,8 +37,19 @@ pub enum Principal {
 }
 
 impl Principal {
+    /// Follows a request on its way upstream. Returns who the client is if the cluster accepts it.
+    pub fn request(&mut self, request: RequestPreamble, content: &[u8]) -> Result<Option<Credentials>, DecodeError> {
+        let body = || RequestHeaderView::split(content).map(|(_, body)| body);
+        match request.api_key {
+            ApiKey::SASL_HANDSHAKE => self.handshake(body()?, request.api_version),
+            ApiKey::SASL_AUTHENTICATE => return Ok(self.authenticate(body()?, request.api_version)),
+            _ => {}
+        }
+        Ok(None)
+    }
+
     /// Notes the mechanism that a SaslHandshake request chooses.
-    pub fn handshake(&mut self, body: &[u8], version: i16) {
+    fn handshake(&mut self, body: &[u8], version: i16) {
         let mechanism = SaslHandshakeRequestView::decode(body, version).map(|request| request.mechanism);
         *self = match mechanism.ok().and_then(|name| name.to_str().ok()) {
             Some("PLAIN") => Principal::BeginsPlain,
@@ -49,7 +61,7 @@ impl Principal {
     }
 
     /// Notes what a SaslAuthenticate request says. Returns who the client is if the cluster accepts it.
-    pub fn authenticate(&mut self, body: &[u8], version: i16) -> Option<Credentials> {
+    fn authenticate(&mut self, body: &[u8], version: i16) -> Option<Credentials> {
         let before = std::mem::replace(self, Principal::Unknown);
         let token = SaslAuthenticateRequestView::decode(body, version).ok()?.auth_bytes;
         match before {

@@ -1,16 +1,11 @@
 //! Configuration values that name a topic.
 
+use crate::policy::DEAD_LETTER_TOPIC;
 use crate::policy::guard::{Allowed, Denied, Verdict};
 use crate::policy::request::Request;
 use kafka_view::messages::alter_configs::AlterConfigsRequestView;
 use kafka_view::messages::incremental_alter_configs::IncrementalAlterConfigsRequestView;
 use kafka_view::{ErrorCode, Str};
-
-/// The topic to which brokers write a share group's undeliverable records (KIP-1191). No other setting of a group or topic in
-/// Kafka 4.4 holds a name.
-///
-/// Adding the tenant's prefix would not do: by default, brokers require these names to start with `dlq.`.
-pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// Refuses a request that sets such a value. Clearing it is allowed.
 pub fn guard(request: &Request<'_>) -> Verdict {

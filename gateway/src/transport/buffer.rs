@@ -1,31 +1,30 @@
 //! The bytes that were received and not sent on: a fixed amount of memory, whatever the size of the messages.
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Side};
 use crate::sync::heavy;
-use crate::telemetry::metrics::Traffic;
-use crate::transport::connection::{Input, Output};
-use crate::transport::memory::{DEFAULT_BUFFER_LEN, Pool, Share, progress, share};
-use crate::transport::pipe::{self, Pipe};
+use crate::transport::connection::Input;
+use crate::transport::memory::{DEFAULT_BUFFER_LEN, Pool, Share, progress, share, transfer};
+use crate::transport::spare::{self, SHORT};
+use crate::transport::writer::Writer;
 use kafka_view::Window;
 use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::time::timeout;
 
-/// Memory for the first bytes of a connection that was idle.
-const SMALL: usize = 256;
-
-/// Memory for a short message.
-const SHORT: usize = 4 << 10;
+/// How long a peer may pause while its message is buffered for optional work.
+const OPTIONAL_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Memory for a changed part of a message that streams: the usual amount, and room for longer names.
 const USUAL_OUT: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
 
 /// Received bytes. A connection that is idle has no memory here.
 pub struct Buffer {
+    /// The sender.
+    pub peer: Side,
     memory: Vec<u8>,
     /// The number of bytes, which are at the start of the memory.
     len: usize,
@@ -43,9 +42,14 @@ pub struct Buffer {
 
 impl Buffer {
     /// `patience` is the time that a peer may pause within a message.
-    pub fn new(limit: usize, pool: Arc<Pool>, patience: Duration) -> Self {
+    pub fn new(peer: Side, limit: usize, pool: Arc<Pool>, patience: Duration) -> Self {
         let (memory, out) = (Vec::new(), Vec::new());
-        Buffer { memory, len: 0, limit, out, message: 0, pool, share: None, patience }
+        Buffer { peer, memory, len: 0, limit, out, message: 0, pool, share: None, patience }
+    }
+
+    /// The length of the first message.
+    pub fn message_len(&self) -> usize {
+        self.message
     }
 
     /// The received bytes.
@@ -62,26 +66,19 @@ impl Buffer {
     pub async fn next(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<bool, Failure> {
         self.message = 0;
         self.release();
-        if self.len == 0 && !self.memory.is_empty() {
-            self.len = match read_now(reader, self.memory.get_mut(..SHORT).unwrap_or_default()).await {
-                Some(result) => match result? {
-                    0 => return Ok(false),
-                    n => n,
-                },
-                None => {
-                    (self.memory, self.out) = (Vec::new(), Vec::new());
-                    0
-                }
-            };
-        }
         if self.len == 0 {
-            let mut first = [0; SMALL];
-            let n = reader.read(&mut first).await?;
-            self.memory.resize(SHORT, 0);
-            for (space, byte) in self.memory.iter_mut().zip(first.iter().take(n)) {
-                *space = *byte;
-            }
-            self.len = n;
+            let read = poll_fn(|context| {
+                if self.memory.is_empty() {
+                    self.memory = spare::take();
+                }
+                let read = pin!(reader.read(self.memory.get_mut(..SHORT).unwrap_or_default())).poll(context);
+                if read.is_pending() {
+                    spare::put_back(&mut self.memory);
+                    spare::put_back(&mut self.out);
+                }
+                read
+            });
+            self.len = read.await.map_err(|error| Failure::io(self.peer, error))?;
         }
         Ok(self.len > 0)
     }
@@ -115,6 +112,22 @@ impl Buffer {
         self.receive(reader, wanted, wanted).await
     }
 
+    /// Receives all of the first message if memory is free at once. Gives up when the peer pauses, or others wait for the memory.
+    pub async fn try_fill(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<bool, Failure> {
+        if self.message > self.limit {
+            return Ok(false);
+        }
+        if self.len < self.message && self.share.is_none() {
+            self.share = self.pool.take_now(share(self.message, self.limit)).ok();
+        }
+        while self.len < self.message && self.share.as_ref().is_some_and(|share| !share.is_wanted()) {
+            let Ok(received) = timeout(OPTIONAL_PATIENCE, self.more(reader)).await else { break };
+            received?;
+        }
+        self.release();
+        Ok(self.len >= self.message)
+    }
+
     /// Receives at least `wanted` bytes, and up to `most` if they have arrived and fit into the usual memory.
     async fn receive(
         &mut self,
@@ -135,8 +148,8 @@ impl Buffer {
         let end = most.min(self.memory.len()).max(wanted);
         while self.len < wanted {
             let space = self.memory.get_mut(self.len..end).unwrap_or_default();
-            match progress(self.patience, self.share.as_ref(), reader.read(space)).await? {
-                0 => return Err(Failure::Cut),
+            match transfer(self.peer, self.patience, self.share.as_ref(), reader.read(space)).await? {
+                0 => return Err(Failure::Cut(self.peer)),
                 n => self.len += n,
             }
         }
@@ -157,7 +170,9 @@ impl Buffer {
             self.take_share().await?;
         }
         if needed > self.room() {
-            return Err(Failure::Buffer(self.limit));
+            // A long prefix can multiply the size of a list of names.
+            let share = self.share.as_mut().filter(|_| needed <= self.limit).ok_or(Failure::Buffer(self.limit))?;
+            share.grow(self.memory.len() + needed)?;
         }
         self.out.resize(needed.next_power_of_two().min(self.room()), 0);
         Ok(())
@@ -201,8 +216,8 @@ impl Buffer {
     }
 
     /// Waits for something other than the bytes of the message. Gives up early if others need the memory that the message takes.
-    pub async fn wait<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-        progress(self.patience, self.share.as_ref(), work).await
+    pub fn wait<T>(&self, side: Side, work: impl Future<Output = T>) -> impl Future<Output = Result<T, Failure>> {
+        progress(side, self.patience, self.share.as_ref(), work)
     }
 
     /// Runs something slow on the first message, on another thread.
@@ -213,22 +228,28 @@ impl Buffer {
         let memory = std::mem::take(&mut self.memory);
         let end = self.message.min(self.len);
         let result = heavy(move || (work(memory.get(..end).unwrap_or_default()), memory)).await;
-        let (result, memory) = result.ok_or(Failure::Cut)?;
+        let (result, memory) = result.ok_or(Failure::Cut(Side::Gateway))?;
         self.memory = memory;
         Ok(result)
     }
 
-    /// Puts a shorter message in the place of the first one.
-    pub fn shorten(&mut self, message: &[u8]) {
-        self.consume(self.message.min(self.len).saturating_sub(message.len()));
-        self.message = message.len();
+    /// Puts another message in the place of the first one, which has arrived. It must not be much longer.
+    pub fn replace(&mut self, message: &[u8]) {
+        let following = self.message.min(self.len)..self.len;
+        (self.message, self.len) = (message.len(), message.len() + following.len());
+        if self.len > self.memory.len() {
+            self.memory.reserve_exact(self.len - self.memory.len());
+            self.memory.resize(self.len, 0);
+        }
+        self.memory.copy_within(following, message.len());
         if let Some(place) = self.memory.get_mut(..message.len()) {
             place.copy_from_slice(message);
         }
+        self.release();
     }
 
     /// Drops the first bytes.
-    pub fn consume(&mut self, n: usize) {
+    fn consume(&mut self, n: usize) {
         let n = n.min(self.len);
         self.memory.copy_within(n..self.len, 0);
         self.len -= n;
@@ -259,8 +280,9 @@ impl Buffer {
         }
     }
 
-    /// Drops a message of `len` bytes, which need not have arrived.
-    pub async fn skip(&mut self, mut len: usize, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
+    /// Drops the first message, which need not have arrived.
+    pub async fn skip(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
+        let mut len = self.message;
         while len > self.len {
             len -= self.len;
             self.len = 0;
@@ -270,16 +292,18 @@ impl Buffer {
         Ok(())
     }
 
-    /// Sends a message of `len` bytes unchanged.
-    pub async fn copy(&mut self, mut len: usize, reader: &mut Input, writer: &mut Writer<'_>) -> Result<(), Failure> {
+    /// Sends the first message unchanged.
+    pub async fn copy(&mut self, reader: &mut Input, writer: &mut Writer<'_>) -> Result<(), Failure> {
+        let mut len = self.message;
         while len > 0 {
             if self.len == 0 {
                 self.receive(reader, 1, len).await?;
             }
             let n = self.len.min(len);
             let bytes = self.bytes().get(..n).unwrap_or_default();
-            let unseen = writer.write_with_rest(bytes, len - n, reader, self.share.as_ref()).await?;
+            let unseen = writer.write_with_rest(bytes, len - n, (self.peer, reader), self.share.as_ref()).await?;
             self.consume(n);
+            self.release();
             len -= n + unseen;
         }
         Ok(())
@@ -301,6 +325,10 @@ impl Buffer {
         reader: &mut Input,
         writer: &mut Writer<'_>,
     ) -> Result<(), Failure> {
+        if self.out.is_empty() {
+            self.out = spare::take();
+            self.out.fill(0);
+        }
         loop {
             let (capacity, out_len, left) = (self.memory.len(), self.out.len(), message.left());
             let cleared = clear(self.bytes(), left)?;
@@ -311,7 +339,8 @@ impl Buffer {
                 Ok(Piece::Send(bytes)) => {
                     taken = left - message.left();
                     let rest = if taken == self.len { message.passing().min(cleared - taken) } else { 0 };
-                    message.passed(writer.write_with_rest(bytes, rest, reader, self.share.as_ref()).await?);
+                    message
+                        .passed(writer.write_with_rest(bytes, rest, (self.peer, reader), self.share.as_ref()).await?);
                 }
                 Ok(Piece::More) => wanted = self.len + 1,
                 Ok(Piece::End) => return Ok(()),
@@ -334,89 +363,18 @@ impl Buffer {
     }
 }
 
-/// Reads what has arrived. `None` if there is nothing.
-async fn read_now(reader: &mut (impl AsyncRead + Unpin), memory: &mut [u8]) -> Option<std::io::Result<usize>> {
-    let mut read = pin!(reader.read(memory));
-    poll_fn(|context| match read.as_mut().poll(context) {
-        Poll::Ready(result) => Poll::Ready(Some(result)),
-        Poll::Pending => Poll::Ready(None),
-    })
-    .await
-}
-
-/// Sends bytes to a peer, and gives up if it takes none for too long.
-pub struct Writer<'c> {
-    pub to: Output,
-    patience: Duration,
-    traffic: &'c Traffic,
-}
-
-impl<'c> Writer<'c> {
-    pub fn new(to: Output, patience: Duration, traffic: &'c Traffic) -> Self {
-        Writer { to, patience, traffic }
-    }
-
-    pub async fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
-        self.write_with(bytes, None).await
-    }
-
-    /// The same, for bytes that take a share of the memory for large messages.
-    async fn write_with(&mut self, mut bytes: &[u8], share: Option<&Share>) -> Result<(), Failure> {
-        while !bytes.is_empty() {
-            let n = progress(self.patience, share, self.to.write(bytes)).await?;
-            if n == 0 {
-                return Err(Failure::Cut);
-            }
-            bytes = bytes.get(n..).unwrap_or_default();
-            self.traffic.add(n);
-        }
-        // TLS keeps what the socket did not take.
-        progress(self.patience, share, self.to.flush()).await
-    }
-
-    /// Sends `bytes`, and then the next `rest` bytes from the other peer if the kernel can move them. Returns how many of those it has
-    /// moved: `rest` or 0.
-    async fn write_with_rest(
-        &mut self,
-        bytes: &[u8],
-        rest: usize,
-        from: &mut Input,
-        share: Option<&Share>,
-    ) -> Result<usize, Failure> {
-        if let (Input::Left(from), Output::Left(to), None, pipe::MIN_LEN..) = (from, &self.to, share, rest)
-            && let Ok(pipe) = Pipe::with(bytes)
-        {
-            let (mut held, mut left) = (bytes.len(), rest);
-            while left > 0 {
-                let received = progress(self.patience, None, pipe.receive(from.as_ref(), left)).await?;
-                if received == 0 {
-                    return Err(Failure::Cut);
-                }
-                (held, left) = (held + received, left - received);
-                while held > 0 {
-                    let sent = progress(self.patience, None, pipe.send(to.as_ref(), held)).await?;
-                    self.traffic.add(sent);
-                    held -= sent;
-                }
-            }
-            pipe.put_back();
-            return Ok(rest);
-        }
-        self.write_with(bytes, share).await?;
-        Ok(0)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::telemetry::metrics::Traffic;
     use crate::transport::connection::{plain, split};
+    use tokio::io::AsyncWriteExt;
     use tokio::net::TcpStream;
 
     #[tokio::test]
     async fn an_idle_connection_has_no_memory() {
         let (mut client, mut server) = tokio::io::duplex(1 << 10);
-        let mut buffer = Buffer::new(1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+        let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
         client.write_all(&[7; 300]).await.unwrap();
         assert!(buffer.next(&mut server).await.unwrap());
         buffer.fill(&mut server, 300).await.unwrap();
@@ -436,17 +394,17 @@ mod tests {
     async fn a_message_that_waits_for_a_peer_gives_up_its_memory_for_others() {
         let (mut client, mut server) = tokio::io::duplex(64 << 10);
         let pool = Pool::new(share(40 << 10, 1 << 20));
-        let mut buffer = Buffer::new(1 << 20, pool.clone(), Duration::from_secs(600));
+        let mut buffer = Buffer::new(Side::Client, 1 << 20, pool.clone(), Duration::from_secs(600));
         client.write_all(&[7; 40 << 10]).await.unwrap();
         buffer.begin(&mut server, 40 << 10, SHORT).await.unwrap();
         buffer.fill(&mut server, 40 << 10).await.unwrap();
         let waits = async {
-            let result = buffer.wait(std::future::pending::<Result<(), _>>()).await;
+            let result = buffer.wait(Side::Cluster, std::future::pending::<()>()).await;
             drop(buffer);
             result
         };
         let (result, other) = tokio::join!(waits, pool.take(1));
-        assert!(matches!(result, Err(Failure::Slow)) && other.is_ok());
+        assert!(matches!(result, Err(Failure::Slow(Side::Cluster))) && other.is_ok());
     }
 
     /// On Linux, most of these bytes go through a pipe, which holds less than what comes and goes at once.
@@ -469,13 +427,13 @@ mod tests {
             let traffic = Traffic::default();
             let (mut reader, _open) = split(plain(near));
             let (_also_open, writer) = split(plain(far));
-            let mut writer = Writer::new(writer, Duration::from_secs(5), &traffic);
-            let mut buffer = Buffer::new(1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+            let mut writer = Writer::new(writer, Side::Cluster, Duration::from_secs(5), &traffic);
+            let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
             // Two messages, so that the second one uses the pipe again.
             for len in [3_000_001, 1_999_999] {
                 assert!(buffer.next(&mut reader).await.unwrap());
                 buffer.begin(&mut reader, len, SHORT).await.unwrap();
-                buffer.copy(len, &mut reader, &mut writer).await.unwrap();
+                buffer.copy(&mut reader, &mut writer).await.unwrap();
             }
             assert_eq!(traffic.bytes(), 5_000_000);
         };

@@ -1,8 +1,10 @@
 //! The memory that all connections share for large messages.
 
-use crate::failure::Failure;
+use crate::failure::{Failure, Side};
+use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
@@ -120,38 +122,54 @@ impl Share {
         Ok(())
     }
 
+    /// Whether other connections wait for memory.
+    pub fn is_wanted(&self) -> bool {
+        self.pool.limits.iter().any(|limit| limit.waiting.load(Ordering::Relaxed) > 0)
+    }
+
     /// Whether the connection has had the memory for too long while others wait for it.
     fn is_overdue(&self) -> bool {
-        let is_wanted = |limit: &Arc<Limit>| limit.waiting.load(Ordering::Relaxed) > 0;
-        self.since.elapsed() > MAX_HOLD && self.pool.limits.iter().any(is_wanted)
+        self.since.elapsed() > MAX_HOLD && self.is_wanted()
     }
 }
 
-/// Waits for a peer, at most for `patience`. Gives up earlier if the connection holds memory that others need.
-pub async fn progress<T, E>(
+/// Waits for work that depends on `side`, at most for `patience`. Gives up earlier if the connection holds memory that others need.
+pub async fn progress<T>(
+    side: Side,
     patience: Duration,
     share: Option<&Share>,
-    io: impl Future<Output = Result<T, E>>,
-) -> Result<T, Failure>
-where
-    Failure: From<E>,
-{
+    work: impl Future<Output = T>,
+) -> Result<T, Failure> {
     /// The time after which a connection with a share looks whether others wait.
     const STEP: Duration = Duration::from_secs(1);
-    let mut io = std::pin::pin!(io);
+    let mut work = std::pin::pin!(work);
     let mut left = patience;
     while !left.is_zero() {
         // A peer may be slow without ever pausing.
         if share.is_some_and(Share::is_overdue) {
-            return Err(Failure::Slow);
+            return Err(Failure::Slow(side));
+        }
+        // Most work is done at once, and needs neither the clock nor a timer.
+        if let Poll::Ready(result) = poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await {
+            return Ok(result);
         }
         let step = if share.is_some() { left.min(STEP) } else { left };
-        match timeout(step, &mut io).await {
-            Ok(result) => return Ok(result?),
+        match timeout(step, &mut work).await {
+            Ok(result) => return Ok(result),
             Err(_) => left = left.saturating_sub(step),
         }
     }
-    Err(Failure::Stalled)
+    Err(Failure::Stalled(side))
+}
+
+/// The same for a read or write on the connection to `peer`.
+pub async fn transfer<T>(
+    peer: Side,
+    patience: Duration,
+    share: Option<&Share>,
+    io: impl Future<Output = std::io::Result<T>>,
+) -> Result<T, Failure> {
+    progress(peer, patience, share, io).await?.map_err(|error| Failure::io(peer, error))
 }
 
 #[cfg(test)]
@@ -178,12 +196,9 @@ mod tests {
             let patience = Duration::from_secs(600);
             let slow = async {
                 let start = Instant::now();
-                let byte = || async {
-                    tokio::time::sleep(Duration::from_secs(pause)).await;
-                    Ok::<_, Failure>(())
-                };
+                let byte = || tokio::time::sleep(Duration::from_secs(pause));
                 let failure = loop {
-                    if let Err(failure) = progress(patience, Some(&share), byte()).await {
+                    if let Err(failure) = progress(Side::Client, patience, Some(&share), byte()).await {
                         break failure;
                     }
                 };
@@ -196,7 +211,10 @@ mod tests {
                 pool.take(50 << 10).await
             };
             let ((failure, seconds), other) = tokio::join!(slow, other);
-            assert!(matches!(failure, Failure::Slow) && (61..65).contains(&seconds), "{failure} {seconds}");
+            assert!(
+                matches!(failure, Failure::Slow(Side::Client)) && (61..65).contains(&seconds),
+                "{failure} {seconds}"
+            );
             assert!(other.is_ok() && matches!(pool.take_now(60 << 10), Err(Failure::Memory)));
             assert!(matches!(pool.take(60 << 10).await, Err(Failure::Memory)));
         }

@@ -112,7 +112,7 @@ impl Rules {
     fn violations(self, reader: &mut impl Reader, request: &[u8]) -> Option<Vec<&'static str>> {
         let RequestPreamble { api_key: api, api_version: version, .. } = RequestHeaderView::preamble(request).unwrap();
         let message = Message::of(api, MessageKind::Request).unwrap();
-        if self.is_read_only && writes(api, version) {
+        if self.is_read_only && writes(api) {
             return Some(vec!["write"]);
         }
         // Any request could follow SaslHandshake 0 as a token.
@@ -121,6 +121,10 @@ impl Rules {
         }
         let (_, body) = reader.read("RequestHeader", api.request_header_version(version).unwrap(), request)?;
         let (values, _) = reader.read(message.name(), version, body)?;
+        // These versions have only names, and create each topic that is missing.
+        if self.is_read_only && api == ApiKey::METADATA && version < 4 && !values.is_empty() {
+            return Some(vec!["auto-create"]);
+        }
         Some(self.violations_in(reader, &values))
     }
 
@@ -171,12 +175,12 @@ impl Rules {
 }
 
 /// Whether a request can change more than the state of a consumer. Unlike the gateway, this goes by the API's name.
-fn writes(api: ApiKey, version: i16) -> bool {
+fn writes(api: ApiKey) -> bool {
     const WORDS: [&str; 4] = ["Describe", "List", "Sasl", "Telemetry"];
     const CONSUMING: &str = "ApiVersions FindCoordinator Fetch OffsetForLeaderEpoch OffsetFetch OffsetCommit JoinGroup SyncGroup \
         Heartbeat LeaveGroup ConsumerGroupHeartbeat ShareGroupHeartbeat ShareFetch ShareAcknowledge";
     match api.name().unwrap() {
-        "Metadata" => version < 4,
+        "Metadata" => false,
         name => !WORDS.iter().any(|word| name.contains(word)) && !CONSUMING.split(' ').any(|api| api == name),
     }
 }

@@ -185,9 +185,9 @@ fn responses_wait_for_slow_clients() {
 #[test]
 fn refusing_takes_little_memory() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    // The names grow with the prefix, and the answer would have an error for each of them.
-    let groups = vec!["".into(); 200_000];
+    let gateway = Gateway::start(&broker.address, &format!("prefix = '{}.'", "a".repeat(100)));
+    // With the prefix, the names outgrow the buffer.
+    let groups = vec!["".into(); 25_000];
     gateway.client().send(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);
     gateway.wait_for("limits.buffer");
     let acls = vec![Default::default(); 100_000];

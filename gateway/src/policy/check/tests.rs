@@ -1,14 +1,19 @@
 //! Compares `Check` with the library's readers.
 
 use super::*;
+use crate::policy::guard::Verdict;
 use crate::policy::request::Request;
 use crate::vectors;
 use kafka_view::frame;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use test_support::rng::Rng;
 
-fn allow(_: Option<Entity>, _: Value<'_>) -> Verdict {
-    Ok(Allowed)
+struct Allow;
+
+impl Guard for Allow {
+    fn value(&self, _: Option<Entity>, _: Value<'_>) -> Verdict {
+        Ok(Allowed)
+    }
 }
 
 /// The requests that Kafka's serializers wrote for the library's tests: each frame's content, and the start of its body.
@@ -34,7 +39,7 @@ fn the_last_byte_is_cleared_exactly_if_the_request_decodes() {
                 _ => {}
             }
             let len = content.len();
-            let mut check = Check::new(&content, PREFIX + len, allow).unwrap();
+            let mut check = Check::new(&content, PREFIX + len, Allow).unwrap();
             let received = (body..len).step_by(round + 1).chain([len]);
             let mut results = received.map(|received| check.clear(&content[..received], len));
             let end = results.find(|result| !matches!(result, Ok(cleared) if *cleared < len)).unwrap();
@@ -49,7 +54,7 @@ fn guards_find_every_name_in_the_start_of_a_request() {
     let entities =
         [TopicName, TopicId, GroupId, TopicPattern, TransactionalIdPattern, CoordinatorKey, ConfigResource, BrokerId];
     for (content, body) in requests() {
-        let mut check = Check::new(&content, PREFIX + content.len(), allow).unwrap();
+        let mut check = Check::new(&content, PREFIX + content.len(), Allow).unwrap();
         let mut starts = (body..=content.len()).map(|received| &content[..received]);
         let start = starts.find(|start| check.clear(start, content.len()).is_ok() && !check.expects_names()).unwrap();
         let [start, whole] = [Request::start(start, &check), Request::whole(&content)].map(Result::unwrap);
@@ -64,7 +69,7 @@ fn a_payload_is_cleared_before_it_arrives() {
     let (request, mut frame) = (ProduceRequest { topic_data: (&topics).into(), ..Default::default() }, Vec::new());
     frame::append_request(&request, 13, 1, None, &mut frame).unwrap();
     let (len, payload) = (frame.len(), frame.iter().position(|byte| *byte == 7).unwrap());
-    let mut check = Check::new(&frame[PREFIX..100], len, allow).unwrap();
+    let mut check = Check::new(&frame[PREFIX..100], len, Allow).unwrap();
     assert_eq!(check.clear(&frame[..100], len), Ok(payload + 10_000));
     assert!(Request::start(&frame[PREFIX..100], &check).is_err());
     check.clear(&frame[..21_000], len).unwrap();

@@ -1,0 +1,89 @@
+//! A session's connection to its broker, which opens with the first request that needs it.
+
+use super::principal::Principal;
+use super::state::Session;
+use crate::failure::{Failure, Side};
+use crate::sync::lock;
+use crate::transport::connection::{Connection, split, unsplit};
+use crate::transport::writer::Writer;
+use crate::upstream::Link;
+use std::sync::Arc;
+use tokio::time::Instant;
+
+/// The way upstream for requests.
+pub struct Broker<'s> {
+    session: &'s Session<'s>,
+    open: Option<(Writer<'s>, Arc<Link>)>,
+    /// Whether the broker lacks the end of the last request in flight, and so cannot answer it.
+    pub(super) is_within_request: bool,
+    /// Whether records were sent with acks=0. The client will not send them again.
+    pub(super) has_unconfirmed_records: bool,
+}
+
+impl<'s> Broker<'s> {
+    pub fn new(session: &'s Session<'s>) -> Self {
+        Broker { session, open: None, is_within_request: false, has_unconfirmed_records: false }
+    }
+
+    /// Uses this connection for the next requests and their responses.
+    pub fn attach(&mut self, connection: Connection, link: Arc<Link>) {
+        let (session, (from, to)) = (self.session, split(connection));
+        session.from_broker.lend((from, link.clone()));
+        self.open = Some((Writer::new(to, Side::Cluster, session.listener.shared.limits.stall(), session.sent), link));
+    }
+
+    pub fn is_connected(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// Whether the node has moved, or was unknown when another one took the connection.
+    pub fn is_misrouted(&self) -> bool {
+        self.open.as_ref().is_some_and(|(_, link)| link.is_misrouted())
+    }
+
+    /// The connection, ready for a request. Connects or re-authenticates (KIP-368) if necessary.
+    ///
+    /// Kafka checks the lifetime of a login only when a request arrives, so an idle connection needs no timer.
+    pub async fn ready(&mut self) -> Result<&mut Writer<'s>, Failure> {
+        let is_due = |link: &Link| link.reauthenticate_at().is_some_and(|time| time <= Instant::now());
+        if self.open.as_ref().is_none_or(|(_, link)| is_due(link)) {
+            // Boxed, so that a session does not keep the memory of a handshake for its lifetime.
+            Box::pin(self.log_in()).await?;
+        }
+        self.open.as_mut().map(|(to, _)| to).ok_or(Failure::Cut(Side::Cluster))
+    }
+
+    async fn log_in(&mut self) -> Result<(), Failure> {
+        let Some((connection, link)) = self.detach().await else {
+            let connected = self.session.listener.shared.upstream.connect(self.session.node).await;
+            let (connection, link) = connected.map_err(|error| Failure::Unreachable(error.into()))?;
+            self.attach(connection, link.into());
+            return Ok(());
+        };
+        let renewed = link.reauthenticate(connection).await;
+        self.attach(renewed.map_err(|error| Failure::Reauthentication(error.into()))?, link);
+        Ok(())
+    }
+
+    /// Drops a misrouted connection, so that the next request reaches the node. A client's own login cannot move along.
+    pub async fn follow_node(&mut self) {
+        if self.is_misrouted() && *lock(&self.session.principal) == Principal::Nobody {
+            self.detach().await;
+        }
+    }
+
+    /// Takes the whole connection back when no response is outstanding.
+    async fn detach(&mut self) -> Option<(Connection, Arc<Link>)> {
+        self.session.in_flight_at_most(0).await;
+        let (to, link) = self.open.take()?;
+        let (from, _) = self.session.from_broker.recall().await;
+        Some((unsplit(from, to.into_inner())?, link))
+    }
+
+    /// Tells the broker that no more requests will come. `false` if there is no connection.
+    pub async fn close(&mut self) -> bool {
+        let Some((to, _)) = &mut self.open else { return false };
+        to.close().await;
+        true
+    }
+}

@@ -1,0 +1,164 @@
+//! Route: answers a request locally or sends it upstream, and finds the request that a response belongs to.
+
+use super::admit::{Admission, Admitted};
+use super::broker::Broker;
+use super::state::{Context, Matched, Pending, Session};
+use crate::failure::{Failure, Side, Violation};
+use crate::policy::{self, refuse};
+use crate::sync::lock;
+use crate::transport::frame::Frame;
+use crate::transport::writer::Writer;
+use crate::upstream::cache::{Key, Lookup};
+use kafka_view::frame::{self, PREFIX};
+use kafka_view::in_flight::{Received, Response, Sent, gets_response};
+use kafka_view::messages::api_versions::ApiVersionsResponse;
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
+use kafka_view::messages::metadata::MetadataRequest;
+use kafka_view::{ApiKey, ErrorCode};
+use tracing::debug;
+
+impl Session<'_> {
+    pub(super) async fn route(
+        &self,
+        mut frame: Frame<'_>,
+        admission: Admission,
+        mut context: Context,
+        broker: &mut Broker<'_>,
+    ) -> Result<(), Failure> {
+        let (request, mut answer, error) = match admission {
+            Admission::Refused(request, code) => {
+                (request, Box::pin(self.refusal(&mut frame, request, code)).await?, Some(code))
+            }
+            Admission::Admitted(admitted) => match self.look_up(&frame, admitted.request) {
+                Lookup::Hit(answer) => {
+                    self.listener.metrics.saved_bytes.inc_by((frame.len() + answer.len()) as u64);
+                    frame.skip().await?;
+                    (admitted.request, answer, None)
+                }
+                Lookup::Miss(miss) => {
+                    context.miss = miss;
+                    return self.forward(frame, admitted, context, broker).await;
+                }
+            },
+        };
+        // A local answer has the client's names and addresses already. It follows the responses to earlier requests.
+        frame.buffer().keep_for_answer(answer.len());
+        frame.wait(Side::Cluster, self.in_flight_at_most(0)).await?;
+        self.admit_answer(&mut answer, request, &context, error);
+        frame.wait(Side::Client, async { self.to_client.lock().await.write(&answer).await }).await?
+    }
+
+    /// Looks for the response in the cache.
+    fn look_up(&self, frame: &Frame<'_>, request: RequestPreamble) -> Lookup {
+        let Some(cache) = self.listener.cache.as_ref().filter(|_| frame.is_whole()) else { return Lookup::Miss(None) };
+        let key = Key::new(self.node, &lock(&self.principal), request, frame.content());
+        // An answer would make a dead node look alive.
+        let key = key.filter(|_| !self.listener.shared.upstream.is_down(self.node));
+        key.map_or(Lookup::Miss(None), |key| cache.look_up(key, request.correlation_id))
+    }
+
+    async fn forward(
+        &self,
+        frame: Frame<'_>,
+        admitted: Admitted,
+        mut context: Context,
+        broker: &mut Broker<'_>,
+    ) -> Result<(), Failure> {
+        let RequestPreamble { api_key: api, api_version: version, .. } = admitted.request;
+        // Quotas and metrics count what the link to the cluster carries.
+        context.len = frame.len();
+        if let (ApiKey::PRODUCE, Some([sent, _])) = (api, self.listener.quotas().as_deref()) {
+            self.pause.extend(frame.wait(Side::Gateway, sent.pass(frame.len())).await??);
+        }
+        let to = frame.wait(Side::Cluster, broker.ready()).await??;
+        let is_one_way = match self.register(frame.content(), Pending::Client(context))? {
+            Sent::Request(_) => false,
+            Sent::OneWay(_) => true,
+            // Only logins have frames without a header, and this one starts like a request.
+            Sent::Token => return Err(Violation::Header.into()),
+        };
+        if is_one_way {
+            self.listener.metrics.sent_one_way(api, frame.len());
+            debug!(%api, version, request = frame.len(), "sent without a response");
+        }
+        let result = self.send_request(frame, admitted, to).await;
+        broker.has_unconfirmed_records |= is_one_way;
+        broker.is_within_request = result.is_err() && !is_one_way;
+        result
+    }
+
+    /// Sends a SASL token upstream. Only a listener without guards gets this far.
+    pub(super) async fn route_token(&self, mut frame: Frame<'_>, broker: &mut Broker<'_>) -> Result<(), Failure> {
+        if self.register(frame.content(), Pending::Client(Context::new(frame.len())))? != Sent::Token {
+            broker.is_within_request = gets_response(frame.content()) != Some(false);
+            return Err(Violation::Token.into());
+        }
+        frame.copy(broker.ready().await?).await
+    }
+
+    /// Consumes a request, and returns the response that refuses it.
+    async fn refusal(
+        &self,
+        frame: &mut Frame<'_>,
+        request: RequestPreamble,
+        code: ErrorCode,
+    ) -> Result<Vec<u8>, Failure> {
+        if code == ErrorCode::UNSUPPORTED_VERSION {
+            let mut answer = Vec::new();
+            frame::append_response(&ApiVersionsResponse::refusal(), 0, request.correlation_id, &mut answer)?;
+            return frame.skip().await.map(|()| answer);
+        }
+        let reason = policy::reason(request.api_key, code);
+        if request.api_key != ApiKey::PRODUCE {
+            frame.receive_all().await?;
+            let answer = build_answer(frame, |content, out| refuse::write(content, code, &reason, out)).await?;
+            return frame.skip().await.map(|()| answer);
+        }
+        if gets_response(frame.content()) == Some(false) {
+            self.listener.metrics.sent_one_way(request.api_key, frame.len());
+            frame.skip().await?;
+            return Err(Violation::RefusedOneWay(code).into());
+        }
+        // The request may be larger than memory, but its names are not.
+        let room = frame.buffer().reserve().await?;
+        let (_, body) = RequestHeaderView::split(frame.content())?;
+        let header_end = PREFIX + frame.content().len() - body.len();
+        let mut refusal = refuse::ProduceRefusal::new(request.api_version, frame.len() - header_end, room)?;
+        frame.read(header_end, |window| Ok(refusal.next(window)?)).await?;
+        build_answer(frame, |_, out| refusal.write(request, code, &reason, out)).await
+    }
+
+    /// Matches a frame to the client's request. Consumes it instead if it is a SASL token, or answers the gateway.
+    pub(super) async fn route_response(
+        &self,
+        frame: &mut Frame<'_>,
+        to: &mut Writer<'_>,
+    ) -> Result<Option<Matched>, Failure> {
+        let received = lock(&self.in_flight).response(frame.content())?;
+        match received {
+            Received::Token => frame.copy(to).await?,
+            Received::Response(Response { request, version, context: Pending::Client(context), .. }) => {
+                return Ok(Some(Matched { api: request.api_key, version, context }));
+            }
+            Received::Response(Response { version, context: Pending::Owners(ids, answer), .. }) => {
+                frame.receive_all().await?;
+                let (_, metadata) = frame::decode_response::<MetadataRequest>(frame.content(), version)?;
+                let _ = answer.send(self.listener.tenant.as_ref().is_some_and(|tenant| tenant.learn(&metadata, ids)));
+                frame.skip().await?;
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Builds an answer in reserved memory. `write` gets the content of the request, and works like [`refuse::write`].
+async fn build_answer(
+    frame: &mut Frame<'_>,
+    write: impl Fn(&[u8], &mut [u8]) -> Result<usize, refuse::Error>,
+) -> Result<Vec<u8>, Failure> {
+    let needed = write(frame.content(), &mut [])?;
+    frame.buffer().reserve_answer(needed).await?;
+    let mut answer = vec![0; needed];
+    write(frame.content(), &mut answer)?;
+    Ok(answer)
+}

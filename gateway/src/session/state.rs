@@ -1,0 +1,119 @@
+//! What the two directions of a session share.
+
+use super::principal::{Credentials, Principal};
+use crate::failure::{Failure, Side};
+use crate::policy::quota::Pause;
+use crate::server::listener::Listener;
+use crate::sync::{Loan, lock};
+use crate::telemetry::metrics::Traffic;
+use crate::transport::connection::{Input, Output};
+use crate::transport::writer::Writer;
+use crate::upstream::{Link, cache};
+use kafka_view::in_flight::{InFlight, Sent};
+use kafka_view::{ApiKey, Uuid};
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+use tokio::sync::{Notify, oneshot};
+
+/// The requests that can wait for a response. Kafka's clients send at most 5 at once.
+pub const IN_FLIGHT: usize = 32;
+
+pub struct Session<'l> {
+    pub listener: &'l Arc<Listener>,
+    pub node: Option<i32>,
+    /// Locked from the moment when a response leaves `in_flight` until the client has it, so that no other comes between.
+    pub to_client: tokio::sync::Mutex<Writer<'l>>,
+    /// Whether to go on when the client is gone, because records that it sent with acks=0 may still be on their way.
+    pub outlives_client: Arc<AtomicBool>,
+    /// The requests' direction opens the broker connection, and lends this half to the other direction.
+    pub from_broker: Loan<(Input, Arc<Link>)>,
+    pub in_flight: Mutex<InFlight<IN_FLIGHT, Pending>>,
+    /// A response has left `in_flight`.
+    pub answered: Notify,
+    pub pause: Pause,
+    /// The ID of the client's fetch session, which brokers give out for all clients; 0 if there is none.
+    pub fetch_session: AtomicI32,
+    /// Who the client is for the cluster.
+    pub principal: Mutex<Principal>,
+    pub requests: AtomicU64,
+    /// The bytes to the cluster.
+    pub sent: &'l Traffic,
+    /// The bytes to the client.
+    pub received: &'l Traffic,
+}
+
+/// What waits for a response.
+pub enum Pending {
+    Client(Context),
+    /// The gateway has asked whose topics these are, and waits to hear whether all are the tenant's.
+    Owners(Vec<Uuid>, oneshot::Sender<bool>),
+}
+
+/// What the phases of a request leave for the phases of its response.
+pub struct Context {
+    pub since: Instant,
+    /// The length of the request, its prefix included.
+    pub len: usize,
+    /// The client is this user if the response has no error.
+    pub login: Option<Box<Credentials>>,
+    /// Whether the response may have the configuration of a broker, with its addresses.
+    pub has_broker_config: bool,
+    /// The version that the client used, if the request went upstream in another.
+    pub client_version: Option<i16>,
+    /// The place for the response in the cache.
+    pub miss: Option<Box<cache::Miss>>,
+}
+
+/// A response to one of the client's requests.
+pub struct Matched {
+    pub api: ApiKey,
+    /// The version in which the response is encoded.
+    pub version: i16,
+    pub context: Context,
+}
+
+impl Context {
+    pub fn new(len: usize) -> Self {
+        Context { since: Instant::now(), len, login: None, has_broker_config: false, client_version: None, miss: None }
+    }
+}
+
+impl<'l> Session<'l> {
+    pub fn new(listener: &'l Arc<Listener>, node: Option<i32>, to_client: Output, traffic: &'l [Traffic; 2]) -> Self {
+        let ([sent, received], outlives_client) = (traffic, Arc::new(AtomicBool::new(true)));
+        let to_client = Writer::new(to_client, Side::Client, listener.shared.limits.stall(), received);
+        Session {
+            listener,
+            node,
+            to_client: to_client.outliving_peer(outlives_client.clone()).into(),
+            outlives_client,
+            from_broker: Loan::new(),
+            in_flight: Mutex::default(),
+            answered: Notify::new(),
+            pause: Pause::default(),
+            fetch_session: AtomicI32::new(0),
+            principal: Mutex::default(),
+            requests: AtomicU64::new(0),
+            sent,
+            received,
+        }
+    }
+
+    /// Remembers a request until its response comes.
+    pub fn register(&self, content: &[u8], pending: Pending) -> Result<Sent, Failure> {
+        Ok(lock(&self.in_flight).request_with(content, pending)?)
+    }
+
+    /// Waits until at most this many requests wait for a response.
+    pub async fn in_flight_at_most(&self, most: usize) {
+        while lock(&self.in_flight).len() > most {
+            self.answered.notified().await;
+        }
+    }
+
+    /// Tells the client that no more responses will come. It can still send.
+    pub async fn hang_up(&self) {
+        self.to_client.lock().await.close().await;
+    }
+}

@@ -1,0 +1,235 @@
+//! Whole sessions over in-memory streams, on a simulated clock.
+
+use super::*;
+use crate::config::Config;
+use crate::failure::Violation;
+use crate::transport::connection::wrapped;
+use kafka_view::frame::{self, PREFIX};
+use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
+use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka_view::messages::metadata::*;
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use kafka_view::{ErrorCode, Request, Response};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+
+fn listener(settings: &str) -> Arc<Listener> {
+    let text = format!("[upstream]\nbootstrap = ['127.0.0.1:1']\n[[listener]]\nlisten = '127.0.0.1:9'\n{settings}");
+    Listener::detached(&Config::parse(&text).unwrap())
+}
+
+/// Starts a session, and returns its client, its broker and its result.
+fn start(listener: &Arc<Listener>) -> (Peer, Peer, JoinHandle<Result<(), SessionError>>) {
+    let ((client, near), (broker, far), listener) = (duplex(1 << 20), duplex(1 << 20), listener.clone());
+    let session = tokio::spawn(async move {
+        let ((from_client, to_client), traffic) = (split(wrapped(near)), Default::default());
+        let session = Session::new(&listener, None, to_client, &traffic);
+        let mut broker = Broker::new(&session);
+        broker.attach(wrapped(far), listener.shared.upstream.detached_link(None).into());
+        session.run(from_client, &mut broker).await
+    });
+    (Peer(client), Peer(broker), session)
+}
+
+struct Peer(DuplexStream);
+
+impl Peer {
+    async fn send(&mut self, bytes: &[u8]) {
+        self.0.write_all(bytes).await.unwrap();
+    }
+
+    /// The next frame. `None` at the end of the connection, or if none starts within 5 seconds.
+    async fn receive(&mut self) -> Option<Vec<u8>> {
+        let len = timeout(Duration::from_secs(5), self.0.read_u32()).await.ok()?.ok()?;
+        let mut content = vec![0; len as usize];
+        self.0.read_exact(&mut content).await.ok()?;
+        Some([&len.to_be_bytes()[..], &content].concat())
+    }
+}
+
+fn request(request: &impl Request, version: i16) -> Vec<u8> {
+    let mut frame = Vec::new();
+    frame::append_request(request, version, 7, Some("test".into()), &mut frame).unwrap();
+    frame
+}
+
+fn response(response: &impl Response, version: i16) -> Vec<u8> {
+    let mut frame = Vec::new();
+    frame::append_response(response, version, 7, &mut frame).unwrap();
+    frame
+}
+
+fn heartbeat() -> [Vec<u8>; 2] {
+    [request(&HeartbeatRequest::default(), 4), response(&HeartbeatResponse::default(), 4)]
+}
+
+/// A request with `len` bytes of records for each topic.
+fn produce(acks: i16, topics: usize, len: usize) -> Vec<u8> {
+    let records = vec![7; len];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topic = TopicProduceData { name: "t".into(), partition_data: (&partitions).into(), ..Default::default() };
+    request(&ProduceRequest { acks, topic_data: vec![topic; topics].as_slice().into(), ..Default::default() }, 9)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refused_one_way_request_closes_the_connection_after_earlier_responses() {
+    let ((mut client, mut broker, session), [asked, answer]) = (start(&listener("read_only = true")), heartbeat());
+    client.send(&[asked.clone(), produce(0, 1, 10), asked.clone()].concat()).await;
+    assert_eq!(broker.receive().await, Some(asked));
+    broker.send(&answer).await;
+    assert_eq!([client.receive().await, client.receive().await, broker.receive().await], [Some(answer), None, None]);
+    let error = session.await.unwrap().unwrap_err();
+    assert!(matches!((error.side, error.failure), (Side::Client, Failure::Protocol(Violation::RefusedOneWay(_)))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_relays_what_the_client_will_not_send_again() {
+    let listener = listener("");
+    let ((mut client, mut broker, session), records) = (start(&listener), produce(0, 1, 10));
+    client.send(&[records.clone(), produce(1, 1, 10)].concat()).await;
+    listener.shared.process.stop.send_replace(true);
+    assert_eq!(client.receive().await, None);
+    // This one was on its way when the gateway hung up.
+    client.send(&records).await;
+    for expected in [Some(&records), Some(&records), None] {
+        assert_eq!(broker.receive().await.as_ref(), expected);
+    }
+    assert!(!session.is_finished());
+    drop(broker);
+    session.await.unwrap().unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn records_outlive_a_client_that_leaves_without_its_response() {
+    // The quota holds the records back until the response has failed.
+    let (mut client, mut broker, _) = start(&listener("bytes_per_second = 1000"));
+    let ([asked, answer], records) = (heartbeat(), produce(0, 1, 2000));
+    client.send(&[asked, records.repeat(3)].concat()).await;
+    drop(client);
+    broker.receive().await.unwrap();
+    broker.send(&answer).await;
+    for _ in 0..3 {
+        assert_eq!(broker.receive().await.as_ref(), Some(&records));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn failures_know_their_side() {
+    let (listener, [asked, _]) = (listener(""), heartbeat());
+    for (bytes, blames_sender) in [(&b"\0\0\0\x01x"[..], true), (b"\0\0\0\x20stalls", true), (b"\x7f\0\0\0", false)] {
+        for sender in [Side::Client, Side::Cluster] {
+            let (mut client, mut broker, session) = start(&listener);
+            client.send(&asked).await;
+            broker.receive().await.unwrap();
+            let peer = if sender == Side::Client { &mut client } else { &mut broker };
+            peer.send(bytes).await;
+            assert_eq!(session.await.unwrap().unwrap_err().side, if blames_sender { sender } else { Side::Gateway });
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_metadata_requests_create_no_topic() {
+    let asking = |name: &str, version| {
+        let topics = [MetadataRequestTopic::by_name(name)];
+        request(&MetadataRequest { allow_auto_topic_creation: version < 4, ..MetadataRequest::new(&topics) }, version)
+    };
+    let answering = |name: &str, version| {
+        let partitions = [MetadataResponsePartition { leader_id: 3, ..Default::default() }];
+        let (name, partitions) = (Some(name.into()), (&partitions).into());
+        let topics = [MetadataResponseTopic { name, partitions, is_internal: true, ..Default::default() }];
+        let (topics, cluster_id) = ((&topics).into(), Some("c".into()));
+        response(&MetadataResponse { topics, cluster_id, controller_id: 3, ..Default::default() }, version)
+    };
+    for (settings, name) in [("", "t"), ("prefix = 'a.'\ncache_seconds = 60", "a.t")] {
+        let (mut client, mut broker, _) = start(&listener(&format!("read_only = true\n{settings}")));
+        for version in 0..=4 {
+            let [next, next_answer] = heartbeat();
+            client.send(&[asking("t", version), next].concat()).await;
+            assert_eq!(broker.receive().await, Some(asking(name, 4)));
+            broker.receive().await.unwrap();
+            broker.send(&[answering(name, 4), next_answer.clone()].concat()).await;
+            assert_eq!(client.receive().await, Some(answering("t", version)));
+            assert_eq!(client.receive().await, Some(next_answer));
+        }
+        // In version 0, an empty list means all topics.
+        let all = request(&MetadataRequest::default(), 0);
+        client.send(&all).await;
+        assert_eq!(broker.receive().await, Some(all));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_producer_that_stalls_before_compression_holds_up_no_other() {
+    // The pool has room for one large request.
+    let listener = listener("prefix = 'a.'\ncompress = 'lz4'\n[limits]\nbuffer = 102400\nmemory = 512000");
+    let ((mut stalled, mut its_broker, _), large) = (start(&listener), produce(1, 1, 60_000));
+    stalled.send(&large[..50_000]).await;
+    sleep(Duration::from_millis(1)).await;
+    // With two topics, the request needs the memory for its prefixes.
+    for topics in [1, 2] {
+        let (mut client, mut broker, _) = start(&listener);
+        client.send(&produce(1, topics, 40_000)).await;
+        assert!(broker.receive().await.is_some());
+    }
+    stalled.send(&large[50_000..]).await;
+    assert!(its_broker.receive().await.unwrap().ends_with(&large[100..]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn compression_does_not_skip_the_rest_of_the_check() {
+    let (mut client, mut broker, session) = start(&listener("apis = ['Produce']\ncompress = 'lz4'"));
+    let mut invalid = produce(1, 1, 60_000);
+    *invalid.last_mut().unwrap() = 1;
+    client.send(&invalid).await;
+    assert_eq!(broker.receive().await, None);
+    assert!(matches!(session.await.unwrap().unwrap_err().failure, Failure::Protocol(Violation::Unreadable(..))));
+}
+
+/// Asks for metadata on a new connection. Returns whether the request reached the broker.
+async fn misses_cache(listener: &Arc<Listener>) -> bool {
+    let (mut client, mut broker, session) = start(listener);
+    client.send(&request(&MetadataRequest::default(), 12)).await;
+    let is_miss = broker.receive().await.is_some();
+    if is_miss {
+        broker.send(&response(&MetadataResponse { throttle_time_ms: 500, ..Default::default() }, 12)).await;
+    }
+    let answer = client.receive().await.unwrap();
+    let (_, metadata) = frame::decode_response::<MetadataRequest>(&answer[PREFIX..], 12).unwrap();
+    assert_eq!(metadata.throttle_time_ms, if is_miss { 500 } else { 0 });
+    drop(client);
+    session.await.unwrap().unwrap();
+    is_miss
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_broker_that_hangs_up_ends_the_cache() {
+    let listener = listener("cache_seconds = 60");
+    assert!(misses_cache(&listener).await && !misses_cache(&listener).await);
+    let (mut client, mut broker, _) = start(&listener);
+    client.send(&produce(0, 1, 10)).await;
+    broker.receive().await.unwrap();
+    drop(broker);
+    assert!(client.receive().await.is_none() && misses_cache(&listener).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_after_many_records_ends_the_cache() {
+    let (listener, records) = (listener("cache_seconds = 60"), vec![7; 300_000]);
+    let (mut client, mut broker, _) = start(&listener);
+    assert!(misses_cache(&listener).await);
+    for version in [11, 17] {
+        for (error_code, is_sign) in [(ErrorCode::OFFSET_OUT_OF_RANGE, false), (ErrorCode::FENCED_LEADER_EPOCH, true)] {
+            let full = PartitionData { records: Some(records[..].into()), ..Default::default() };
+            let partitions = [full, PartitionData { error_code, ..Default::default() }, full];
+            let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+            let answer = response(&FetchResponse { responses: (&topics).into(), ..Default::default() }, version);
+            client.send(&request(&FetchRequest::default(), version)).await;
+            broker.receive().await.unwrap();
+            broker.send(&answer).await;
+            assert!(client.receive().await == Some(answer));
+            assert_eq!(misses_cache(&listener).await, is_sign);
+        }
+    }
+}

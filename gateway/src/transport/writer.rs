@@ -1,0 +1,99 @@
+//! Sends bytes to a peer, from memory or straight from the other peer's socket.
+
+use super::connection::{Input, Output};
+use super::memory::{Share, transfer};
+use super::pipe::{self, Pipe};
+use crate::failure::{Failure, Side};
+use crate::telemetry::metrics::Traffic;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::io::AsyncWriteExt;
+
+/// Sends bytes to a peer, and gives up if it takes none for too long.
+pub struct Writer<'c> {
+    to: Output,
+    peer: Side,
+    patience: Duration,
+    traffic: &'c Traffic,
+    outlives_peer: Option<Arc<AtomicBool>>,
+}
+
+impl<'c> Writer<'c> {
+    pub fn new(to: Output, peer: Side, patience: Duration, traffic: &'c Traffic) -> Self {
+        Writer { to, peer, patience, traffic, outlives_peer: None }
+    }
+
+    /// While the flag is set, bytes for a peer that has closed the connection are dropped without an error.
+    pub fn outliving_peer(self, flag: Arc<AtomicBool>) -> Self {
+        Writer { outlives_peer: Some(flag), ..self }
+    }
+
+    pub fn into_inner(self) -> Output {
+        self.to
+    }
+
+    /// Ends this direction, with TLS's `close_notify`. The peer may be gone already.
+    pub async fn close(&mut self) {
+        let _ = transfer(self.peer, self.patience, None, self.to.shutdown()).await;
+    }
+
+    pub async fn write(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+        self.write_with(bytes, None).await.or_else(|failure| self.tolerate(failure))
+    }
+
+    /// The same, for bytes that take a share of the memory for large messages.
+    async fn write_with(&mut self, mut bytes: &[u8], share: Option<&Share>) -> Result<(), Failure> {
+        while !bytes.is_empty() {
+            let n = transfer(self.peer, self.patience, share, self.to.write(bytes)).await?;
+            if n == 0 {
+                return Err(Failure::Cut(self.peer));
+            }
+            bytes = bytes.get(n..).unwrap_or_default();
+            self.traffic.add(n);
+        }
+        // TLS keeps what the socket did not take.
+        transfer(self.peer, self.patience, share, self.to.flush()).await
+    }
+
+    /// Sends `bytes`, and then the next `rest` bytes from `sender` if the kernel can move them. Returns how many of those it took.
+    pub(super) async fn write_with_rest(
+        &mut self,
+        bytes: &[u8],
+        rest: usize,
+        (sender, from): (Side, &mut Input),
+        share: Option<&Share>,
+    ) -> Result<usize, Failure> {
+        if let (Input::Left(from), Output::Left(to), None, pipe::MIN_LEN..) = (from, &self.to, share, rest)
+            && let Ok(pipe) = Pipe::with(bytes)
+        {
+            let (mut held, mut left) = (bytes.len(), rest);
+            while left > 0 {
+                let received = transfer(sender, self.patience, None, pipe.receive(from.as_ref(), left)).await?;
+                if received == 0 {
+                    return Err(Failure::Cut(sender));
+                }
+                (held, left) = (held + received, left - received);
+                while held > 0 {
+                    let sent = match transfer(self.peer, self.patience, None, pipe.send(to.as_ref(), held)).await {
+                        Ok(sent) => sent,
+                        Err(failure) => return self.tolerate(failure).map(|()| rest - left),
+                    };
+                    self.traffic.add(sent);
+                    held -= sent;
+                }
+            }
+            pipe.put_back();
+            return Ok(rest);
+        }
+        self.write_with(bytes, share).await.or_else(|failure| self.tolerate(failure))?;
+        Ok(0)
+    }
+
+    fn tolerate(&self, failure: Failure) -> Result<(), Failure> {
+        match (failure, &self.outlives_peer) {
+            (Failure::Cut(_), Some(flag)) if flag.load(Ordering::Relaxed) => Ok(()),
+            (failure, _) => Err(failure),
+        }
+    }
+}

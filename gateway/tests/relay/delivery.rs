@@ -1,0 +1,84 @@
+//! When a session needs its broker, and what happens to records with acks=0 meanwhile.
+
+use crate::support::{Broker, Client, Gateway, NONE, answer, free_ports, read_frame, retry};
+use kafka_view::messages::describe_acls::DescribeAclsRequest;
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::heartbeat::HeartbeatRequest;
+use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
+use kafka_view::messages::produce::ProduceRequest;
+use kafka_view::messages::sasl_authenticate::SaslAuthenticateResponse;
+use kafka_view::{ApiKey, Encode, ErrorCode, frame};
+use std::io::Write;
+use std::net::{TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::thread;
+use std::time::Duration;
+
+#[test]
+fn a_refusal_needs_no_broker_but_a_dead_one_is_noticed() {
+    let gateway = Gateway::start(&format!("127.0.0.1:{}", free_ports()), "prefix = 'a.'");
+    let mut client = gateway.client();
+    let error = client.call(&DescribeAclsRequest::default(), 3, |response| response.error_code);
+    assert_eq!(error, ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    client.send(&HeartbeatRequest::default(), 4);
+    assert_eq!(read_frame(&mut client.stream), None);
+    gateway.wait_for("side=cluster");
+}
+
+#[test]
+fn an_expired_login_is_renewed_before_the_next_request() {
+    const LIFETIME_MS: u16 = 1200;
+    /// A login expires when this changes, so that a slow machine cannot fail the test.
+    static PERIOD: AtomicUsize = AtomicUsize::new(0);
+    static STORED: AtomicUsize = AtomicUsize::new(0);
+    fn serve(mut stream: TcpStream) -> Option<()> {
+        let (port, mut login) = (stream.local_addr().unwrap().port(), None);
+        loop {
+            let request = read_frame(&mut stream)?;
+            let (asked, mut out) = (RequestHeaderView::preamble(&request).unwrap(), Vec::new());
+            match asked.api_key {
+                ApiKey::SASL_AUTHENTICATE => {
+                    login = Some(PERIOD.load(SeqCst));
+                    let granted =
+                        SaslAuthenticateResponse { session_lifetime_ms: LIFETIME_MS.into(), ..Default::default() };
+                    frame::append_response(&granted, asked.api_version, asked.correlation_id, &mut out).unwrap();
+                }
+                api if api != ApiKey::SASL_HANDSHAKE && login.is_some_and(|at| at != PERIOD.load(SeqCst)) => {
+                    return None;
+                }
+                ApiKey::PRODUCE => _ = STORED.fetch_add(1, SeqCst),
+                _ => out = answer(&request, port),
+            }
+            stream.write_all(&out).ok()?;
+        }
+    }
+    let broker = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = broker.local_addr().unwrap().to_string();
+    thread::spawn(move || broker.incoming().for_each(|stream| _ = thread::spawn(|| serve(stream.unwrap()))));
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
+    let gateway = Gateway::start(&address, login);
+    let mut client = gateway.client();
+    for sent in 1..=3 {
+        client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+        assert_eq!(client.call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
+        assert_eq!(STORED.load(SeqCst), sent);
+        thread::sleep(Duration::from_millis(LIFETIME_MS.into()));
+        PERIOD.fetch_add(1, SeqCst);
+    }
+}
+
+#[test]
+fn records_follow_a_node_that_turns_out_to_be_elsewhere() {
+    let (first, node) = (Broker::start(), Broker::start());
+    let gateway = Gateway::start(&first.address, "nodes = [2]");
+    gateway.wait_for("the node has a new address");
+    let (port, mut body) = (node.address.rsplit(':').next().unwrap().parse().unwrap(), Vec::new());
+    let brokers = [MetadataResponseBroker { node_id: 2, host: "127.0.0.1".into(), port, ..Default::default() }];
+    MetadataResponse { brokers: (&brokers).into(), ..Default::default() }.append_to(12, &mut body).unwrap();
+    *first.body.lock().unwrap() = Some(body);
+    let mut client = Client::connect(gateway.port + 3);
+    client.call(&MetadataRequest::default(), 12, |_| ());
+    client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    assert_eq!(read_frame(&mut client.stream), None);
+    retry(|| node.requests_to(ApiKey::PRODUCE).pop().ok_or(ErrorCode::REQUEST_TIMED_OUT));
+}
