@@ -12,7 +12,9 @@ mod warnings;
 
 pub use address::{Address, Advertised, Bootstrap, socket_address};
 pub use secret::SecretError;
-pub use types::*;
+#[cfg(any(test, feature = "hostile"))]
+pub use types::Compression;
+pub use types::{Config, Limits, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 
 use std::path::{Path, PathBuf};
 use text::{FileError, Text};
@@ -68,13 +70,15 @@ impl Config {
     }
 }
 
-/// Points out what is hard to see in a line that was copied from a document or a web page.
+/// Points out what is wrong with a line that was copied from a document or a web page.
 fn hint(line: &str) -> &'static str {
     let setting = line.split('#').next().unwrap_or(line);
     if setting.contains(['“', '”', '„', '‘', '’']) {
         " (replace the curly quotes with straight ones)"
     } else if setting.contains(['\u{a0}', '\u{202f}', '\u{200b}', '\u{feff}']) {
         " (retype the line, which has a no-break or zero-width space)"
+    } else if setting.starts_with("```") {
+        " (remove the Markdown fence)"
     } else {
         ""
     }

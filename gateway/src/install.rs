@@ -2,7 +2,7 @@
 
 use clap::{Command, Subcommand};
 use clap_complete::Shell;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 #[derive(Subcommand)]
@@ -19,19 +19,27 @@ pub enum Install {
     },
 }
 
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("cannot write the script: {0}")]
+    Script(io::Error),
+    #[error("cannot write to {}: {error}", dir.display())]
+    Pages { dir: PathBuf, error: io::Error },
+}
+
 impl Install {
     /// Writes the script or the pages for this command line.
-    pub fn run(&self, mut command: Command) -> Result<(), String> {
+    pub fn run(&self, mut command: Command) -> Result<(), Error> {
         match self {
             Install::Completions { shell } => {
                 // The generator panics if it cannot write.
                 let mut script = Vec::new();
                 clap_complete::generate(*shell, &mut command, env!("CARGO_PKG_NAME"), &mut script);
-                std::io::stdout().write_all(&script).map_err(|error| format!("cannot write the script: {error}"))
+                io::stdout().write_all(&script).map_err(Error::Script)
             }
             Install::Man { dir } => std::fs::create_dir_all(dir)
                 .and_then(|()| clap_mangen::generate_to(command, dir))
-                .map_err(|error| format!("cannot write to {}: {error}", dir.display())),
+                .map_err(|error| Error::Pages { dir: dir.clone(), error }),
         }
     }
 }

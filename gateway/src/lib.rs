@@ -5,6 +5,7 @@
 // A panic would end a connection.
 #![warn(clippy::expect_used, clippy::indexing_slicing, clippy::panic, clippy::unwrap_used)]
 
+mod args;
 mod config;
 mod failure;
 mod fields;
@@ -24,65 +25,36 @@ mod upstream;
 #[cfg(test)]
 mod vectors;
 
+use args::Args;
 use clap::{CommandFactory, Parser};
-use config::{Advertised, Bootstrap, Config};
 use server::Prepared;
-use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::io::{self, Write};
 use std::process::ExitCode;
 use telemetry::log;
+use tokio::runtime::{Builder, Runtime};
 use tracing::error;
 
-/// A gateway between Kafka clients and a distant cluster.
-///
-/// Clients use the gateway's address as if it were their cluster. Every node of the cluster gets a port after the first one.
-#[derive(Parser)]
-#[command(version, args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
-struct Args {
-    #[command(subcommand)]
-    install: Option<install::Install>,
-    /// Brokers of the cluster, as host:port,host:port
-    #[arg(
-        long,
-        value_name = "ADDRESS",
-num_args = 1..,
-        required_unless_present = "config",
-        conflicts_with = "config"
-    )]
-    upstream: Vec<Bootstrap>,
-    /// Where clients connect
-    #[arg(long, value_name = "ADDRESS", value_parser = config::socket_address, default_value = "127.0.0.1:9092", conflicts_with = "config")]
-    listen: SocketAddr,
-    /// Where clients reach the gateway, if that is not the address in --listen
-    #[arg(long, value_name = "HOST[:PORT]", conflicts_with = "config")]
-    advertise: Option<Advertised>,
-    /// A TOML file with all settings, instead of the others
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Validate the configuration, print the effective settings, and exit
-    #[arg(long)]
-    check: bool,
-    /// How much to log: error, warn, info, debug or trace
-    #[arg(long, value_name = "LEVEL", default_value = "info")]
-    log: tracing::Level,
-}
-
-impl Args {
-    fn config(&self) -> Result<Config, config::Error> {
-        if let Some(path) = &self.config {
-            return Config::read(path);
-        }
-        let upstream = config::Upstream::at(&self.upstream);
-        let config = Config { upstream, ..Config::simple(Vec::new(), self.listen, self.advertise.clone()) };
-        config.check()?;
-        Ok(config)
-    }
+/// Why the program exits with status 1.
+#[derive(Debug, thiserror::Error)]
+enum Error {
+    #[error(transparent)]
+    Install(#[from] install::Error),
+    #[error(transparent)]
+    Config(#[from] config::Error),
+    #[error(transparent)]
+    Server(#[from] server::Error),
+    #[error("cannot print the settings: {0}")]
+    Print(io::Error),
+    #[error("cannot start the runtime: {0}")]
+    Runtime(io::Error),
 }
 
 /// Runs the program with the arguments of the process.
 pub fn main() -> ExitCode {
     let args = Args::parse();
-    log::start(args.log);
+    let Ok(_log) = log::start(args.log).inspect_err(|error| eprintln!("cannot start the log's thread: {error}")) else {
+        return ExitCode::FAILURE;
+    };
     match run(&args) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -92,28 +64,28 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn run(args: &Args) -> Result<(), String> {
+fn run(args: &Args) -> Result<(), Error> {
     if let Some(install) = &args.install {
-        return install.run(Args::command());
+        return Ok(install.run(Args::command())?);
     }
-    let config = args.config().map_err(|error| error.to_string())?;
-    let threads = config.threads;
-    let prepared = Prepared::new(config).map_err(|error| error.to_string())?;
+    let prepared = Prepared::new(args.config()?)?;
     if args.check {
-        println!("The configuration is valid.\n\n{}", prepared.config.effective().map_err(|error| error.to_string())?);
-        return Ok(());
+        return match write!(io::stdout(), "The configuration is valid.\n\n{}", prepared.config.effective()?) {
+            // A reader such as `head` has seen enough.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            result => result.map_err(Error::Print),
+        };
     }
-    let mut runtime = match threads {
-        1 => tokio::runtime::Builder::new_current_thread(),
-        threads => {
-            let mut runtime = tokio::runtime::Builder::new_multi_thread();
-            runtime.worker_threads(threads);
-            runtime
-        }
-    };
-    let runtime = runtime.enable_all().build().map_err(|error| error.to_string())?;
+    let runtime = runtime(prepared.config.threads).map_err(Error::Runtime)?;
     let result = runtime.block_on(server::run(prepared, args.config.as_deref()));
     // The system may still look up a host.
     runtime.shutdown_background();
-    result.map_err(|error| error.to_string())
+    Ok(result?)
+}
+
+fn runtime(threads: usize) -> io::Result<Runtime> {
+    match threads {
+        1 => Builder::new_current_thread().enable_all().build(),
+        _ => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
+    }
 }

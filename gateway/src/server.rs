@@ -11,5 +11,6 @@ mod prepared;
 mod run;
 pub mod state;
 
+pub use error::Error;
 pub use prepared::Prepared;
 pub use run::run;

@@ -1,5 +1,6 @@
 //! Logs, metrics and the health endpoint.
 
+mod escape;
 pub mod log;
 pub mod metrics;
 pub mod monitor;

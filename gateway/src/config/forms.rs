@@ -45,9 +45,12 @@ pub fn seconds<'de, F: From<u64>, D: Deserializer<'de>>(from: D) -> Result<F, D:
 /// Reads a number of bytes, with or without a unit.
 pub fn size<'de, T: TryFrom<u64>, F: From<T>, D: Deserializer<'de>>(from: D) -> Result<F, D::Error> {
     let text = text(from)?;
-    // With a unit, the parser saturates.
-    let with_unit = || text.parse().ok().map(|ByteSize(bytes)| bytes).filter(|bytes| *bytes < u64::MAX);
-    fit(&text, text.parse().ok().or_else(with_unit), "a size, such as 65536, \"2MB\" or \"2MiB\"")
+    let bytes = match text.ends_with(char::is_alphabetic) {
+        // This parser saturates.
+        true => text.parse().ok().map(|ByteSize(bytes)| bytes).filter(|bytes| *bytes < u64::MAX),
+        false => text.parse().ok(),
+    };
+    fit(&text, bytes, "a size, such as 65536, \"2MB\" or \"2MiB\"")
 }
 
 fn fit<T: TryFrom<u64>, F: From<T>, E: Error>(text: &str, number: Option<u64>, expected: &str) -> Result<F, E> {

@@ -17,6 +17,7 @@ fn the_example_is_valid() {
         example.lines().filter(|line| !line.starts_with("# ")).map(|line| line.replacen('#', "", 1) + "\n").collect();
     let config = Config::parse(&all).unwrap();
     assert!(config.upstream.login.is_some() && config.listeners[0].tls.is_some() && config.metrics.is_some());
+    assert_eq!(Config::parse(&config.effective().unwrap()).unwrap(), config);
 }
 
 #[test]
@@ -68,5 +69,104 @@ fn metrics_have_their_own_port() {
     for (port, is_valid) in [(9092, false), (9192, false), (9193, true)] {
         let text = format!("metrics = \"0.0.0.0:{port}\"\n{UPSTREAM}[[listener]]\nlisten = \"127.0.0.1:9092\"");
         assert_eq!(Config::parse(&text).is_ok(), is_valid, "{port}");
+    }
+}
+
+/// A whole configuration with these lines in `[upstream]` and in its listener.
+fn with(upstream: &str, listener: &str) -> Result<Config, Error> {
+    let bootstrap = if upstream.starts_with("bootstrap") { "" } else { "bootstrap = ['b:9092']" };
+    Config::parse(&format!("[upstream]\n{bootstrap}\n{upstream}\n[listener]\nlisten = 9092\n{listener}"))
+}
+
+#[test]
+fn bootstrap_takes_the_forms_of_bootstrap_servers() {
+    for (typed, expected, has_tls) in [
+        ("'a:1, b:2,'", "a:1 b:2", false),
+        ("[' a:1;b:2', 'c']", "a:1 b:2 c:9092", false),
+        ("'PLAINTEXT://a:1,kafka://10.0.0.1/'", "a:1 10.0.0.1:9092", false),
+        ("['::1', '[::2]', '[::3]:1', '::4:2']", "[::1]:9092 [::2]:9092 [::3]:1 [::4]:2", false),
+        ("'SASL_SSL://a:1,b:2'", "a:1 b:2", true),
+        ("'kafka+ssl://a:1'", "a:1", true),
+    ] {
+        let upstream = with(&format!("bootstrap = {typed}"), "").unwrap().upstream;
+        let found: Vec<_> = upstream.bootstrap.iter().map(Address::to_string).collect();
+        assert_eq!((found.join(" ").as_str(), upstream.tls.is_some()), (expected, has_tls));
+    }
+    for typed in
+        ["", "9092", "a 9092", "a;9092", "a: 9092", "a.9092", "10.0.0.1.9092", "a:1/path", "https://a", "x=SSL://a"]
+    {
+        assert!(with(&format!("bootstrap = '{typed}'"), "").is_err(), "{typed}");
+    }
+}
+
+#[test]
+fn values_take_what_people_type() {
+    for (typed, plain) in [
+        ("bytes_per_second = '2MB'", "bytes_per_second = 2000000"),
+        ("[limits]\nbuffer = '1.5 MiB'\nmessage = '64kib'", "[limits]\nbuffer = 1572864\nmessage = 65536"),
+        ("connections = '50'\ncache_seconds = '5s'", "connections = 50\ncache_seconds = 5"),
+        ("apis = 'fetch, INIT_PRODUCER_ID'", "apis = ['Fetch', 'InitProducerId']"),
+        ("nodes = '1, 2'", "nodes = [1, 2]"),
+        ("nodes = 1\ncompress = 'ZSTD'", "nodes = [1]\ncompress = 'zstd'"),
+    ] {
+        assert_eq!(with("", typed).unwrap(), with("", plain).unwrap());
+    }
+    // An empty allowlist allows nothing.
+    assert_eq!(with("", "apis = ''").unwrap().listeners[0].apis, Some(Vec::new()));
+}
+
+#[test]
+fn doubtful_values_are_refused_with_the_cause() {
+    for (upstream, listener, expected) in [
+        ("", "bytes_per_second = '1,5MB'", "line 6: \"1,5MB\" is not a size"),
+        ("", "bytes_per_second = '1.000'", "is not a size"),
+        ("", "bytes_per_second = '10Mbit'", "is not a size"),
+        ("", "bytes_per_second = -1", "is not a size"),
+        ("", "bytes_per_second = '99999999999999GB'", "is not a size"),
+        ("", "cache_seconds = '500ms'", "is not a whole number of seconds"),
+        ("", "ports = 70000", "too large"),
+        ("", "compress = 'snappy'", "not one of gzip, lz4, zstd"),
+        ("", "prefix = “a”", "curly quotes"),
+        ("", "ports\u{a0}= 1", "no-break"),
+        ("", "advertise = 'SSL://a:1'", "cannot turn on TLS"),
+        ("", "tls = { certificate = 'c', key = 'k', max_record_size = 2 }", "at least 512"),
+        ("tls = true", "", "expected the table [upstream.tls]"),
+        ("tls.server_name = 'a:1'", "", "without a port"),
+        ("tls.key_password_env = 'P'", "", "no key"),
+        ("addresses = { a = 'b:1' }", "", "\"a\" needs a port"),
+        ("addresses = { 'a:1' = 'b:1', 'A:1' = 'c:1' }", "", "mapped twice"),
+        ("login = { mechanism = 'PLAIN', password_env = 'P' }", "", "needs user"),
+        ("login = { mechanism = 'PLAIN', token_file = 't' }", "", "takes no token_file"),
+        ("login = { mechanism = 'OAUTHBEARER' }", "", "needs token_file"),
+        ("login = { mechanism = 'OAUTHBEARER', token_file = 't', extensions.auth = 'x' }", "", "other than \"auth\""),
+    ] {
+        let error = with(upstream, listener).expect_err(expected).to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn advertise_has_an_optional_port() {
+    for (typed, host, port) in
+        [("gw", "gw", 9092), ("gw:1", "gw", 1), ("fd00::1:80", "fd00::1:80", 9092), ("[fd00::1]:80", "fd00::1", 80)]
+    {
+        let listener = with("", &format!("advertise = '{typed}'")).unwrap().listeners.remove(0);
+        assert_eq!((listener.advertised_host().as_str(), listener.advertised_port()), (host, port));
+    }
+}
+
+#[test]
+fn the_mapping_ignores_case() {
+    let upstream = with("addresses = { 'Broker:1' = 'tunnel:2' }", "").unwrap().upstream;
+    let mapped = |address: &str| upstream.mapped(&address.parse().unwrap()).to_string();
+    assert_eq!([mapped("BROKER:1"), mapped("broker:2")], ["tunnel:2", "broker:2"]);
+}
+
+#[test]
+fn a_wildcard_in_advertise_causes_a_warning() {
+    let warnings = |host| with("", &format!("advertise = '{host}'")).unwrap().warnings(1024);
+    assert_eq!(warnings("gateway"), []);
+    for host in ["0.0.0.0", "[::]:9092"] {
+        assert!(matches!(warnings(host)[..], [warnings::Warning::AdvertisesWildcard(..)]));
     }
 }

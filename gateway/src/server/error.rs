@@ -1,6 +1,7 @@
 //! Why the gateway cannot start or reload.
 
 use crate::transport::sockets::BindError;
+use crate::transport::tls;
 use crate::{config, upstream};
 use std::io;
 use std::net::SocketAddr;
@@ -9,8 +10,8 @@ use std::net::SocketAddr;
 pub enum Error {
     #[error(transparent)]
     Config(#[from] config::Error),
-    #[error("{0}")]
-    Tls(String),
+    #[error(transparent)]
+    Tls(#[from] tls::Error),
     #[error(transparent)]
     Upstream(#[from] upstream::SetupError),
     #[error(transparent)]

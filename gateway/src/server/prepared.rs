@@ -19,7 +19,7 @@ impl Prepared {
     pub fn new(config: Config) -> Result<Self, Error> {
         let dialer = Dialer::new(&config.upstream, &config.limits)?;
         let tls = config.listeners.iter().map(|listener| listener.tls.as_ref().map(tls::acceptor).transpose());
-        let acceptors = tls.collect::<Result<_, _>>().map_err(Error::Tls)?;
+        let acceptors = tls.collect::<Result<_, _>>()?;
         for warning in config.warnings(open_files::raise_limit(config.max_open_files())) {
             warn!("{warning}");
         }

@@ -1,4 +1,6 @@
 //! What the gateway counts, for Prometheus.
+//!
+//! The encoder does not escape labels. They hold only IP addresses, ports and the library's names, never a peer's text.
 
 use crate::sync::lock;
 use kafka_view::{ApiKey, ErrorCode};
@@ -8,7 +10,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -33,11 +35,25 @@ impl AllMetrics {
         lock(&self.listeners).entry(listener).or_insert_with(new).clone()
     }
 
-    /// All metrics in Prometheus's format.
+    /// All metrics in the OpenMetrics format.
     pub fn text(&self) -> Result<String, std::fmt::Error> {
         let mut text = String::new();
-        text::encode(&mut text, &lock(&self.registry)).map(|()| text)
+        text::encode_registry(&mut text, &lock(&self.registry))?;
+        let mut text = merge_families(&text);
+        text::encode_eof(&mut text).map(|()| text)
     }
+}
+
+/// OpenMetrics allows each family once, but the encoder repeats it for every listener's sub-registry.
+fn merge_families(text: &str) -> String {
+    const START: &str = "# HELP ";
+    let mut families = BTreeMap::<_, String>::new();
+    for family in text.split(START).skip(1) {
+        let samples = family.split_inclusive('\n').skip(1).filter(|line| !line.starts_with('#'));
+        let name = family.split(' ').next();
+        families.entry(name).and_modify(|first| first.extend(samples)).or_insert_with(|| [START, family].concat());
+    }
+    families.into_values().collect()
 }
 
 /// What a listener counts.

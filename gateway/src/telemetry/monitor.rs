@@ -1,6 +1,7 @@
 //! Serves the metrics and the health of the gateway over HTTP.
 
 use crate::sync::spawn_vital;
+use crate::telemetry::escape::OneLine;
 use crate::telemetry::metrics::AllMetrics;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
@@ -71,7 +72,7 @@ async fn answer(
         }
         "/health" => match health.await {
             Ok(()) => (StatusCode::OK, "text/plain", "ok\n".into()),
-            Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{reason}\n")),
+            Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{}\n", OneLine(reason))),
         },
         _ => (StatusCode::NOT_FOUND, "text/plain", "There are /metrics and /health.\n".into()),
     };

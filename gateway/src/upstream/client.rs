@@ -4,6 +4,7 @@ use super::error::Cause;
 use super::nodes::MAX_NODES;
 use crate::config::Address;
 use crate::transport::connection::Connection;
+use crate::transport::tls;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::adapters::{self, TokioNetwork};
 use kafka_view_client::{Config, Error, NetworkError, ProtocolError};
@@ -77,7 +78,8 @@ pub fn cause(client: &Client<'_>, error: Error) -> Cause {
         (Error::Network(NetworkError::Tls | NetworkError::Other), Some(details)) => {
             // The details start with the unused address.
             let text = details.to_string();
-            io::Error::new(details.kind(), text.split_once(": ").map_or(&*text, |(_, reason)| reason)).into()
+            let reason = text.split_once(": ").map_or(&*text, |(_, reason)| reason);
+            tls::late_alert(reason).map_or_else(|| io::Error::new(details.kind(), reason).into(), Cause::Tls)
         }
         _ => error.into(),
     }

@@ -29,7 +29,7 @@ impl Dialer {
         Ok(Dialer {
             config: config.clone(),
             login: config.login.as_ref().map(Login::new).transpose()?.map(Arc::new),
-            tls: config.tls.as_ref().map(tls::connector).transpose().map_err(SetupError::Tls)?,
+            tls: config.tls.as_ref().map(tls::connector).transpose()?,
             timeout: limits.connect(),
         })
     }

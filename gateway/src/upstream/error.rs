@@ -58,6 +58,6 @@ impl Cause {
 pub enum SetupError {
     #[error(transparent)]
     Secret(#[from] config::SecretError),
-    #[error("{0}")]
-    Tls(String),
+    #[error(transparent)]
+    Tls(#[from] tls::Error),
 }

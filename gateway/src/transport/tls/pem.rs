@@ -1,0 +1,145 @@
+//! Reads certificates and keys from PEM files, and recognizes the other formats that they come in.
+
+use super::repair::{Content, Format, conversion};
+use crate::config::text::{FileError, Text, read_bytes};
+use pkcs8::der::{Decode, asn1::AnyRef};
+use pkcs8::{EncryptedPrivateKeyInfo, pkcs5};
+use std::path::{Path, PathBuf};
+use tokio_rustls::rustls::RootCertStore;
+use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+const BEGIN: &str = "-----BEGIN ";
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error(transparent)]
+    Read(#[from] FileError),
+    #[error("{}: {format}; convert it: `{}`", path.display(), conversion(path, *format, *content))]
+    Format { path: PathBuf, format: Format, content: Content },
+    #[error("{}: {problem}", path.display())]
+    Content { path: PathBuf, problem: Problem },
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum Problem {
+    #[error("no {0} in PEM format")]
+    Missing(&'static str),
+    #[error("no {wanted} in PEM format, but a section \"{label}\"")]
+    OtherLabel { wanted: &'static str, label: String },
+    #[error("a PEM section has no END line, so the file may be cut off")]
+    Truncated,
+    #[error("a PEM section is damaged: it needs complete base64 between separate BEGIN and END lines")]
+    Damaged,
+    #[error("the key is encrypted: set key_password_file or key_password_env")]
+    NoPassword,
+    #[error("the password does not decrypt the key")]
+    WrongPassword,
+}
+
+/// Reads the certificates of trusted CAs.
+pub fn authorities(path: &Path) -> Result<RootCertStore, Error> {
+    let mut roots = RootCertStore::empty();
+    for certificate in certificates(path)? {
+        roots.add(certificate).map_err(|_| Error::Content { path: path.into(), problem: Problem::Damaged })?;
+    }
+    Ok(roots)
+}
+
+/// Reads one or more certificates.
+pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let file = File::read(path, Content::Certificates)?;
+    match CertificateDer::pem_slice_iter(file.text.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        Ok(certificates) if certificates.is_empty() => Err(file.explain(&pem::Error::NoItemsFound)),
+        result => result.map_err(|error| file.explain(&error)),
+    }
+}
+
+/// Reads the first unencrypted key, or else decrypts the first encrypted one.
+pub fn private_key(path: &Path, password: Option<&str>) -> Result<PrivateKeyDer<'static>, Error> {
+    let file = File::read(path, Content::Key)?;
+    match PrivateKeyDer::from_pem_slice(file.text.as_bytes()) {
+        Err(pem::Error::NoItemsFound) => file.decrypt(password),
+        result => result.map_err(|error| file.explain(&error)),
+    }
+}
+
+struct File<'a> {
+    path: &'a Path,
+    content: Content,
+    bytes: Vec<u8>,
+    text: String,
+}
+
+impl<'a> File<'a> {
+    fn read(path: &'a Path, content: Content) -> Result<Self, Error> {
+        let bytes = read_bytes(path)?;
+        // Concatenated files have byte order marks in the middle, and may lack a line break between them.
+        let mut text =
+            Text::decode(&bytes).text.replace('\u{feff}', "").replace("----------BEGIN ", "-----\n-----BEGIN ");
+        // Text that was copied from YAML is indented.
+        if !text.lines().any(|line| line.starts_with(BEGIN)) {
+            text = text.lines().flat_map(|line| [line.trim(), "\n"]).collect();
+        }
+        Ok(File { path, content, bytes, text })
+    }
+
+    fn decrypt(&self, password: Option<&str>) -> Result<PrivateKeyDer<'static>, Error> {
+        // The PEM reader skips labels that it does not know.
+        let text = self.text.replace("ENCRYPTED PRIVATE KEY", "PRIVATE KEY");
+        let encrypted = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| self.explain(&error))?;
+        AnyRef::from_der(encrypted.secret_der()).map_err(|_| self.problem(Problem::Damaged))?;
+        let info = EncryptedPrivateKeyInfo::from_der(encrypted.secret_der()).ok();
+        let info = info.filter(|info| info.encryption_algorithm.pbes2().is_some());
+        let info = info.ok_or_else(|| self.foreign(Format::LegacyEncryption))?;
+        match info.decrypt(password.unwrap_or_default()) {
+            Ok(key) => Ok(PrivateKeyDer::Pkcs8(key.as_bytes().to_vec().into())),
+            Err(pkcs8::Error::EncryptedPrivateKey(pkcs5::Error::UnsupportedAlgorithm { .. })) => {
+                Err(self.foreign(Format::LegacyEncryption))
+            }
+            Err(_) if password.is_none() => Err(self.problem(Problem::NoPassword)),
+            Err(_) => Err(self.problem(Problem::WrongPassword)),
+        }
+    }
+
+    /// Replaces the reader's error, which may quote a key.
+    fn explain(&self, error: &pem::Error) -> Error {
+        match error {
+            pem::Error::NoItemsFound => self.explain_absence(),
+            pem::Error::MissingSectionEnd { .. } if !self.text.trim_end().ends_with('-') => {
+                self.problem(Problem::Truncated)
+            }
+            _ if self.text.contains("Proc-Type: 4,ENCRYPTED") => {
+                Error::Format { path: self.path.into(), format: Format::LegacyEncryption, content: Content::Key }
+            }
+            _ => self.problem(Problem::Damaged),
+        }
+    }
+
+    fn explain_absence(&self) -> Error {
+        let wanted = match self.content {
+            Content::Certificates => "certificate",
+            Content::Key => "private key",
+        };
+        let label = self.text.lines().find_map(|line| Some(line.strip_prefix(BEGIN)?.split_once('-')?.0));
+        match (self.bytes.as_slice(), label, self.content) {
+            ([0xfe, 0xed, 0xfe, 0xed, ..] | [0xce, 0xce, 0xce, 0xce, ..], ..) => self.foreign(Format::Jks),
+            // An ASN.1 sequence, its length, and version 3.
+            ([0x30, 0x80, 2, 1, 3, ..] | [0x30, 0x82, _, _, 2, 1, 3, ..] | [0x30, 0x83, _, _, _, 2, 1, 3, ..], ..) => {
+                self.foreign(Format::Pkcs12)
+            }
+            ([0x30, ..], ..) if AnyRef::from_der(&self.bytes).is_ok() => self.foreign(Format::Der),
+            (_, Some("PKCS7"), Content::Certificates) => self.foreign(Format::Pkcs7),
+            (_, Some(label), _) => self.problem(Problem::OtherLabel { wanted, label: label.into() }),
+            (_, None, _) => self.problem(Problem::Missing(wanted)),
+        }
+    }
+
+    fn foreign(&self, format: Format) -> Error {
+        Error::Format { path: self.path.into(), format, content: self.content }
+    }
+
+    fn problem(&self, problem: Problem) -> Error {
+        Error::Content { path: self.path.into(), problem }
+    }
+}

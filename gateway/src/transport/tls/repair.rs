@@ -1,0 +1,83 @@
+//! The shell commands that error messages suggest. They write new files. `tests/relay/certificates.rs` runs them.
+
+use super::defect::Defect;
+use std::path::{Path, PathBuf};
+use tokio_rustls::rustls::pki_types::ServerName;
+
+/// A certificate and its key.
+#[derive(Debug)]
+pub struct Files {
+    pub certificate: PathBuf,
+    pub key: PathBuf,
+}
+
+/// The end of a message about a defect: how to reissue the certificate, if that helps. The key and the subject stay, so
+/// ACLs still match.
+pub fn advice(defect: &Defect, files: &Files) -> String {
+    let (certificate, key) = (quoted(&files.certificate), quoted(&files.key));
+    let name = match defect {
+        Defect::NoAltName(Some(name @ ServerName::IpAddress(_))) => format!("IP:{}", name.to_str()),
+        Defect::NoAltName(Some(name)) => format!("DNS:{}", name.to_str()),
+        Defect::NoAltName(None) | Defect::Version1 | Defect::Authority | Defect::Algorithm | Defect::Purpose => {
+            "DNS:HOST".into()
+        }
+        _ => return String::new(),
+    };
+    let (how, signer) = match defect {
+        // `openssl req -x509` makes such certificates, so there is usually no CA.
+        Defect::Authority => ("self-sign a new one, and trust that", format!("-signkey {key}")),
+        _ => ("reissue it with your CA", "-CA ca.pem -CAkey ca.key -CAcreateserial".into()),
+    };
+    format!(
+        "; {how}: `echo subjectAltName={name} > san.ext && openssl x509 -x509toreq -in {certificate} -signkey {key} \
+         | openssl x509 -req {signer} -days 365 -extfile san.ext -out {certificate}.new`"
+    )
+}
+
+/// A format that the gateway does not read.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum Format {
+    #[error("this is a PKCS#12 store, not PEM")]
+    Pkcs12,
+    #[error("this is a Java keystore, not PEM")]
+    Jks,
+    #[error("this is binary DER, not PEM")]
+    Der,
+    #[error("this is a PKCS#7 bundle, not a list of PEM certificates")]
+    Pkcs7,
+    #[error("the key is encrypted with another scheme than PKCS#8 with PBES2")]
+    LegacyEncryption,
+}
+
+/// What a file should contain.
+#[derive(Clone, Copy, Debug)]
+pub enum Content {
+    Certificates,
+    Key,
+}
+
+/// The command that converts a file to PEM. A key from a store stays encrypted.
+pub fn conversion(path: &Path, format: Format, content: Content) -> String {
+    let path = quoted(path);
+    let (tool, only, out) = match content {
+        Content::Certificates => ("x509", "-nokeys", format!("-out {path}.pem")),
+        Content::Key => ("pkey", "-nocerts", format!("-out {path}.key")),
+    };
+    match format {
+        Format::Pkcs12 => format!("openssl pkcs12 -in {path} {only} {out}"),
+        Format::Jks => format!(
+            "keytool -importkeystore -noprompt -srckeystore {path} -destkeystore {path}.p12 -deststoretype pkcs12 \
+             && openssl pkcs12 -in {path}.p12 {only} {out}"
+        ),
+        Format::Der => format!("openssl {tool} -inform der -in {path} {out}"),
+        Format::Pkcs7 => format!("openssl pkcs7 -print_certs -in {path} {out}"),
+        Format::LegacyEncryption => format!("openssl pkcs8 -topk8 -v2 aes-256-cbc -in {path} {out}"),
+    }
+}
+
+/// A path as one word for a POSIX shell.
+fn quoted(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    let is_plain = path.chars().all(|char| char.is_alphanumeric() || "/._-".contains(char));
+    if is_plain { path.into() } else { format!("'{}'", path.replace('\'', r"'\''")) }
+}
