@@ -7,6 +7,7 @@ mod relay {
     mod addresses;
     mod cache;
     mod capacity;
+    mod certificates;
     mod command;
     mod connections;
     mod delivery;

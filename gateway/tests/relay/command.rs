@@ -1,5 +1,6 @@
 //! The command line.
 
+use crate::support::{Scratch, as_editors_save};
 use std::process::Command;
 
 #[test]
@@ -30,4 +31,74 @@ fn it_writes_its_man_page_and_completions() {
     run(["man", dir]);
     assert!(std::fs::read_to_string(format!("{dir}/kafka-view-gateway.1")).unwrap().contains("advertise"));
     std::fs::remove_dir_all(dir).unwrap();
+}
+
+#[test]
+fn flags_take_what_people_type() {
+    let scratch = Scratch::new();
+    let check = |flags: &str| scratch.sh(&format!("gateway --check {flags}")).0;
+    let expected = check("--upstream a:9092,b:9092 --listen 127.0.0.1:9000");
+    assert!(expected.contains("bootstrap = [\"a:9092\", \"b:9092\"]") && !expected.contains("tls"), "{expected}");
+    for flags in [
+        "--upstream 'a:9092, b:9092' --listen localhost:9000",
+        "--upstream a:9092, b:9092 --listen 9000 --log INFO",
+        "--upstream PLAINTEXT://a:9092 --upstream b --listen PLAINTEXT://127.0.0.1:9000 --advertise 127.0.0.1:9000",
+    ] {
+        assert_eq!(check(flags), expected, "{flags}");
+    }
+    assert!(check("--upstream SASL_SSL://a:9093").contains("[upstream.tls]"));
+}
+
+#[test]
+fn a_file_means_the_same_however_it_was_saved() {
+    let scratch = Scratch::new();
+    let check = |bytes: Vec<u8>| {
+        scratch.write("file", bytes);
+        scratch.try_sh("gateway --check --config file").map(|(settings, _)| settings)
+    };
+    let latin1 = |text: &str| text.chars().map(|char| u8::try_from(char).unwrap()).collect();
+    let text = format!("# Zürich\n{}", include_str!("../../example.toml"));
+    let expected = check(text.clone().into()).unwrap();
+    for bytes in as_editors_save(&text).into_iter().chain([latin1(&text)]) {
+        assert_eq!(check(bytes).unwrap(), expected);
+    }
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'jörg'\npassword_env = 'PASSWORD'";
+    assert!(check(latin1(&(text + login))).unwrap_err().contains("save it as UTF-8"));
+}
+
+#[test]
+fn check_warns_of_odd_passwords_and_prints_none() {
+    let scratch = Scratch::new();
+    let check = |password: &[u8]| {
+        scratch.write("password", password);
+        scratch.check("[upstream.login]\nmechanism = 'scram-sha-512'\nuser = 'u'\npassword_file = 'password'")
+    };
+    for (password, warning) in
+        [("hunter2\r\n", None), ("\u{feff}\r\n", Some("is empty")), ("hunter2 \n", Some("whitespace"))]
+    {
+        let (settings, log) = check(password.as_bytes()).unwrap();
+        assert!(warning.map_or(log.is_empty(), |warning| log.contains(warning)), "{log}");
+        assert!(settings.contains("SCRAM-SHA-512") && !(settings + &log).contains("hunter2"));
+    }
+    assert!(check(b"gr\xfcn").unwrap_err().contains("password: the text has an unknown encoding"));
+}
+
+#[test]
+fn a_token_file_holds_only_the_token() {
+    let scratch = Scratch::new();
+    let check = |token: &str| {
+        scratch.write("token", token);
+        scratch.check("[upstream.login]\nmechanism = 'oauthbearer'\ntoken_file = 'token'")
+    };
+    let (settings, log) = check("\u{feff}Bearer a.b.c\r\n").unwrap();
+    assert!(log.contains("the token for the cluster is sent unencrypted") && !settings.contains("a.b.c"));
+    assert!(check("\n").unwrap_err().contains("is empty"));
+    assert!(check(r#"{"access_token":"a.b.c"}"#).unwrap_err().contains("only the token"));
+}
+
+#[test]
+fn a_low_limit_of_open_files_is_raised_or_reported() {
+    let log = |limits: &str| Scratch::new().sh(&format!("{limits}; gateway --check --upstream a")).1;
+    assert_eq!(log("ulimit -Sn 100"), "");
+    assert!(log("ulimit -n 256; ulimit -Sn 100").contains("may open 256 files"));
 }

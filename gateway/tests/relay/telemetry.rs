@@ -5,8 +5,9 @@ use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
-use std::net::TcpStream;
-use std::process::Command;
+use openmetrics_parser::openmetrics::parse_openmetrics;
+use std::net::{SocketAddr, TcpStream};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// For example, the program that reads the log has ended.
@@ -15,19 +16,8 @@ use std::time::Duration;
 fn a_log_that_cannot_be_written_stops_nothing() {
     let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
     let broker = Broker::start();
-    let port = support::free_ports();
-    let mut gateway = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
-        .args(["--upstream", &broker.address, "--listen", &format!("127.0.0.1:{port}")])
-        .stderr(full)
-        .spawn()
-        .unwrap();
-    while TcpStream::connect(("127.0.0.1", port)).is_err() {
-        assert!(gateway.try_wait().unwrap().is_none());
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    let (_gateway, port) = Logging::start(&broker.address, "info", full.into());
     (0..3).for_each(|_| Client::connect(port).call(&HeartbeatRequest::default(), 4, |_| ()));
-    gateway.kill().unwrap();
-    gateway.wait().unwrap();
 }
 
 #[test]
@@ -41,4 +31,120 @@ fn names_from_brokers_cannot_forge_the_log() {
     *broker.body.lock().unwrap() = Some(body);
     gateway.client().call(&all_topics(), 12, |_| ());
     gateway.wait_for("address=broker\\n\\u{1b}[31mERROR:1");
+}
+
+#[test]
+fn an_unread_log_stops_nothing_and_accounts_for_every_line() {
+    /// Each logs a line. Together, they overflow the pipe and the queue.
+    const REQUESTS: usize = 5000;
+    let broker = Broker::start();
+    let (gateway, port) = Logging::start(&broker.address, "debug", Stdio::piped());
+    let mut client = Client::connect(port);
+    for _ in 0..REQUESTS / 50 {
+        (0..50).for_each(|_| _ = client.send(&HeartbeatRequest::default(), 4));
+        (0..50).for_each(|_| _ = client.receive());
+    }
+    let log = gateway.stop();
+    let dropped = numbers_after("total=", &log).last().expect("no line was dropped");
+    // The few lines about the start may be among the dropped ones.
+    let lines = log.matches("api=Heartbeat").count() + dropped;
+    assert!((REQUESTS..REQUESTS + 10).contains(&lines), "{lines}");
+    assert!(log.contains("ending"));
+}
+
+#[test]
+fn an_unread_log_does_not_prevent_the_exit() {
+    let broker = Broker::start();
+    let (mut gateway, port) = Logging::start(&broker.address, "debug", Stdio::piped());
+    let mut client = Client::connect(port);
+    (0..1000).for_each(|_| client.call(&HeartbeatRequest::default(), 4, |_| ()));
+    gateway.terminate();
+    assert!(gateway.0.wait().unwrap().success());
+}
+
+#[test]
+fn an_outage_is_summarized_and_the_last_count_is_logged_at_the_exit() {
+    // A port that is bound, but refuses connections.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    assert_outage_is_summarized(socket.local_addr().unwrap());
+}
+
+fn assert_outage_is_summarized(broker: SocketAddr) {
+    const ATTEMPTS: usize = 200;
+    let (gateway, port) = Logging::start(&broker.to_string(), "info", Stdio::piped());
+    for _ in 0..ATTEMPTS {
+        let mut client = Client::connect(port);
+        client.send(&HeartbeatRequest::default(), 4);
+        assert_eq!(support::read_frame(&mut client.stream), None);
+    }
+    let log = gateway.stop();
+    assert!(log.lines().count() < ATTEMPTS / 4, "{log}");
+    assert_eq!(log.matches("client=").count() + numbers_after("repeats=", &log).sum::<usize>(), ATTEMPTS, "{log}");
+}
+
+fn numbers_after<'a>(field: &'a str, log: &'a str) -> impl Iterator<Item = usize> + 'a {
+    log.lines().filter_map(move |line| line.split_once(field)?.1.parse().ok())
+}
+
+/// A gateway whose log is not read while it runs.
+struct Logging(Child);
+
+impl Logging {
+    fn start(broker: &str, level: &str, log: Stdio) -> (Self, u16) {
+        let port = support::free_ports();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"));
+        command.args(["--upstream", broker, "--listen", &port.to_string(), "--log", level]).stderr(log);
+        let mut gateway = Logging(command.spawn().unwrap());
+        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+            assert!(gateway.0.try_wait().unwrap().is_none());
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        (gateway, port)
+    }
+
+    fn terminate(&self) {
+        assert!(Command::new("kill").arg(self.0.id().to_string()).status().unwrap().success());
+    }
+
+    /// Shuts the gateway down, and returns its log.
+    fn stop(mut self) -> String {
+        self.terminate();
+        std::io::read_to_string(self.0.stderr.take().unwrap()).unwrap()
+    }
+}
+
+impl Drop for Logging {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[test]
+fn the_metrics_of_several_listeners_are_valid_openmetrics() {
+    let (broker, second, idle) = (Broker::start(), support::free_ports(), support::free_ports());
+    let listeners = [idle, second].map(|port| format!("[[listener]]\nlisten = {port}\nports = 8\n")).concat();
+    let gateway = Gateway::start(&broker.address, &listeners);
+    parse_openmetrics(&gateway.page("/metrics").1).unwrap();
+    gateway.reload(&broker.address, &listeners);
+
+    let requests = [(gateway.port, 2), (second, 3)];
+    for (port, count) in requests {
+        let mut client = Client::connect(port);
+        let request = HeartbeatRequest { group_id: "\"} 1\n# EOF".into(), ..Default::default() };
+        (0..count).for_each(|_| client.call(&request, 4, |_| ()));
+        // A request has been counted when the next one is answered.
+        client.call(&all_topics(), 12, |_| ());
+    }
+    // OpenMetrics allows a unit on a histogram, but this parser does not.
+    let page = gateway.page("/metrics").1.replacen("# UNIT kafka_gateway_request_seconds seconds\n", "", 1);
+    let families = parse_openmetrics(&page).expect(&page).families;
+    assert_eq!(families["kafka_gateway_connections"].iter_samples().count(), 3);
+    for (port, count) in requests {
+        let series = format!("kafka_gateway_request_seconds_count{{listener=\"127.0.0.1:{port}\",api=\"Heartbeat\"}}");
+        assert!(page.contains(&format!("{series} {count}\n")), "{page}");
+    }
+    // The parser does notice a repeated family.
+    assert!(parse_openmetrics(&page.replace("# EOF\n", &page)).is_err());
 }

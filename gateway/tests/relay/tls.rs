@@ -1,10 +1,20 @@
 //! Listeners with TLS.
 
-use crate::support::{Broker, Client, Gateway, NONE};
+use crate::support::{Broker, Client, Gateway, NONE, Scratch};
+use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
+use kafka_view::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+use std::io::{self, Read, Write};
+use std::net::TcpStream;
 use std::sync::Arc;
-use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned, version};
+
+#[expect(deprecated, reason = "the gateway uses the same")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
 
 /// One port serves all nodes, because clients name the node that they want.
 #[test]
@@ -33,9 +43,7 @@ fn tls_clients_tell_nodes_apart_by_name() {
     gateway.reload(&broker.address, &listener);
     let mut roots = RootCertStore::empty();
     roots.add(new.der().clone()).unwrap();
-    #[expect(deprecated, reason = "as in tls.rs")]
-    let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+    let config = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().unwrap();
     let config = Arc::new(config.with_root_certificates(roots).with_no_client_auth());
     let connect = |name: &str| {
         let connection = ClientConnection::new(config.clone(), name.to_owned().try_into().unwrap()).unwrap();
@@ -52,4 +60,66 @@ fn tls_clients_tell_nodes_apart_by_name() {
     plain.send(&HeartbeatRequest::default(), 4);
     gateway.wait_for("the client does not speak TLS");
     ["pem", "key"].iter().for_each(|name| std::fs::remove_file(path(name)).unwrap());
+}
+
+/// A connection that keeps what it receives.
+struct Recorded(TcpStream, Vec<u8>);
+
+impl Read for Recorded {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buf).inspect(|len| self.1.extend(&buf[..*len]))
+    }
+}
+
+impl Write for Recorded {
+    fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
+        self.0.write(buf)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+#[test]
+fn no_record_on_the_wire_exceeds_the_maximum_size() {
+    // With these names, the certificate needs several records too.
+    let names: Vec<_> = (0..200).map(|node| format!("node-{node}.test")).collect();
+    let identity = rcgen::generate_simple_self_signed(names).unwrap();
+    let (scratch, broker) = (Scratch::new(), Broker::start());
+    scratch.write("pem", identity.cert.pem() + &identity.signing_key.serialize_pem());
+    let mut roots = RootCertStore::empty();
+    roots.add(identity.cert.der().clone()).unwrap();
+    let assignment: Vec<u8> = (0..=250).cycle().take(100_000).collect();
+    let mut body = Vec::new();
+    SyncGroupResponse { assignment: assignment.as_slice().into(), ..Default::default() }
+        .append_to(3, &mut body)
+        .unwrap();
+
+    for (setting, expected) in [
+        ("", [16_413, 16_406]),
+        ("max_record_size = '64KiB'", [16_413, 16_406]),
+        ("max_record_size = '2KiB'", [2048, 2041]),
+        ("max_record_size = 512", [512, 505]),
+    ] {
+        let tls = format!("[listener.tls]\ncertificate = {0:?}\nkey = {0:?}\n{setting}", scratch.path("pem"));
+        let gateway = Gateway::start(&broker.address, &tls);
+        let largest = [&version::TLS12, &version::TLS13].map(|version| {
+            let config = ClientConfig::builder_with_provider(provider()).with_protocol_versions(&[version]).unwrap();
+            let config = config.with_root_certificates(roots.clone()).with_no_client_auth();
+            let connection = ClientConnection::new(config.into(), "node-1.test".try_into().unwrap()).unwrap();
+            let mut client = Client::new(StreamOwned::new(connection, Recorded(gateway.client().stream, Vec::new())));
+            *broker.body.lock().unwrap() = Some(body.clone());
+            client.send(&SyncGroupRequest::default(), 3);
+            assert!(client.receive().ends_with(&body));
+
+            let (mut wire, mut largest) = (client.stream.sock.1.as_slice(), 0);
+            while let [_, _, _, high, low, ..] = *wire {
+                let len = 5 + usize::from(u16::from_be_bytes([high, low]));
+                (wire, largest) = (&wire[len..], largest.max(len));
+            }
+            largest
+        });
+        assert_eq!(largest, expected, "{setting}");
+    }
 }

@@ -1,5 +1,10 @@
 //! A gateway as a process, a client, and a broker that answers any request.
 
+mod scratch;
+
+#[allow(unused_imports, reason = "not every test program needs files")]
+pub use scratch::{Scratch, as_editors_save};
+
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::Message;
@@ -60,6 +65,12 @@ impl Gateway {
             thread::sleep(Duration::from_millis(10));
         }
         panic!("no {text:?} in the log");
+    }
+
+    /// Waits for a text in the log, and returns its line.
+    pub fn line_with(&self, text: &str) -> String {
+        self.wait_for(text);
+        self.log.lock().unwrap().lines().find(|line| line.contains(text)).unwrap().into()
     }
 
     /// How often the log has a text.
