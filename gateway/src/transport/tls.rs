@@ -10,7 +10,7 @@ pub use handshake::{Peer, explain, late_alert};
 use crate::config::{ListenerTls, SecretError, UpstreamTls};
 use defect::Defect;
 use repair::Files;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
@@ -38,6 +38,12 @@ pub enum Error {
     KeyMismatch(Files),
     #[error("{}: the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519", .0.key.display())]
     KeyType(Files),
+    #[error(
+        "{}: an EC key must name the curve P-256 or P-384, and include its public key, which keytool omits; rewrite it: `{}`",
+        path.display(),
+        repair::complete_ec_key(path, *has_password)
+    )]
+    EcKey { path: PathBuf, has_password: bool },
     #[error(transparent)]
     Verifier(#[from] VerifierBuilderError),
     #[error(transparent)]
@@ -89,9 +95,11 @@ fn identity(
     let files = || Files { certificate: certificate.into(), key: key.into() };
     let defective = |defect| Error::Certificate { files: files().into(), defect };
     let (chain, key) = (pem::certificates(certificate)?, pem::private_key(key, password.as_deref())?);
+    let is_ec = pem::is_ec(&key);
     let identity = CertifiedKey::from_der(chain, key, &provider()).map_err(|error| match error {
         rustls::Error::InvalidCertificate(reason) => defective(Defect::from(&reason)),
         rustls::Error::InconsistentKeys(_) => Error::KeyMismatch(files()),
+        _ if is_ec => Error::EcKey { path: files().key, has_password: password.is_some() },
         _ => Error::KeyType(files()),
     })?;
     if let Some(defect) = Defect::of_own(identity.end_entity_cert()?, peer == Peer::Client) {

@@ -39,7 +39,7 @@ impl Site {
     /// Runs the command in a message, with options in place of the prompts for passwords.
     fn repair(&self, message: &str) {
         let mut command = message.split('`').nth(1).expect(message).replace("DNS:HOST", "DNS:localhost");
-        for tool in ["openssl pkcs8", "openssl pkcs12"] {
+        for tool in ["openssl ec", "openssl pkcs8", "openssl pkcs12"] {
             command = command.replace(tool, &format!("{tool} -passin pass:changeit -passout pass:changeit"));
         }
         self.0
@@ -133,6 +133,8 @@ fn the_suggested_commands_convert_other_formats() {
     for case in [
         STORE,
         ("pkey -in broker.key -outform der", "DER"),
+        ("ec -in broker.key -no_public", "include its public key"),
+        ("ec -in broker.key -param_enc explicit", "name the curve"),
         ("ec -in broker.key -aes256 -passout file:password", "encrypted with another scheme"),
         ("pkcs8 -topk8 -v1 PBE-SHA1-3DES -in broker.key -passout file:password", "encrypted with another scheme"),
     ] {
@@ -151,7 +153,8 @@ fn the_suggested_commands_convert_a_java_keystore() {
         assert!(error.contains("Java keystore"), "{error}");
         site.repair(&error);
     }
-    site.load("jks.pem", "jks.key", PASSWORD).unwrap();
+    site.repair(&site.load("jks.pem", "jks.key", PASSWORD).unwrap_err());
+    site.load("jks.pem", "jks.key.key", PASSWORD).unwrap();
 }
 
 #[test]

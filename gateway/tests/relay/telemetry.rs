@@ -6,7 +6,7 @@ use kafka_view::Encode;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use openmetrics_parser::openmetrics::parse_openmetrics;
-use std::net::{SocketAddr, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -68,6 +68,14 @@ fn an_outage_is_summarized_and_the_last_count_is_logged_at_the_exit() {
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
     assert_outage_is_summarized(socket.local_addr().unwrap());
+}
+
+#[test]
+fn an_outage_behind_a_load_balancer_is_summarized() {
+    let balancer = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = balancer.local_addr().unwrap();
+    std::thread::spawn(move || balancer.incoming().for_each(drop));
+    assert_outage_is_summarized(address);
 }
 
 fn assert_outage_is_summarized(broker: SocketAddr) {

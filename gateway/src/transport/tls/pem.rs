@@ -3,7 +3,7 @@
 use super::repair::{Content, Format, conversion};
 use crate::config::text::{FileError, Text, read_bytes};
 use pkcs8::der::{Decode, asn1::AnyRef};
-use pkcs8::{EncryptedPrivateKeyInfo, pkcs5};
+use pkcs8::{EncryptedPrivateKeyInfo, ObjectIdentifier, PrivateKeyInfo, pkcs5};
 use std::path::{Path, PathBuf};
 use tokio_rustls::rustls::RootCertStore;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
@@ -62,6 +62,13 @@ pub fn private_key(path: &Path, password: Option<&str>) -> Result<PrivateKeyDer<
         Err(pem::Error::NoItemsFound) => file.decrypt(password),
         result => result.map_err(|error| file.explain(&error)),
     }
+}
+
+/// Whether a key is for ECDSA.
+pub fn is_ec(key: &PrivateKeyDer<'_>) -> bool {
+    const EC_PUBLIC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
+    matches!(key, PrivateKeyDer::Sec1(_))
+        || PrivateKeyInfo::from_der(key.secret_der()).is_ok_and(|key| key.algorithm.oid == EC_PUBLIC_KEY)
 }
 
 struct File<'a> {

@@ -75,6 +75,15 @@ pub fn conversion(path: &Path, format: Format, content: Content) -> String {
     }
 }
 
+/// The command that writes an EC key with the name of its curve and its whole public key, as ring needs it.
+pub fn complete_ec_key(path: &Path, encrypt: bool) -> String {
+    let (path, cipher) = (quoted(path), if encrypt { "-v2 aes-256-cbc" } else { "-nocrypt" });
+    format!(
+        "openssl ec -in {path} -param_enc named_curve -conv_form uncompressed \
+         | openssl pkcs8 -topk8 {cipher} -out {path}.key"
+    )
+}
+
 /// A path as one word for a POSIX shell.
 fn quoted(path: &Path) -> String {
     let path = path.to_string_lossy();
