@@ -221,3 +221,6 @@ fn access(api: ApiKey) -> Access {
     };
     Access { is_isolated, writes }
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,9 +11,9 @@ use crate::transport::writer::Writer;
 use crate::upstream::cache::{Key, Lookup};
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::{Received, Response, Sent, gets_response};
-use kafka_view::messages::api_versions::ApiVersionsResponse;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::messages::metadata::MetadataRequest;
+use kafka_view::rewrite::refuse_api_versions;
 use kafka_view::{ApiKey, ErrorCode};
 use tracing::debug;
 
@@ -103,10 +103,8 @@ impl Session<'_> {
         request: RequestPreamble,
         code: ErrorCode,
     ) -> Result<Vec<u8>, Failure> {
-        if code == ErrorCode::UNSUPPORTED_VERSION {
-            let mut answer = Vec::new();
-            frame::append_response(&ApiVersionsResponse::refusal(), 0, request.correlation_id, &mut answer)?;
-            return frame.skip().await.map(|()| answer);
+        if let Some(answer) = refuse_api_versions(request) {
+            return frame.skip().await.map(|()| answer.into());
         }
         let reason = policy::reason(request.api_key, code);
         if request.api_key != ApiKey::PRODUCE {

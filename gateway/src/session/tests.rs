@@ -187,6 +187,13 @@ async fn compression_does_not_skip_the_rest_of_the_check() {
     assert!(matches!(session.await.unwrap().unwrap_err().failure, Failure::Protocol(Violation::Unreadable(..))));
 }
 
+/// Each connection keeps this future, even while it is idle.
+#[tokio::test]
+async fn a_session_is_small() {
+    let size = size_of_val(&serve(listener(""), wrapped(duplex(1).0), ([127, 0, 0, 1], 1).into(), None));
+    assert!(size < 12 << 10, "{size}");
+}
+
 /// Asks for metadata on a new connection. Returns whether the request reached the broker.
 async fn misses_cache(listener: &Arc<Listener>) -> bool {
     let (mut client, mut broker, session) = start(listener);

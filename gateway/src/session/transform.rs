@@ -19,7 +19,7 @@ use kafka_view::compression::Codec;
 use kafka_view::frame::PREFIX;
 use kafka_view::messages::fetch::FetchRequest;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
-use kafka_view::rewrite::{ChunkedRewrite, Rewriter};
+use kafka_view::rewrite::{ChunkedRewrite, Rewriter, narrow_api_versions};
 
 /// The last version of Fetch that has names of topics.
 const MAX_FETCH_WITH_NAMES: i16 = 12;
@@ -192,27 +192,4 @@ async fn limit_fetch(frame: &mut Frame<'_>, limit: i64) -> Result<(), Failure> {
             result => return Ok(result?),
         }
     }
-}
-
-/// Writes an ApiVersions response with only the offered versions.
-fn narrow_api_versions(
-    content: &[u8],
-    version: i16,
-    offered: impl Fn(ApiKey) -> Option<std::ops::RangeInclusive<i16>>,
-    out: &mut [u8],
-) -> Result<usize, Failure> {
-    use kafka_view::messages::api_versions::*;
-    let (id, view) = kafka_view::frame::decode_response::<ApiVersionsRequest>(content, version)?;
-    let apis = view.api_keys.iter().filter_map(|api| {
-        let (first, last) = offered(api.api_key)?.into_inner();
-        let (min_version, max_version) = (api.min_version.max(first), api.max_version.min(last));
-        (min_version <= max_version).then(|| ApiVersion { min_version, max_version, ..api.into() })
-    });
-    let apis: Vec<_> = apis.take(ApiKey::ALL.len()).collect();
-    Ok(kafka_view::frame::encode_response(
-        &ApiVersionsResponse { api_keys: apis.as_slice().into(), ..view.into() },
-        version,
-        id,
-        out,
-    )?)
 }

@@ -1,20 +1,27 @@
 //! librdkafka uses a real broker through restricted listeners.
 
+use super::memory::batch;
 use crate::support::{Gateway, free_ports};
 use crate::{READ_ONLY, TENANT};
+use kafka_view::ErrorCode;
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use std::io::Write;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 use test_support::java;
 
 /// A broker that requires SASL PLAIN on this port.
 struct SaslBroker(u16);
 
 impl SaslBroker {
-    fn start() -> Self {
+    /// Logins expire after `lifetime`, unless that is zero.
+    fn start(lifetime: Duration) -> Self {
         let port = free_ports();
         java::cluster(&[
             "start",
             &port.to_string(),
+            &format!("connections.max.reauth.ms={}", lifetime.as_millis()),
             "listeners=SASL://127.0.0.1:@PORT,CONTROLLER://127.0.0.1:@CONTROLLER",
             "listener.security.protocol.map=SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
             "inter.broker.listener.name=SASL",
@@ -65,7 +72,7 @@ fn recent_librdkafka() -> String {
 fn kcat_authenticates_with_sasl() {
     const SASL: &str =
         "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=alice -X sasl.password=secret";
-    let broker = SaslBroker::start();
+    let broker = SaslBroker::start(Duration::ZERO);
     let start = |settings| Gateway::start(&format!("127.0.0.1:{}", broker.0), settings);
     kcat(&start(TENANT), None, &format!("{SASL} -m 60 -P -t orders"), "one\n");
     for (settings, topic) in
@@ -73,6 +80,55 @@ fn kcat_authenticates_with_sasl() {
     {
         assert_eq!(kcat(&start(settings), None, &format!("{SASL} -m 60 -C -e -t {topic}"), ""), "one\n", "{settings}");
     }
+}
+
+#[test]
+#[ignore = "needs kcat, a JDK and Maven"]
+fn one_connection_outlives_several_logins() {
+    const LIFETIME: Duration = Duration::from_secs(5);
+    let (broker, password) = (SaslBroker::start(LIFETIME), concat!(env!("CARGO_TARGET_TMPDIR"), "/alice-password"));
+    std::fs::write(password, "secret").unwrap();
+    let login = format!("[upstream.login]\nmechanism = 'PLAIN'\nuser = 'alice'\npassword_file = {password:?}");
+    let gateway = Gateway::start(&format!("127.0.0.1:{}", broker.0), &login);
+    kcat(&gateway, None, "-m 60 -P -t orders -p 0", "first\n");
+
+    let (mut client, batch) = (gateway.client(), batch(1));
+    let partitions = [PartitionProduceData { records: Some(batch[..].into()), ..Default::default() }];
+    let topics =
+        [TopicProduceData { name: "orders".into(), partition_data: (&partitions).into(), ..Default::default() }];
+    let request = ProduceRequest { acks: 0, topic_data: (&topics).into(), ..Default::default() };
+    for index in 0..240 {
+        client.send(&request, 9);
+        // One login expires while the connection is idle.
+        std::thread::sleep(if index == 200 { LIFETIME } else { LIFETIME / 100 });
+    }
+    client.call(&MetadataRequest::default(), 12, |_| ());
+    assert_eq!(kcat(&gateway, None, "-m 60 -C -e -t orders", "").matches("x\n").count(), 240);
+}
+
+#[test]
+#[ignore = "needs a broker and kcat"]
+fn old_metadata_requests_of_a_reader_create_no_topic() {
+    let [writer, reader] =
+        ["", READ_ONLY].map(|more| Gateway::start(&java::broker(), &format!("prefix = 'old.'\n{more}")));
+    kcat(&writer, None, "-m 60 -P -t present", "one\n");
+    let topics = ["present", "missing"].map(MetadataRequestTopic::by_name);
+    for version in 0..4 {
+        reader.client().call(
+            &MetadataRequest { topics: Some((&topics).into()), ..Default::default() },
+            version,
+            |response| {
+                let error = |name| response.topics.iter().find(|topic| topic.name == name).unwrap().error_code;
+                assert_eq!(
+                    topics.map(|topic| error(topic.name)),
+                    [ErrorCode::NONE, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION]
+                );
+            },
+        );
+    }
+    // Topics are created in order, so the missing one would exist before this one.
+    kcat(&writer, None, "-m 60 -P -t later", "one\n");
+    assert!(!kcat(&writer, None, "-m 60 -L", "").contains("missing"));
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn assert_bounded(broker: &Broker, settings: &str, request: &impl Request, versi
 }
 
 /// A batch with one value of `len` equal bytes.
-fn batch(len: usize) -> Vec<u8> {
+pub fn batch(len: usize) -> Vec<u8> {
     let mut memory = vec![0; len + 100];
     let mut builder = RecordBatchBuilder::new(&mut memory, BatchSettings::default()).unwrap();
     builder.push(&NewRecord { value: Some(&vec![b'x'; len]), ..Default::default() }).unwrap();

@@ -185,7 +185,7 @@ fn responses_wait_for_slow_clients() {
 #[test]
 fn refusing_takes_little_memory() {
     let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, &format!("prefix = '{}.'", "a".repeat(100)));
+    let gateway = Gateway::start(&broker.address, &format!("prefix = '{}.'", "a".repeat(99)));
     // With the prefix, the names outgrow the buffer.
     let groups = vec!["".into(); 25_000];
     gateway.client().send(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);

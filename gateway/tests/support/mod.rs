@@ -40,12 +40,7 @@ impl Gateway {
         let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
         std::fs::write(&config, configuration(broker, port, listener)).unwrap();
         let program = std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into());
-        let mut process = Command::new(program)
-            .arg("--config")
-            .arg(&config)
-            .stderr(Stdio::piped())
-            .spawn()
-            .unwrap();
+        let mut process = Command::new(program).arg("--config").arg(&config).stderr(Stdio::piped()).spawn().unwrap();
         let log = Arc::<Mutex<String>>::default();
         let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
         thread::spawn(move || {
