@@ -22,6 +22,7 @@ use kafka_view::messages::produce::*;
 use kafka_view::records::{BatchSettings, NewRecord, RecordBatchBuilder};
 use kafka_view::schema::{Entity, FieldInfo, FieldType, MessageKind, Select, Tree, Value};
 use kafka_view::{ApiKey, ErrorCode, Uuid};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use support::{Client, Gateway, NONE, retry};
 
@@ -309,4 +310,131 @@ fn a_tenant_cannot_tell_whether_names_of_others_exist() {
     for (of, before) in others.iter().zip(before) {
         assert_eq!(state(&mut cluster, of), before);
     }
+}
+
+/// The error codes of an answer, by the topic ID before them. Brokers answer topics in any order.
+fn errors_by_topic(api: ApiKey, version: i16, answer: &[u8]) -> BTreeMap<Uuid, Vec<i64>> {
+    let (_, body) = ResponseHeaderView::split(answer, api, version).unwrap();
+    let schema = Message::of(api, MessageKind::Response).unwrap().schema();
+    let fields = Select::new(schema, body, version, &[Entity::TopicId, Entity::ErrorCode]).unwrap();
+    let mut fields: Vec<_> = fields.map(Result::unwrap).collect();
+    if api == ApiKey::METADATA {
+        // Here a topic's code comes before its ID.
+        for at in 1..fields.len() {
+            if fields[at].entity == Entity::TopicId {
+                fields.swap(at - 1, at);
+            }
+        }
+    }
+    let (mut errors, mut topic) = (BTreeMap::<_, Vec<_>>::new(), Uuid::ZERO);
+    for field in fields {
+        match field.value {
+            Value::Uuid(id) => topic = id,
+            Value::Int(code) => errors.entry(topic).or_default().extend((code != 0).then_some(code)),
+            _ => {}
+        }
+    }
+    errors
+}
+
+/// Uses two topic IDs in every API that answers them, and deletes the topics. Returns the errors of each, and of the whole request.
+fn use_topic_ids(client: &mut Client, group: &str, ids: [Uuid; 2]) -> Vec<(ApiKey, [Option<Vec<i64>>; 3])> {
+    use kafka_view::messages::{delete_topics, fetch, share_acknowledge, share_fetch, txn_offset_commit};
+    let mut transcript = Vec::new();
+    /// A struct whose other fields have their defaults.
+    macro_rules! with {
+        ($($name:ident)::+ { $($field:ident: $value:expr),* }) => { $($name)::+ { $($field: $value,)* ..Default::default() } };
+    }
+    macro_rules! call {
+        ($api:ident $version:literal, $request:expr) => {{
+            client.send(&$request, $version);
+            let answer = client.receive();
+            let mut errors = errors_by_topic(ApiKey::$api, $version, &answer);
+            transcript.push((ApiKey::$api, [ids[0], ids[1], Uuid::ZERO].map(|id| errors.remove(&id))));
+            assert!(errors.is_empty(), "{} names other topics: {errors:?}", ApiKey::$api);
+            answer
+        }};
+    }
+
+    // The batch is large enough for responses to stream.
+    let (mut scratch, value) = (vec![0; 101_000], vec![7; 100_000]);
+    let mut builder = RecordBatchBuilder::new(&mut scratch, BatchSettings::default()).unwrap();
+    builder.push(&with!(NewRecord { value: Some(&value) })).unwrap();
+    let partitions = [with!(PartitionProduceData { records: Some(builder.finish().unwrap().as_bytes().into()) })];
+    let topics = ids.map(|id| with!(TopicProduceData { topic_id: id, partition_data: (&partitions).into() }));
+    call!(PRODUCE 13, with!(ProduceRequest { acks: 1, topic_data: (&topics).into() }));
+
+    let topics = ids.map(|id| with!(MetadataRequestTopic { topic_id: id, name: None }));
+    call!(METADATA 12, with!(MetadataRequest { topics: Some((&topics).into()) }));
+
+    // A session starts, continues, forgets the second topic, and continues.
+    let partitions = [with!(fetch::FetchPartition { partition_max_bytes: 1 << 20 })];
+    let topics = ids.map(|id| with!(fetch::FetchTopic { topic_id: id, partitions: (&partitions).into() }));
+    let answer = call!(FETCH 17, with!(fetch::FetchRequest { session_epoch: 0, topics: (&topics).into() }));
+    let session = kafka_view::frame::decode_response::<fetch::FetchRequest>(&answer, 17).unwrap().1.session_id;
+    let forgotten = [with!(fetch::ForgottenTopic { topic_id: ids[1], partitions: (&[0]).into() })];
+    for epoch in 1..5 {
+        let forgotten = forgotten[..usize::from(epoch == 3)].into();
+        call!(FETCH 17, with!(fetch::FetchRequest { session_id: session, session_epoch: epoch, forgotten_topics_data: forgotten }));
+    }
+
+    let member = ids[0].to_string();
+    let (share, member) = (Some("share".into()), Some(member.as_str().into()));
+    let partitions = [Default::default()];
+    // The live topic is left out: without a heartbeat it has no share state, and fails at no fixed time.
+    let topics = [with!(share_fetch::FetchTopic { topic_id: ids[1], partitions: (&partitions).into() })];
+    let forgotten = [with!(share_fetch::ForgottenTopic { topic_id: ids[1], partitions: (&[0]).into() })];
+    for epoch in 0..5 {
+        let mut request =
+            with!(share_fetch::ShareFetchRequest { group_id: share, member_id: member, share_session_epoch: epoch });
+        (request.max_records, request.batch_size, request.max_wait_ms) = (1, 1, 100);
+        request.topics = topics[..usize::from(epoch == 0)].into();
+        request.forgotten_topics_data = forgotten[..usize::from(epoch == 3)].into();
+        call!(SHARE_FETCH 1, request);
+    }
+    let partitions = [Default::default()];
+    let topics = [with!(share_acknowledge::AcknowledgeTopic { topic_id: ids[1], partitions: (&partitions).into() })];
+    let mut request = with!(share_acknowledge::ShareAcknowledgeRequest { group_id: share, member_id: member });
+    (request.share_session_epoch, request.topics) = (5, (&topics).into());
+    call!(SHARE_ACKNOWLEDGE 1, request);
+
+    let partitions = [Default::default()];
+    let topics = ids.map(|id| with!(OffsetCommitRequestTopic { topic_id: id, partitions: (&partitions).into() }));
+    call!(OFFSET_COMMIT 10, with!(OffsetCommitRequest { group_id: group.into(), topics: (&topics).into() }));
+
+    let topics = ids.map(|id| with!(OffsetFetchRequestTopics { topic_id: id, partition_indexes: (&[0]).into() }));
+    let groups = [with!(OffsetFetchRequestGroup { group_id: group.into(), topics: Some((&topics).into()) })];
+    call!(OFFSET_FETCH 10, with!(OffsetFetchRequest { groups: (&groups).into() }));
+
+    let partitions = [Default::default()];
+    let topic =
+        |id| with!(txn_offset_commit::TxnOffsetCommitRequestTopic { topic_id: id, partitions: (&partitions).into() });
+    let topics = [topic(ids[1])];
+    let mut request = with!(txn_offset_commit::TxnOffsetCommitRequest { topics: (&topics).into() });
+    (request.transactional_id, request.group_id) = ("payments".into(), group.into());
+    call!(TXN_OFFSET_COMMIT 6, request);
+
+    let topics = ids.map(|id| with!(delete_topics::DeleteTopicState { topic_id: id }));
+    call!(DELETE_TOPICS 6, with!(delete_topics::DeleteTopicsRequest { topics: (&topics).into(), timeout_ms: 15_000 }));
+    transcript
+}
+
+#[test]
+#[ignore = "needs a broker"]
+fn foreign_and_unknown_topic_ids_get_the_brokers_answers() {
+    let address = std::env::var("KAFKA_BROKER").expect("KAFKA_BROKER must name a broker");
+    let start = |prefix: &str| Gateway::start(&address, &format!("prefix = {prefix:?}"));
+    let [direct, one, two, foreign] =
+        ["direct.", "one.", "two.", "foreign."].map(|prefix| settle(&mut start(prefix).client(), prefix));
+    let mut cluster = Client::connect(address.rsplit(':').next().unwrap().parse().unwrap());
+    let (unknown, before) = (foreign.of_nobody().topic_id, state(&mut cluster, &foreign));
+
+    let expected = use_topic_ids(&mut cluster, &direct.group, [direct.topic_id, unknown]);
+    let code = ErrorCode::UNKNOWN_TOPIC_ID.0.into();
+    assert_eq!(expected[0], (ApiKey::PRODUCE, [Some(vec![]), Some(vec![code]), None]));
+    for (prefix, ids) in [("one.", [one.topic_id, unknown]), ("two.", [two.topic_id, foreign.topic_id])] {
+        // A new gateway knows none of the IDs.
+        assert_eq!(use_topic_ids(&mut start(prefix).client(), "readers", ids), expected, "{prefix}");
+    }
+    assert_eq!(state(&mut cluster, &foreign), before);
 }

@@ -4,30 +4,19 @@ use super::broker::Broker;
 use super::principal::Principal;
 use super::state::{Context, Matched, Pending, Session};
 use crate::failure::{Failure, Side, Violation};
-use crate::fields::{self, field};
-use crate::policy::guard::{Allowed, Denied, Verdict};
+use crate::policy::guard::Denied;
 use crate::policy::request::Request;
 use crate::policy::{self, Values, check::Check};
 use crate::sync::lock;
-use crate::tenant::Tenant;
+use crate::tenant::{Listing, Lookup, Step};
 use crate::transport::frame::Frame;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::gets_response;
-use kafka_view::messages::fetch::{FetchRequest, FetchResponse};
-use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
-use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
-use kafka_view::schema::{Entity, MessageKind, Value};
-use kafka_view::{ApiKey, DecodeError, ErrorCode, Uuid};
-use std::sync::atomic::Ordering;
+use kafka_view::{ApiKey, DecodeError, ErrorCode};
 use tokio::sync::oneshot;
 use tracing::debug;
-
-/// A version of Metadata that finds topics by their IDs.
-const OWNERS_VERSION: i16 = 12;
-
-/// Maximum number of topic IDs to look up at once, so that memory does not grow with their number in a request.
-const MAX_LOOKUP: usize = 512;
 
 pub enum Admission {
     Admitted(Admitted),
@@ -81,7 +70,7 @@ impl Session<'_> {
             };
         }
         gets_response(frame.content()).ok_or(Violation::ProduceStart)?;
-        match self.guard(frame, request, broker).await {
+        match self.guard(frame, request, context, broker).await {
             Ok(admitted) => {
                 context.login = lock(&self.principal).request(request, frame.content())?.map(Box::new);
                 Ok(Admission::Admitted(admitted))
@@ -97,6 +86,7 @@ impl Session<'_> {
         &self,
         frame: &mut Frame<'_>,
         request: RequestPreamble,
+        context: &mut Context,
         broker: &mut Broker<'_>,
     ) -> Result<Admitted, NotAdmitted> {
         let (config, api, len) = (&self.listener.config, request.api_key, frame.len());
@@ -112,75 +102,49 @@ impl Session<'_> {
         while check.clear(frame.bytes(), len)? < len && self.listener.tenant.is_some() && check.expects_names() {
             frame.receive_more().await?;
         }
-        if let Some(tenant) = &self.listener.tenant {
+        if let Some(tenant) = &self.tenant {
             let content = frame.content();
             let fields = if frame.is_whole() { Request::whole(content) } else { Request::start(content, &check) }?;
-            self.guard_fetch_session(&fields)?;
-            tenant.guard(&fields)?;
-            self.guard_topic_ids(tenant, &fields, request.correlation_id, frame, broker).await?;
+            let mut admission = tenant.admit(&fields)?;
+            context.exchange = loop {
+                let owners = match admission.step()? {
+                    Step::Done(exchange) => break exchange,
+                    Step::LookUp(lookup) => Box::pin(self.ask_owners(lookup, request.correlation_id, broker)),
+                };
+                admission.record(&frame.wait(Side::Cluster, owners).await??)?;
+            };
         }
         Ok(Admitted { request, rest: (!check.is_done()).then_some(check) })
     }
 
-    /// Refuses the fetch session of another connection. A session remembers its topics, which may be another tenant's.
-    fn guard_fetch_session(&self, request: &Request<'_>) -> Verdict {
-        match request.number(field!(FetchRequest.session_id))? {
-            Some(id) if id != 0 && id != i64::from(self.fetch_session.load(Ordering::Relaxed)) => {
-                Err(Denied::Refused(ErrorCode::FETCH_SESSION_ID_NOT_FOUND))
-            }
-            _ => Ok(Allowed),
-        }
-    }
-
-    /// Refuses topic IDs that are not the tenant's. Asks the cluster about those that the gateway has not seen.
-    async fn guard_topic_ids(
+    /// Asks the broker which of some topics are the tenant's.
+    async fn ask_owners(
         &self,
-        tenant: &Tenant,
-        request: &Request<'_>,
+        lookup: Lookup,
         correlation_id: i32,
-        frame: &Frame<'_>,
         broker: &mut Broker<'_>,
-    ) -> Result<Allowed, NotAdmitted> {
-        let mut fields = request.select(&[Entity::TopicId])?;
-        loop {
-            let mut unknown = Vec::new();
-            while unknown.len() < MAX_LOOKUP
-                && let Some(field) = fields.next()
-            {
-                // A zero ID means that the topic is given by name.
-                if let Value::Uuid(id) = field?.value
-                    && id != Uuid::ZERO
-                {
-                    match tenant.owns_id(id) {
-                        Some(is_own) => _ = Tenant::guard_ownership(request.api, is_own)?,
-                        None => unknown.push(id),
-                    }
-                }
-            }
-            if unknown.is_empty() {
-                return Ok(Allowed);
-            }
-            let are_own = frame.wait(Side::Cluster, Box::pin(self.are_own(unknown, correlation_id, broker))).await??;
-            Tenant::guard_ownership(request.api, are_own)?;
-        }
-    }
-
-    /// Asks the cluster whether all of these topics are the tenant's.
-    async fn are_own(&self, ids: Vec<Uuid>, correlation_id: i32, broker: &mut Broker<'_>) -> Result<bool, Failure> {
-        let frame = lookup(&ids, correlation_id)?;
+    ) -> Result<Lookup, Failure> {
+        let frame = lookup.request(correlation_id)?;
         let (answer, answered) = oneshot::channel();
         let to = broker.ready().await?;
-        self.register(frame.get(PREFIX..).unwrap_or_default(), Pending::Owners(ids, answer))?;
+        self.register(frame.get(PREFIX..).unwrap_or_default(), Pending::Owners(lookup, answer))?;
         to.write(&frame).await?;
         answered.await.map_err(|_| Failure::Cut(Side::Cluster))
     }
 
-    /// Counts a response, learns what it says about the client and the cluster, and applies the quota.
+    /// Drops the foreign entries of a long list. Counts the response, learns what it says about the client and the cluster, and
+    /// applies the quota.
     pub(super) async fn admit_response(&self, frame: &mut Frame<'_>, response: &mut Matched) -> Result<(), Failure> {
         let Matched { api, version, ref mut context } = *response;
+        let len = frame.len();
+        if let Some(tenant) = self.tenant.as_ref().filter(|_| !frame.is_whole())
+            && let Some(mut listing) = Listing::new(tenant, api, version, frame.bytes())?
+        {
+            frame.filter(|received| listing.filter(received)).await?;
+        }
         let error = self.listener.shared.process.changes.inspect(api, version, frame.content());
         context.miss.take_if(|_| error.is_some());
-        self.count(api, version, context, frame.len(), error, Side::Cluster);
+        self.count(api, version, context, len, error, Side::Cluster);
         if let (ApiKey::METADATA, Some(cache)) = (api, &self.listener.cache) {
             cache.compare_leaders(frame.content(), version);
         }
@@ -189,12 +153,6 @@ impl Session<'_> {
             && login.error_code == ErrorCode::NONE
         {
             *lock(&self.principal) = Principal::User(**credentials);
-        }
-        if api == ApiKey::FETCH && self.listener.tenant.is_some() {
-            let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
-            let session = fields::find(api, MessageKind::Response, version, body, field!(FetchResponse.session_id))?;
-            let id = session.and_then(|(id, _)| i32::try_from(id).ok()).unwrap_or_default();
-            self.fetch_session.store(id, Ordering::Relaxed);
         }
         if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, self.listener.quotas().as_deref()) {
             self.pause.extend(received.pass(frame.len()).await?);
@@ -223,17 +181,6 @@ impl Session<'_> {
         let (milliseconds, error) = (time.as_millis(), error.map(tracing::field::display));
         debug!(%api, version, request = context.len, response = len, milliseconds, error, "answered by the {by}");
     }
-}
-
-/// A request for the names of these topics, as a frame.
-fn lookup(ids: &[Uuid], correlation_id: i32) -> Result<Vec<u8>, Failure> {
-    let topic = |&topic_id| MetadataRequestTopic { topic_id, name: None, ..Default::default() };
-    let topics: Vec<_> = ids.iter().map(topic).collect();
-    let topics = Some(topics.as_slice().into());
-    let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
-    let mut frame = Vec::new();
-    frame::append_request(&request, OWNERS_VERSION, correlation_id, None, &mut frame)?;
-    Ok(frame)
 }
 
 impl From<Denied> for NotAdmitted {

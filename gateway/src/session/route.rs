@@ -12,7 +12,6 @@ use crate::upstream::cache::{Key, Lookup};
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::{Received, Response, Sent, gets_response};
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
-use kafka_view::messages::metadata::MetadataRequest;
 use kafka_view::rewrite::refuse_api_versions;
 use kafka_view::{ApiKey, ErrorCode};
 use tracing::debug;
@@ -71,6 +70,7 @@ impl Session<'_> {
             self.pause.extend(frame.wait(Side::Gateway, sent.pass(frame.len())).await??);
         }
         let to = frame.wait(Side::Cluster, broker.ready()).await??;
+        let exchange = context.exchange.clone();
         let is_one_way = match self.register(frame.content(), Pending::Client(context))? {
             Sent::Request(_) => false,
             Sent::OneWay(_) => true,
@@ -81,7 +81,7 @@ impl Session<'_> {
             self.listener.metrics.sent_one_way(api, frame.len());
             debug!(%api, version, request = frame.len(), "sent without a response");
         }
-        let result = self.send_request(frame, admitted, to).await;
+        let result = self.send_request(frame, admitted, &exchange, to).await;
         broker.has_unconfirmed_records |= is_one_way;
         broker.is_within_request = result.is_err() && !is_one_way;
         result
@@ -138,11 +138,13 @@ impl Session<'_> {
             Received::Response(Response { request, version, context: Pending::Client(context), .. }) => {
                 return Ok(Some(Matched { api: request.api_key, version, context }));
             }
-            Received::Response(Response { version, context: Pending::Owners(ids, answer), .. }) => {
-                frame.receive_all().await?;
-                let (_, metadata) = frame::decode_response::<MetadataRequest>(frame.content(), version)?;
-                let _ = answer.send(self.listener.tenant.as_ref().is_some_and(|tenant| tenant.learn(&metadata, ids)));
-                frame.skip().await?;
+            Received::Response(Response { version, context: Pending::Owners(mut lookup, answer), .. }) => {
+                let start = frame::response_preamble(frame.bytes(), ApiKey::METADATA, version, frame.len())?;
+                if let Some(tenant) = &self.tenant {
+                    let mut read = lookup.reader(tenant, start.body_len)?;
+                    frame.read(start.size, |window| Ok(read(window)?)).await?;
+                }
+                let _ = answer.send(lookup);
             }
         }
         Ok(None)

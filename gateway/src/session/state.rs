@@ -6,12 +6,13 @@ use crate::policy::quota::Pause;
 use crate::server::listener::Listener;
 use crate::sync::{Loan, lock};
 use crate::telemetry::metrics::Traffic;
+use crate::tenant::{self, Exchange, Lookup};
 use crate::transport::connection::{Input, Output};
 use crate::transport::writer::Writer;
 use crate::upstream::{Link, cache};
+use kafka_view::ApiKey;
 use kafka_view::in_flight::{InFlight, Sent};
-use kafka_view::{ApiKey, Uuid};
-use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::{Notify, oneshot};
@@ -32,8 +33,7 @@ pub struct Session<'l> {
     /// A response has left `in_flight`.
     pub answered: Notify,
     pub pause: Pause,
-    /// The ID of the client's fetch session, which brokers give out for all clients; 0 if there is none.
-    pub fetch_session: AtomicI32,
+    pub tenant: Option<tenant::Client>,
     /// Who the client is for the cluster.
     pub principal: Mutex<Principal>,
     pub requests: AtomicU64,
@@ -46,8 +46,8 @@ pub struct Session<'l> {
 /// What waits for a response.
 pub enum Pending {
     Client(Context),
-    /// The gateway has asked whose topics these are, and waits to hear whether all are the tenant's.
-    Owners(Vec<Uuid>, oneshot::Sender<bool>),
+    /// The gateway has asked whose topics these are, and waits for the result.
+    Owners(Lookup, oneshot::Sender<Lookup>),
 }
 
 /// What the phases of a request leave for the phases of its response.
@@ -63,6 +63,8 @@ pub struct Context {
     pub client_version: Option<i16>,
     /// The place for the response in the cache.
     pub miss: Option<Box<cache::Miss>>,
+    /// What a tenant's editors need.
+    pub exchange: Exchange,
 }
 
 /// A response to one of the client's requests.
@@ -75,7 +77,15 @@ pub struct Matched {
 
 impl Context {
     pub fn new(len: usize) -> Self {
-        Context { since: Instant::now(), len, login: None, has_broker_config: false, client_version: None, miss: None }
+        Context {
+            since: Instant::now(),
+            len,
+            login: None,
+            has_broker_config: false,
+            client_version: None,
+            miss: None,
+            exchange: Exchange::default(),
+        }
     }
 }
 
@@ -92,7 +102,7 @@ impl<'l> Session<'l> {
             in_flight: Mutex::default(),
             answered: Notify::new(),
             pause: Pause::default(),
-            fetch_session: AtomicI32::new(0),
+            tenant: listener.tenant.clone().map(tenant::Client::new),
             principal: Mutex::default(),
             requests: AtomicU64::new(0),
             sent,

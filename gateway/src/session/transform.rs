@@ -7,7 +7,7 @@ use super::state::{Context, Matched, Session};
 use crate::failure::{Failure, Side};
 use crate::fields::{self, field};
 use crate::policy;
-use crate::tenant::Tenant;
+use crate::tenant::{Exchange, RequestEditor, ResponseEditor};
 use crate::transform::addresses::{self, Editor};
 use crate::transform::{auto_create, compress};
 use crate::transport::frame::Frame;
@@ -18,7 +18,7 @@ use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view::frame::PREFIX;
 use kafka_view::messages::fetch::FetchRequest;
-use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
+use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
 use kafka_view::rewrite::{ChunkedRewrite, Rewriter, narrow_api_versions};
 
 /// The last version of Fetch that has names of topics.
@@ -43,7 +43,7 @@ impl Session<'_> {
                 }
             }
             ApiKey::FETCH | ApiKey::SHARE_FETCH => {
-                if let Some(limit) = self.fetch_limit(request) {
+                if let Some(limit) = self.fetch_limit(request, &context.exchange) {
                     limit_fetch(frame, limit).await?;
                 }
             }
@@ -63,13 +63,13 @@ impl Session<'_> {
     }
 
     /// The most bytes that a Fetch or ShareFetch request may ask for.
-    fn fetch_limit(&self, request: RequestPreamble) -> Option<i64> {
+    fn fetch_limit(&self, request: RequestPreamble, exchange: &Exchange) -> Option<i64> {
         // Without this limit, one response could hold up others for long.
         let burst = self.listener.quotas().as_deref().map(|[_, received]| received.burst());
-        // A response with names between its records is buffered whole. Its first batch may exceed the limit.
+        // A response with names or masked IDs between its records is buffered whole. Its first batch may exceed the limit.
         let has_names = request.api_key == ApiKey::FETCH && request.api_version <= MAX_FETCH_WITH_NAMES;
         let buffer = i64::try_from(self.listener.shared.limits.buffer / 2).ok();
-        burst.into_iter().chain(buffer.filter(|_| has_names && self.listener.tenant.is_some())).min()
+        burst.into_iter().chain(buffer.filter(|_| (has_names && self.tenant.is_some()) || exchange.has_masks())).min()
     }
 
     /// Compresses the batches of a Produce request, unless memory is short.
@@ -97,17 +97,18 @@ impl Session<'_> {
         &self,
         mut frame: Frame<'_>,
         mut admitted: Admitted,
+        exchange: &Exchange,
         to: &mut Writer<'_>,
     ) -> Result<(), Failure> {
-        let tenant = self.listener.tenant.as_ref();
+        let tenant = self.tenant.as_ref().map(|tenant| RequestEditor::new(tenant, admitted.request.api_key, exchange));
         if tenant.is_none() && admitted.is_cleared() {
             return frame.copy(to).await;
         }
         let message = ChunkedRewrite::request(frame.bytes(), frame.len())?;
-        let entities = if tenant.is_some() { Tenant::in_requests(admitted.request.api_key) } else { &[] };
+        let entities = tenant.as_ref().map_or(&[][..], RequestEditor::entities);
         let mut rewriter = Rewriter::new(entities, |field| {
-            if let Some(tenant) = tenant {
-                tenant.edit_request(field);
+            if let Some(tenant) = &tenant {
+                tenant.edit(field);
             }
         });
         frame.rewrite(message, &mut rewriter, |received, left| admitted.clear(received, left), to).await
@@ -150,11 +151,11 @@ impl Session<'_> {
             return addresses::without_listeners(frame.content(), version).map(Some);
         }
         // The cache takes only what fits into the connection's own memory.
-        if context.miss.is_none() || frame.len() > DEFAULT_BUFFER_LEN {
+        if context.miss.is_none() || !frame.is_whole() || frame.len() > DEFAULT_BUFFER_LEN {
             return Ok(None);
         }
-        let mut editor = Editor::new(self.listener, api);
-        let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
+        let mut editor = self.editor(frame, response)?;
+        let mut rewriter = Rewriter::new(&editor.entities(frame.is_whole()), |field| editor.edit(field));
         let mut out = vec![0; frame.buffer().room()];
         match rewriter.response(api, version, frame.content(), &mut out) {
             Ok(Some(len)) => Ok(out.get(..len).map(<[u8]>::to_vec)),
@@ -162,6 +163,14 @@ impl Session<'_> {
             Err(error) if error.needed().is_some() => Ok(None),
             Err(error) => Err(error.into()),
         }
+    }
+
+    fn editor(&self, frame: &Frame<'_>, response: &Matched) -> Result<Editor<'_>, Failure> {
+        let Some(tenant) = &self.tenant else { return Ok(Editor::new(self.listener, None)) };
+        let Matched { api, version, ref context } = *response;
+        let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
+        let names = ResponseEditor::new(tenant, api, version, context.exchange.clone(), body)?;
+        Ok(Editor::new(self.listener, Some(names)))
     }
 
     /// Sends a response while it arrives, with the gateway's addresses and a tenant's names.
@@ -173,8 +182,8 @@ impl Session<'_> {
     ) -> Result<(), Failure> {
         let Matched { api, version, .. } = *response;
         let message = ChunkedRewrite::response(api, version, frame.bytes(), frame.len())?;
-        let mut editor = Editor::new(self.listener, api);
-        let mut rewriter = Rewriter::new(&editor.entities(), |field| editor.edit(field));
+        let mut editor = self.editor(&frame, response)?;
+        let mut rewriter = Rewriter::new(&editor.entities(frame.is_whole()), |field| editor.edit(field));
         let cache = self.listener.cache.as_ref().filter(|_| !frame.is_whole());
         let mut errors = cache.and_then(|_| LateErrors::new(api, version, frame.content(), frame.len()));
         let changes = &self.listener.shared.process.changes;

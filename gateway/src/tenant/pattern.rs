@@ -23,6 +23,33 @@ pub fn reveal<'p>(prefix: &str, pattern: &'p str) -> Option<&'p str> {
     pattern.strip_prefix("\\Q")?.strip_prefix(prefix)?.strip_prefix("\\E(?:")?.strip_suffix(')')
 }
 
+/// Undoes `confine` where a text quotes an expression. `edit` changes the text around the quotations.
+pub fn reveal_in_text(prefix: &str, text: &str, edit: impl Fn(&str) -> String) -> String {
+    let start = format!("\\Q{prefix}\\E(?:");
+    let mut pieces = text.split(&start);
+    let mut revealed = edit(pieces.next().unwrap_or_default());
+    for piece in pieces {
+        // The quotation may be cut short.
+        let (pattern, rest) = split_group(piece).unwrap_or((piece, ""));
+        revealed.extend([pattern, &edit(rest)]);
+    }
+    revealed
+}
+
+/// Splits a text that starts inside a group at the group's `)`.
+fn split_group(text: &str) -> Option<(&str, &str)> {
+    let (mut rest, mut depth) = (text, 0_usize);
+    loop {
+        let (token, after) = split_token(rest)?;
+        match token {
+            ")" if depth == 0 => return Some((text.strip_suffix(rest)?, after)),
+            ")" => depth -= 1,
+            _ => depth += usize::from(token.starts_with('(') && !token.ends_with(')')),
+        }
+        rest = after;
+    }
+}
+
 /// A group that has not been closed.
 struct Group {
     /// Whether nothing can match before it.

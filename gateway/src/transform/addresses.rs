@@ -3,7 +3,7 @@
 use crate::config::Address;
 use crate::failure::Failure;
 use crate::server::listener::Listener;
-use crate::tenant::Tenant;
+use crate::tenant::ResponseEditor;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::header::ResponseHeaderView;
 use kafka_view::rewrite::Field;
@@ -14,21 +14,19 @@ use std::sync::Arc;
 /// Changes one response.
 pub struct Editor<'l> {
     listener: &'l Arc<Listener>,
-    api: ApiKey,
+    tenant: Option<ResponseEditor<'l>>,
     /// The last host, until its port comes.
     host: String,
-    /// The last field was the name of one of the tenant's topics.
-    has_own_name: bool,
 }
 
 impl<'l> Editor<'l> {
-    pub fn new(listener: &'l Arc<Listener>, api: ApiKey) -> Self {
-        Editor { listener, api, host: String::new(), has_own_name: false }
+    pub fn new(listener: &'l Arc<Listener>, tenant: Option<ResponseEditor<'l>>) -> Self {
+        Editor { listener, tenant, host: String::new() }
     }
 
-    /// The fields to change.
-    pub fn entities(&self) -> Vec<Entity> {
-        let names = if self.listener.tenant.is_some() { Tenant::in_responses(self.api) } else { &[] };
+    /// The fields to change. `is_whole` tells whether all of the response has arrived.
+    pub fn entities(&self, is_whole: bool) -> Vec<Entity> {
+        let names = self.tenant.as_ref().map_or(&[][..], |tenant| tenant.entities(is_whole));
         [&[Entity::Host, Entity::Port], names].concat()
     }
 
@@ -49,19 +47,9 @@ impl<'l> Editor<'l> {
             }
             (Entity::Host | Entity::Port, _) => {}
             _ => {
-                let Some(tenant) = &self.listener.tenant else { return };
-                let had_own_name = std::mem::replace(&mut self.has_own_name, false);
-                match (field.entity(), field.value()) {
-                    // In these, the ID comes after the name. A topic that was asked for by its ID may have none.
-                    (Entity::TopicId, Value::Uuid(id))
-                        if had_own_name && matches!(self.api, ApiKey::METADATA | ApiKey::CREATE_TOPICS) =>
-                    {
-                        tenant.learn_own(id);
-                    }
-                    (Entity::TopicName, Value::String(name)) => self.has_own_name = tenant.owns(name.as_bytes()),
-                    _ => {}
+                if let Some(tenant) = &mut self.tenant {
+                    tenant.edit(field);
                 }
-                tenant.edit_response(field);
             }
         }
     }

@@ -9,6 +9,7 @@ use crate::transport::writer::Writer;
 use kafka_view::Window;
 use kafka_view::rewrite::{ChunkedRewrite, Field, Piece, RewriteError, Rewriter};
 use std::future::{Future, poll_fn};
+use std::ops::Range;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -248,6 +249,13 @@ impl Buffer {
         self.release();
     }
 
+    /// Removes received bytes from the first message.
+    pub fn remove(&mut self, range: Range<usize>) {
+        self.memory.copy_within(range.end..self.len, range.start);
+        self.len -= range.len();
+        self.message -= range.len();
+    }
+
     /// Drops the first bytes.
     fn consume(&mut self, n: usize) {
         let n = n.min(self.len);
@@ -312,6 +320,12 @@ impl Buffer {
     /// Receives at least one more byte of the first message.
     pub async fn more(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
         self.receive(reader, self.len + 1, self.message).await
+    }
+
+    /// Like `more`, but grows memory that is nearly full, so that reads do not become tiny.
+    pub async fn next_chunk(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
+        let wanted = (self.len + SHORT).min(self.message).min(self.limit).max(self.len + 1);
+        self.receive(reader, wanted, self.message).await
     }
 
     /// Sends a message with changes.

@@ -6,7 +6,8 @@ use super::writer::Writer;
 use crate::failure::{Failure, Side, Violation};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::rewrite::{ChunkedRewrite, Field, Rewriter};
-use kafka_view::{DecodeErrorKind, Window};
+use kafka_view::{DecodeError, DecodeErrorKind, Window};
+use std::ops::Range;
 
 /// The frames that a peer sends.
 pub struct Frames {
@@ -95,6 +96,21 @@ impl Frame<'_> {
     /// Receives the rest for optional work. `false` if that would take memory that is short.
     pub async fn try_receive_all(&mut self) -> Result<bool, Failure> {
         self.buffer.try_fill(self.from).await
+    }
+
+    /// Shortens the frame while it arrives. `filter` gets the received bytes, and returns a range to remove and whether it is done.
+    pub async fn filter(
+        &mut self,
+        mut filter: impl FnMut(&mut [u8]) -> Result<(Range<usize>, bool), DecodeError>,
+    ) -> Result<(), Failure> {
+        loop {
+            let (dropped, is_done) = filter(self.buffer.bytes_mut())?;
+            self.buffer.remove(dropped);
+            if is_done {
+                return Ok(());
+            }
+            self.buffer.next_chunk(self.from).await?;
+        }
     }
 
     /// Puts another frame in the place of this one, which must be whole.

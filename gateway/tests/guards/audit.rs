@@ -57,7 +57,7 @@ fn classes_for(entity: Option<Entity>) -> &'static [&'static str] {
     match entity {
         Some(TopicName | TransactionalId | ConfigResource | CoordinatorKey) => &["name"],
         Some(GroupId) => &["group"],
-        Some(TopicId) => &["topic-id", "reported-id"],
+        Some(TopicId) => &["topic-id"],
         Some(TopicPattern | TransactionalIdPattern) => &["pattern"],
         Some(ConsumerSubscription) => &["subscription"],
         Some(ConsumerAssignment) => &["assignment"],

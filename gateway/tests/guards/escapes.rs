@@ -1,6 +1,6 @@
 //! Valid requests that would reach beyond a tenant, a read-only listener or a login.
 
-use crate::support::{Broker, Gateway, NONE, TOPICS, content_of};
+use crate::support::{Broker, Gateway, NONE, TOPICS, content_of, mask};
 use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
 use kafka_view::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
@@ -59,17 +59,6 @@ fn follower_fetches_are_refused() {
     }
 }
 
-/// The mock broker omits topics that it does not have.
-#[test]
-fn the_cluster_must_confirm_every_topic_id() {
-    let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, TENANT);
-    let topics = [TOPICS[0].1, Uuid([3; 16])].map(|topic_id| FetchTopic { topic_id, ..Default::default() });
-    let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
-    let error = gateway.client().call(&request, 17, |response| response.error_code);
-    assert_eq!(error, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
-}
-
 #[test]
 fn a_heartbeat_loses_foreign_topic_ids() {
     let broker = Broker::start();
@@ -81,7 +70,7 @@ fn a_heartbeat_loses_foreign_topic_ids() {
     let request = &broker.requests_to(ApiKey::CONSUMER_GROUP_HEARTBEAT)[0];
     let (_, body) = RequestHeaderView::split(request).unwrap();
     let topics = ConsumerGroupHeartbeatRequestView::decode(body, 1).unwrap().topic_partitions.unwrap();
-    assert_eq!(topics.iter().map(|topic| topic.topic_id).collect::<Vec<_>>(), [own, Uuid::ZERO, deleted]);
+    assert_eq!(topics.iter().map(|topic| topic.topic_id).collect::<Vec<_>>(), [own, mask(foreign), mask(deleted)]);
 }
 
 /// Kafka's group coordinator reads a subscription as version 0, whatever it declares. kafka-go relies on that.

@@ -3,7 +3,7 @@
 use super::audit::{CLASSES, is_audited};
 use super::mutants;
 use super::readers::{Kafka, Library, Reader, Values};
-use crate::support::{Broker, Gateway, TOPICS, content_of};
+use crate::support::{Broker, Gateway, TOPICS, content_of, mask};
 use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
@@ -14,7 +14,7 @@ use kafka_view::{ApiKey, Uuid};
 use std::collections::BTreeSet;
 use test_support::rng::Rng;
 
-const VIOLATIONS: &str = "api assignment auto-create group name pattern replica reported-id resource-type session setting-value \
+const VIOLATIONS: &str = "api assignment auto-create group name pattern replica resource-type session setting-value \
     subscription topic-id write";
 
 #[test]
@@ -56,7 +56,9 @@ struct Outcome {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Rules {
+struct Rules<'a> {
+    /// The client's request, whose topic IDs may arrive masked.
+    sent: &'a [u8],
     is_tenant: bool,
     is_read_only: bool,
 }
@@ -68,7 +70,7 @@ fn check(reader: &mut impl Reader, seed: u64, count: usize) -> Outcome {
     for (settings, is_tenant, is_read_only) in
         [(TENANT, true, false), (READ_ONLY, false, true), (&format!("{TENANT}\n{READ_ONLY}"), true, true)]
     {
-        let (rules, broker) = (Rules { is_tenant, is_read_only }, Broker::start());
+        let (rules, broker) = (Rules { sent: &[], is_tenant, is_read_only }, Broker::start());
         let gateway = Gateway::start(&broker.address, settings);
         let (mut client, mut read) = (gateway.client(), 0);
         for _ in 0..count {
@@ -81,7 +83,7 @@ fn check(reader: &mut impl Reader, seed: u64, count: usize) -> Outcome {
             }
             let arrived = std::mem::take(&mut *broker.requests.lock().unwrap());
             for forwarded in arrived.iter().filter(|request| request[8..].starts_with(mutants::CLIENT_ID)) {
-                match rules.violations(reader, forwarded) {
+                match (Rules { sent: &request, ..rules }).violations(reader, forwarded) {
                     Some(found) if found.is_empty() => read += 1,
                     Some(found) => panic!("{rules:?}: {found:?} in {} {}", message.name(), hex::encode(forwarded)),
                     None => rejected += 1,
@@ -107,7 +109,7 @@ fn messages() -> Vec<Message> {
     ApiKey::ALL.iter().flat_map(weighted).collect()
 }
 
-impl Rules {
+impl Rules<'_> {
     /// The kinds of violations in a request. `None` if the reader rejects it.
     fn violations(self, reader: &mut impl Reader, request: &[u8]) -> Option<Vec<&'static str>> {
         let RequestPreamble { api_key: api, api_version: version, .. } = RequestHeaderView::preamble(request).unwrap();
@@ -147,8 +149,11 @@ impl Rules {
                 _ if !self.is_tenant => true,
                 "name" => text.is_empty() || text.starts_with("a."),
                 "group" => text.starts_with("a."),
-                "topic-id" => [TOPICS[0].1, Uuid::ZERO].iter().any(|id| id.to_string() == text),
-                "reported-id" => text != TOPICS[1].1.to_string(),
+                "topic-id" => {
+                    let id: Uuid = text.parse().unwrap();
+                    let mut sent = self.sent.windows(16).map(|bytes| Uuid(bytes.try_into().unwrap()));
+                    [TOPICS[0].1, Uuid::ZERO].contains(&id) || sent.any(|sent| mask(sent) == id)
+                }
                 "pattern" => text.is_empty() || text.starts_with("\\Qa.\\E(?:") && !text.contains("(?:x)|"),
                 // The mock broker opens no session.
                 "session" => value == 0,

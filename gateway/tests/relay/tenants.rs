@@ -6,7 +6,7 @@ use kafka_view::messages::Message;
 use kafka_view::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatRequestView, TopicPartitions,
 };
-use kafka_view::messages::fetch::{FetchRequest, FetchTopic};
+use kafka_view::messages::fetch::{FetchRequest, FetchRequestView, FetchTopic};
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::messages::list_config_resources::*;
 use kafka_view::messages::list_groups::*;
@@ -92,30 +92,81 @@ fn no_response_names_a_broker_or_anything_of_others() {
     assert!(answers[0] > 500 && answers[1] > 200 && addresses > 50, "{answers:?} {addresses}");
 }
 
+/// Sends a Fetch for these topics, and returns the IDs that the broker gets.
+fn fetch_upstream(gateway: &Gateway, broker: &Broker, ids: &[Uuid]) -> Vec<Uuid> {
+    let topics: Vec<_> = ids.iter().map(|&topic_id| FetchTopic { topic_id, ..Default::default() }).collect();
+    let request = FetchRequest { topics: topics.as_slice().into(), ..Default::default() };
+    assert_eq!(gateway.client().call(&request, 17, |response| response.error_code), NONE);
+    let request = broker.requests_to(ApiKey::FETCH).pop().unwrap();
+    let (_, body) = RequestHeaderView::split(&request).unwrap();
+    FetchRequestView::decode(body, 17).unwrap().topics.iter().map(|topic| topic.topic_id).collect()
+}
+
+/// The mock broker omits topics that it does not have.
 #[test]
-fn topic_ids_of_others_are_refused() {
+fn only_confirmed_topic_ids_reach_the_broker() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    let mut client = gateway.client();
-    let mut fetch = |topic_id| {
-        let topics = [FetchTopic { topic_id, ..Default::default() }];
-        let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
-        client.call(&request, 17, |response| response.error_code)
-    };
-    // The gateway has seen none of these IDs yet.
-    assert_eq!(fetch(TOPICS[0].1), NONE);
-    for id in [TOPICS[1].1, TOPICS[1].1, Uuid([3; 16])] {
-        assert_eq!(fetch(id), ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
-    }
-    assert_eq!(broker.requests_to(ApiKey::FETCH).len(), 1);
+    // The last IDs count, even if they come long after the first ones.
+    let (own, others) = ([TOPICS[0].1; 2000], [TOPICS[1].1, Uuid([3; 16])]);
+    let upstream = fetch_upstream(&gateway, &broker, &[&own[..], &others].concat());
+    assert_eq!(upstream, [&own[..], &others.map(support::mask)].concat());
+}
 
-    // The last ID counts, even if it comes long after the first ones.
-    let mut topics = vec![FetchTopic { topic_id: TOPICS[0].1, ..Default::default() }; 2000];
-    for expected in [NONE, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR] {
-        let request = FetchRequest { topics: topics.as_slice().into(), ..Default::default() };
-        assert_eq!(client.call(&request, 17, |response| response.error_code), expected);
-        topics[1999].topic_id = TOPICS[1].1;
+#[test]
+fn a_produce_request_that_streams_has_its_topic_id_masked() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let records = vec![7; 3_000_000];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let [sent, expected] = [TOPICS[1].1, support::mask(TOPICS[1].1)].map(|id| {
+        let topics = topics_with([("", id)], &partitions);
+        support::content_of(&ProduceRequest { acks: 1, topic_data: (&topics).into(), ..Default::default() }, 13)
+    });
+    assert!(gateway.client().survives(&sent) && broker.requests_to(ApiKey::PRODUCE) == [expected]);
+}
+
+#[test]
+fn topic_ids_outlive_a_reload() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
+    let own = [TOPICS[0].1];
+    assert_eq!(fetch_upstream(&gateway, &broker, &own), own);
+    gateway.reload(&broker.address, "prefix = \"a.\"\nread_only = true");
+    assert_eq!(fetch_upstream(&gateway, &broker, &own), own);
+    assert_eq!(broker.requests_to(ApiKey::METADATA).len(), 1);
+    gateway.reload(&broker.address, "prefix = \"b.\"");
+    assert_ne!(fetch_upstream(&gateway, &broker, &own), own);
+}
+
+#[test]
+fn a_small_tenant_lists_its_topics_in_a_large_cluster() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"\n[limits]\nbuffer = 65536");
+    let names: Vec<_> = (0..35_000).map(|n| format!("{}.{n}", if n % 17_000 == 0 { "a" } else { "b" })).collect();
+    let topics =
+        names.iter().map(|name| MetadataResponseTopic { name: Some(name.as_str().into()), ..Default::default() });
+    let (topics, mut body) = (Vec::from_iter(topics), Vec::new());
+    MetadataResponse { topics: topics.as_slice().into(), ..Default::default() }.append_to(12, &mut body).unwrap();
+    let mut client = gateway.client();
+    for _ in 0..2 {
+        *broker.body.lock().unwrap() = Some(body.clone());
+        client.call(&all_topics(), 12, |response| {
+            assert_eq!(Vec::from_iter(response.topics.iter().filter_map(|topic| topic.name)), ["0", "17000", "34000"]);
+        });
     }
+}
+
+#[test]
+fn prefixed_names_may_grow_up_to_the_buffer_limit() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, &format!("prefix = \"{}.\"", "p".repeat(99)));
+    for (count, passes) in [(20_000, true), (21_000, false)] {
+        let topics = vec![MetadataRequestTopic { name: Some("t".into()), ..Default::default() }; count];
+        let request = MetadataRequest { topics: Some(topics.as_slice().into()), ..Default::default() };
+        assert_eq!(gateway.client().survives(&support::content_of(&request, 8)), passes);
+    }
+    gateway.wait_for("limits.buffer");
 }
 
 /// The gateway cannot know whose topics follow after more records than it can hold.
@@ -180,10 +231,7 @@ fn an_id_without_a_name_is_not_the_tenants() {
     *broker.body.lock().unwrap() = Some(body);
     let mut client = gateway.client();
     client.call(&all_topics(), 12, |_| ());
-    let topics = [FetchTopic { topic_id: TOPICS[1].1, ..Default::default() }];
-    let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
-    let error = client.call(&request, 17, |response| response.error_code);
-    assert_eq!(error, ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+    assert_ne!(fetch_upstream(&gateway, &broker, &[TOPICS[1].1]), [TOPICS[1].1]);
 }
 
 /// The broker's answer has things of others, and some without a name.
@@ -261,8 +309,14 @@ fn a_real_broker() {
         std::thread::sleep(Duration::from_millis(50));
     };
     assert_eq!(b.client().call(&all_topics(), 12, |response| response.topics.len()), 0);
-    let topics = [FetchTopic { topic_id: id, ..Default::default() }];
+    let partitions = [Default::default()];
+    let topics = [FetchTopic { topic_id: id, partitions: (&partitions).into(), ..Default::default() }];
     let fetch = FetchRequest { topics: (&topics).into(), session_epoch: -1, ..Default::default() };
-    assert_eq!(a.client().call(&fetch, 17, |response| response.error_code), NONE);
-    assert_eq!(b.client().call(&fetch, 17, |response| response.error_code), ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR);
+    let is_unknown = [a, b].map(|gateway| {
+        gateway.client().call(&fetch, 17, |response| {
+            let topic = response.responses.iter().find(|topic| topic.topic_id == id).unwrap();
+            topic.partitions.iter().next().unwrap().error_code == ErrorCode::UNKNOWN_TOPIC_ID
+        })
+    });
+    assert_eq!(is_unknown, [false, true]);
 }

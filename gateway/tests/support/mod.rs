@@ -26,6 +26,11 @@ pub use test_support::ports::free_ports;
 /// The topics of the broker.
 pub const TOPICS: [(&str, Uuid); 2] = [("a.orders", Uuid([1; 16])), ("b.secret", Uuid([2; 16]))];
 
+/// What a broker gets in place of a topic ID that is not the tenant's.
+pub fn mask(id: Uuid) -> Uuid {
+    Uuid(*ring::digest::digest(&ring::digest::SHA256, &id.0).as_ref().first_chunk().unwrap())
+}
+
 pub struct Gateway {
     pub process: Child,
     pub port: u16,
