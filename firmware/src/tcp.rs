@@ -1,6 +1,6 @@
 //! One TCP socket of smoltcp, as the [`Connector`] of a client. It polls instead of using interrupts.
 
-use crate::nic::{MAC, Nic};
+use crate::nic::{MAC, MAX_WINDOW, Nic};
 use crate::{clock, place, say};
 use core::cell::RefCell;
 use core::net::Ipv4Addr;
@@ -33,7 +33,7 @@ pub struct Tcp(&'static RefCell<Stack>);
 pub struct TcpStream(&'static RefCell<Stack>);
 
 struct Stack {
-    nic: &'static mut Nic,
+    nic: Nic,
     iface: Interface,
     sockets: SocketSet<'static>,
     handle: SocketHandle,
@@ -45,13 +45,14 @@ impl Tcp {
     /// Starts the clock and the network controller. This works once. The buffers are for received and sent bytes.
     #[inline(never)] // its temporaries must not stay on the stack
     pub fn start(rx: &'static mut [u8], tx: &'static mut [u8]) -> Self {
+        assert!(rx.len() <= MAX_WINDOW);
         clock::start(&mut Peripherals::take().expect("taken once").SYST);
         // SAFETY: this firmware is built for a board with this controller, and nothing else uses it.
-        let nic = place!(Nic = unsafe { Nic::new() });
+        let mut nic = unsafe { Nic::new() };
         let storage = place!([SocketStorage<'static>; 1] = Default::default());
         let mut config = Config::new(EthernetAddress(MAC).into());
         config.random_seed = 0x1234_5678_9ABC_DEF0;
-        let mut iface = Interface::new(config, nic, Instant::ZERO);
+        let mut iface = Interface::new(config, &mut nic, Instant::ZERO);
         iface.update_ip_addrs(|all| {
             let _ = all.push(IpCidr::new(GUEST.into(), 24)); // the list is empty, so this fits
         });
@@ -99,7 +100,7 @@ impl Stack {
 
     /// Sends and receives packets, and returns the socket.
     fn poll(&mut self) -> &mut Socket<'static> {
-        self.iface.poll(Instant::from_millis(clock::uptime_ms().cast_signed()), self.nic, &mut self.sockets);
+        self.iface.poll(Instant::from_millis(clock::uptime_ms().cast_signed()), &mut self.nic, &mut self.sockets);
         self.sockets.get_mut(self.handle)
     }
 }
