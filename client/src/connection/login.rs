@@ -1,7 +1,8 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
 
 use super::outgoing::encode_error;
-use super::state::{Connection, Phase, decode};
+use super::responses::decode;
+use super::state::{Connection, Phase};
 use super::versions::{ROW_LEN, Versions};
 use crate::bytes::{Writer, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
