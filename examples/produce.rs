@@ -1,4 +1,4 @@
-//! Sends values to partition 0 of a topic: `cargo run --example produce -- localhost:9092 orders first second third`
+//! Sends values to partition 0, as one batch: `cargo run --example produce -- localhost:9092 orders first second third`
 
 use kafka_view_client::producer::{Memory, Outcome, ProducerConfig, Record};
 use kafka_view_client::{adapters::StdNetwork, blocking::Producer};
@@ -11,7 +11,7 @@ fn main() {
         exit(2);
     };
     let offset = produce(broker, topic, &args[2..]).unwrap_or_else(|error| {
-        eprintln!("produce: topic {topic} at {broker}: {error}");
+        eprintln!("produce: {error}");
         exit(1)
     });
     println!("{} records in partition 0 from offset {offset}", args.len() - 2);
@@ -20,15 +20,17 @@ fn main() {
 /// Returns the offset of the first value.
 pub fn produce(broker: &str, topic: &str, values: &[String]) -> Result<i64, Box<dyn Error>> {
     let mut config = ProducerConfig::new(broker);
-    config.delivery_timeout_ms = Some(10_000);
-    let mut memory = Memory::on_heap(4 << 20);
-    let mut first = None;
+    (config.linger_ms, config.batch_size, config.delivery_timeout_ms) = (u32::MAX, 1 << 20, Some(10_000));
+    let (mut memory, mut first) = (Memory::<_>::new(vec![0; 12 << 20]), None);
     let mut producer = Producer::new(StdNetwork::new()?, &config, &mut memory)?.on_delivery(|delivery| {
-        if let Outcome::Stored { base_offset } = delivery.outcome() {
+        if let Outcome::Stored { base_offset, .. } = delivery.outcome() {
             first.get_or_insert(base_offset);
         }
     });
-    producer.send_all(values.iter().map(|value| Record::new(topic, value.as_bytes()).partition(0)))?;
-    producer.flush()?;
+    let records = values.iter().map(|value| Record::new(topic, value.as_bytes()).partition(0));
+    if let Err(error) = producer.send_all(records).and_then(|()| producer.flush()) {
+        let message = producer.machine().error_message().unwrap_or_default();
+        return Err(format!("topic {topic} at {broker}: {error} {message}").trim_end().into());
+    }
     Ok(first.flatten().unwrap_or(-1))
 }

@@ -41,17 +41,24 @@ public class Telemetry {
             sent(Arrays.copyOfRange(args, 2, args.length));
         } else if (args[1].equals("produce")) {
             prepare(common);
-            // One record is larger than the firmware's record buffer. docs/firmware.md explains the marked ones.
+            // Each partition has records that are read in pieces. docs/firmware.md explains the marked ones.
             List<String> plain = new ArrayList<>(values(300, 150));
             plain.set(20, "long ".repeat(4000));
+            plain.set(100, "larger than RAM ".repeat(4200));
             plain.set(40, "[reject] damaged");
             plain.set(41, "[release] for another member");
             plain.set(290, "[slow] takes longer than its lock");
             produce(common, 0, "none", 16_384, plain);
             // When decompressed, these batches are larger than the firmware's memory.
-            produce(common, 1, "gzip", 120_000, values(700, 400));
+            List<String> large = new ArrayList<>(values(700, 400));
+            large.set(120, "long ".repeat(4000));
+            produce(common, 1, "gzip", 120_000, large);
             List<String> small = new ArrayList<>(values(300, 200));
             small.set(7, "[reject] damaged, too");
+            // This one does not compress, and makes a block of almost 6 KiB.
+            byte[] noise = new byte[4400];
+            new Random(1).nextBytes(noise);
+            small.set(150, Base64.getEncoder().encodeToString(noise));
             produce(common, 2, "lz4", 4_000, small);
         } else {
             show(common);

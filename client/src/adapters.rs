@@ -5,7 +5,7 @@
 //! | `EmbeddedNetwork` | `embedded` | these |
 //! | `TokioNetwork` | `tokio` | these |
 //! | `StdNetwork` | `std` | [`blocking`](crate::blocking) |
-//! | your own [`Network`] | | either |
+//! | your own [`Network`] | | these, and `blocking` if it is [`Blocking`] |
 //!
 //! # Cancellation safety
 //!
@@ -34,7 +34,7 @@ pub use consumer::Consumer;
 pub use driver::{block_on, drive};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
-pub use network::Network;
+pub use network::{Blocking, Network};
 pub use producer::Producer;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]

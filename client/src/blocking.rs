@@ -1,4 +1,4 @@
-//! Blocking clients, for `StdNetwork` or any other [`Network`](crate::adapters::Network) that blocks.
+//! Blocking clients, for `StdNetwork` or any other [`Blocking`](crate::adapters::Blocking) network.
 //!
 //! Each wraps its namesake in [`adapters`](crate::adapters), which documents the methods and their errors.
 

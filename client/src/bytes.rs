@@ -55,32 +55,3 @@ impl<'b> Writer<'b> {
         self.len = self.len.saturating_add(bytes.len());
     }
 }
-
-/// The name of a host or topic, of up to `N` bytes.
-pub(crate) struct Name<const N: usize> {
-    len: u8,
-    bytes: [u8; N],
-}
-
-impl<const N: usize> Name<N> {
-    pub const EMPTY: Self = Name { len: 0, bytes: [0; N] };
-
-    /// Replaces the name. Returns `false` if the new one does not fit.
-    pub fn set(&mut self, name: &[u8]) -> bool {
-        let Some(len) = u8::try_from(name.len()).ok().filter(|_| name.len() <= N) else { return false };
-        copy(&mut self.bytes, name);
-        self.len = len;
-        true
-    }
-
-    #[inline]
-    pub fn as_bytes(&self) -> &[u8] {
-        self.bytes.get(..usize::from(self.len)).unwrap_or_default()
-    }
-
-    /// The name, or an empty text if it is not UTF-8.
-    #[inline(never)]
-    pub fn as_str(&self) -> &str {
-        core::str::from_utf8(self.as_bytes()).unwrap_or_default()
-    }
-}

@@ -11,7 +11,6 @@ mod requests;
 mod routing;
 mod sockets;
 mod state;
-mod table;
 mod topics;
 
 pub(crate) use backoff::Backoff;

@@ -5,7 +5,7 @@ use crate::error::{Error, Invalid, Resource};
 use crate::sasl::Sasl;
 
 /// Whether the target has memory and stack to spare, unlike a microcontroller.
-pub(crate) const IS_HOST: bool = cfg!(all(any(unix, windows), not(any(target_os = "espidf", target_os = "nuttx"))));
+pub(crate) const IS_HOST: bool = !kafka_view::IS_MICROCONTROLLER;
 
 /// The smallest request buffer or window.
 pub(crate) const MIN_BUFFER_LEN: usize = 128;

@@ -3,7 +3,7 @@
 //! The inner enums are `repr(u32)`, so that Thumb code copies an error in words instead of bytes.
 
 use core::fmt;
-use kafka_view::{ApiKey, ErrorCode};
+use kafka_view::{ApiKey, ErrorCode, ReadError};
 
 /// Why an operation failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +23,7 @@ pub enum Error {
     /// The broker answered a request with an error.
     Broker(ApiKey, ErrorCode),
     /// A buffer or table is too small.
+    #[non_exhaustive]
     TooSmall {
         /// What to enlarge.
         resource: Resource,
@@ -44,6 +45,14 @@ impl Error {
             Error::Network(_) | Error::Protocol(_) | Error::TimedOut | Error::Full => true,
             Error::Broker(_, code) => code.is_retriable(),
             _ => false,
+        }
+    }
+
+    /// Why a response cannot be read in chunks.
+    pub(crate) fn reading(api: ApiKey, error: &ReadError) -> Self {
+        match error {
+            ReadError::WindowTooSmall { needed } => Resource::Window.needs(*needed),
+            _ => ProtocolError::Malformed(api).into(),
         }
     }
 }
@@ -208,7 +217,7 @@ pub enum Invalid {
     Batch,
     /// The group is missing or empty.
     Group,
-    /// The offset or timestamp to start at is negative.
+    /// An offset, or the timestamp to start at, is negative.
     Start,
     /// The consumer does not read the partition.
     Unassigned,
@@ -218,6 +227,8 @@ pub enum Invalid {
     MaxRecords,
     /// An application cannot acknowledge with this type.
     AcknowledgeType,
+    /// The receipt covers several offsets, and the call needs one record.
+    Receipt,
     /// The consumer has been closed.
     Closed,
     /// A request cannot be encoded in the chosen version.
@@ -237,11 +248,12 @@ impl fmt::Display for Invalid {
             Invalid::Timestamp => "a timestamp must not be below -1",
             Invalid::Batch => "a batch needs magic 2, a valid checksum, records without gaps, and no transaction",
             Invalid::Group => "this needs a group with a name",
-            Invalid::Start => "the offset or timestamp to start at must not be negative",
+            Invalid::Start => "an offset, or the timestamp to start at, must not be negative",
             Invalid::Unassigned => "the partition is not assigned",
             Invalid::Subscription => "topics must have 1 to 128 names, or 8 on a microcontroller",
             Invalid::MaxRecords => "max_records must not be 0",
             Invalid::AcknowledgeType => "a record can be accepted, released, rejected or renewed",
+            Invalid::Receipt => "the receipt is not for a single record",
             Invalid::Closed => "the consumer is closed",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })

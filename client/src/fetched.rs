@@ -27,7 +27,7 @@ pub(crate) use aborted::Aborted;
 pub(crate) use codecs::HeapCodecs;
 pub(crate) use consume_error::Problem;
 pub use consume_error::{ConsumeError, TopicName};
-pub(crate) use fetch::{FETCH_PARTITION_LEN, Limits, read_error};
+pub(crate) use fetch::{BY_ID, FETCH_PARTITION_LEN, Limits};
 pub(crate) use fetcher::{Cursor, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_LEN};
 pub(crate) use selection::{MAX_PARTITIONS, Selection, signed};
 pub use unreadable::Unreadable;

@@ -56,7 +56,7 @@ impl<'a> Socket<'a, '_> {
 
     /// The uptime at which a blocking connect or write should give up.
     #[must_use]
-    pub fn deadline(&self) -> u64 {
+    pub fn deadline_ms(&self) -> u64 {
         self.connection.timeout_at()
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
-// A record passes `accept`, `assign` if its partition is not known yet, `dispatch`, `settle` and `delivery`.
+// A record passes `accept`, `assign` if its partition is not known yet, `dispatch`, `response`, `settle` and `delivery`.
 // `sequencer` has the rules of idempotence.
 mod accept;
 mod assign;
@@ -15,6 +15,7 @@ mod memory;
 mod outcome;
 mod pool;
 mod record;
+mod response;
 mod sequencer;
 mod settle;
 mod state;

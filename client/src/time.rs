@@ -1,5 +1,7 @@
 //! The caller's clocks.
 
+use core::time::Duration;
+
 /// A reading of the caller's clocks. Deadlines are values of `uptime_ms`, and `u64::MAX` means never.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
@@ -28,3 +30,9 @@ pub(crate) const NEVER: u64 = u64::MAX;
 
 /// A call that comes more than this after its deadline shows that the application was away, not that a broker is slow.
 pub(crate) const LATE_MS: u64 = 1000;
+
+/// A duration in milliseconds, rounded up.
+#[inline]
+pub(crate) fn millis(duration: Duration) -> u64 {
+    duration.as_secs().saturating_mul(1000).saturating_add(duration.subsec_nanos().div_ceil(1_000_000).into())
+}

@@ -1,5 +1,5 @@
 //! Fetches records for a member of a share group: `async`, without a heap or the standard library, through a buffer
-//! that may be much smaller than the response, or than a record. If your records fit into memory, the client's
+//! that may be much smaller than the response, or than a record. The client's
 //! `ShareConsumer` does this for you, and keeps the membership and the session too.
 
 use kafka_view::events::Next;

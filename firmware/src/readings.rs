@@ -3,6 +3,7 @@
 use crate::clock::{SysTickClock, uptime_ms};
 use crate::console::argument;
 use crate::{board, place, tcp};
+use core::time::Duration;
 use heapless::format;
 use kafka_view_client::adapters::{Connector, EmbeddedNetwork};
 use kafka_view_client::blocking::Producer;
@@ -49,7 +50,7 @@ impl Readings {
 
         for number in 0..self.count {
             let due = u64::from(number) * u64::from(self.interval_ms);
-            producer.run_for(due.saturating_sub(uptime_ms()))?;
+            producer.run_for(Duration::from_millis(due.saturating_sub(uptime_ms())))?;
             // A real device would measure here.
             let (sensor, millikelvin) = (number % SENSORS, 293_000 + number.wrapping_mul(7919) % 3000);
             let key = format!(16; "sensor-{sensor}").expect("it fits");

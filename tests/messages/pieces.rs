@@ -317,7 +317,7 @@ mod produce;
 fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
     let mut length = [0; PREFIX];
     socket.read_exact(&mut length).ok()?;
-    let mut request = vec![0; frame::length(&length, FrameKind::Request, ENOUGH).unwrap()];
+    let mut request = vec![0; frame::length(&length, FrameKind::Request, 2 << 20).unwrap()];
     socket.read_exact(&mut request).unwrap();
     let (header, body) = RequestHeaderView::split(&request).unwrap();
     let (version, id) = (header.request_api_version, header.correlation_id);
@@ -367,7 +367,14 @@ fn answer(socket: &mut TcpStream, port: u16) -> Option<Vec<String>> {
                 values.extend(records.map(|value| String::from_utf8(value).unwrap()));
             }
             let accepted = PartitionProduceResponse { index: partition.index, base_offset: 42, ..Default::default() };
-            let refused = PartitionProduceResponse { error_code: ErrorCode::INVALID_RECORD, ..accepted };
+            // These make the response larger than the producer's window.
+            let record_errors = vec![Default::default(); 10_000];
+            let refused = PartitionProduceResponse {
+                error_code: ErrorCode::INVALID_RECORD,
+                error_message: Some("no key".into()),
+                record_errors: record_errors.as_slice().into(),
+                ..accepted
+            };
             let results = [if values == ["invalid"] { refused } else { accepted }];
             let topics = [TopicProduceResponse {
                 name: "orders".into(),
@@ -393,7 +400,9 @@ fn the_produce_example_sends_records() {
             let (mut socket, received) = (socket.unwrap(), received.clone());
             std::thread::spawn(move || {
                 while let Some(values) = answer(&mut socket, address.port()) {
-                    values.into_iter().for_each(|value| received.send(value).unwrap());
+                    if !values.is_empty() {
+                        received.send(values).unwrap();
+                    }
                 }
             });
         }
@@ -403,8 +412,11 @@ fn the_produce_example_sends_records() {
         produce::produce(&address.to_string(), topic, &values).map_err(|error| error.to_string())
     };
     assert_eq!(produce("orders", &["first", "second"]), Ok(42));
-    assert_eq!(all.iter().take(2).collect::<Vec<_>>(), ["first", "second"]);
+    assert_eq!(all.recv().unwrap(), ["first", "second"]);
+    assert_eq!(produce("orders", &["x".repeat(10_000).as_str(); 104]), Ok(42));
+    assert_eq!(all.recv().unwrap().len(), 104);
     assert!(produce("secret", &["lost"]).unwrap_err().ends_with("Metadata failed with TOPIC_AUTHORIZATION_FAILED"));
-    assert!(produce("orders", &["invalid"]).unwrap_err().ends_with("Produce failed with INVALID_RECORD"));
-    assert_eq!(all.recv().unwrap(), "invalid");
+    let refusal = if kafka_view::IS_MICROCONTROLLER { "INVALID_RECORD" } else { "INVALID_RECORD no key" };
+    assert!(produce("orders", &["invalid"]).unwrap_err().ends_with(refusal));
+    assert_eq!(all.recv().unwrap(), ["invalid"]);
 }

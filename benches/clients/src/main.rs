@@ -29,8 +29,8 @@ fn main() -> Result<()> {
 
 fn produce(broker: &str, count: u64) -> Result<(u64, Duration)> {
     let config = ProducerConfig::new(broker);
-    let bytes = vec![0; 2 * config.client.request_buffer_len + BATCHES * BATCH_LEN];
-    let mut memory = producer::Memory::<_, 1, 1, BATCHES>::new(bytes);
+    let bytes = vec![0; config.memory_len(1, BATCHES, BATCH_LEN)];
+    let mut memory = producer::Memory::<_, 1, 1, 1, 1, BATCHES>::new(bytes);
     let mut stored = 0;
     let mut producer = Producer::new(StdNetwork::new()?, &config, &mut memory)?.on_delivery(|delivery| {
         if let Outcome::Stored { .. } = delivery.outcome() {
@@ -53,7 +53,7 @@ fn consume(broker: &str, count: u64, offset: i64) -> Result<(u64, Duration)> {
     let mut config = ConsumerConfig::new(broker);
     config.max_partition_bytes = Some(FETCH_LEN);
     config.reset = Reset::Fail;
-    let bytes = vec![0; config.client.request_buffer_len + config.window_len + FETCH_LEN as usize];
+    let bytes = vec![0; config.memory_len(1, FETCH_LEN as usize)];
     let mut memory = consumer::Memory::<_>::new(bytes);
     let mut consumer = Consumer::new(StdNetwork::new()?, &config, &mut memory)?;
     consumer.assign(TOPIC, 0, Start::Offset(offset))?;

@@ -5,7 +5,7 @@ use core::hint::black_box;
 use kafka_view_client::adapters::{Consumer, block_on};
 use kafka_view_client::consumer::{ConsumerConfig, Memory, Start};
 
-const BYTES: usize = 2 * 512 + 4096;
+const BYTES: usize = CONFIG.memory_len(1, 4096);
 
 static CONFIG: ConsumerConfig<'_> = {
     let mut config = ConsumerConfig::new("broker:9092");

@@ -5,7 +5,7 @@ use core::hint::black_box;
 use kafka_view_client::adapters::{Producer, block_on};
 use kafka_view_client::producer::{Compression, Memory, ProducerConfig};
 
-const BYTES: usize = 2 * 512 + 6 * 512 + if COMPRESSION.is_some() { 512 } else { 0 };
+const BYTES: usize = CONFIG.memory_len(1, 6, 512);
 
 const COMPRESSION: Option<Compression> = match () {
     #[cfg(feature = "heap")]

@@ -5,7 +5,7 @@ use core::hint::black_box;
 use kafka_view_client::adapters::{ShareConsumer, block_on};
 use kafka_view_client::share::{AcknowledgeType, Memory, ShareConfig};
 
-const BYTES: usize = 2 * (2 * 512 + 64 * 18) + 4096;
+const BYTES: usize = CONFIG.memory_len(2, 4096);
 
 static CONFIG: ShareConfig<'_> = {
     let mut config = ShareConfig::new("broker:9092", "group", &["topic"]);

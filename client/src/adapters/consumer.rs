@@ -2,18 +2,17 @@
 
 use super::driver::drive;
 use super::network::Network;
-use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus};
+use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::{Error, Resource};
-use crate::time::NEVER;
-use core::ops::{Deref, DerefMut};
+use crate::time::{NEVER, millis};
+use core::time::Duration;
 use kafka_view::ApiKey;
+use kafka_view::compression::Decompressor;
 
 /// An async consumer of assigned partitions. It works only during its calls.
-///
-/// It dereferences to the [sans-IO consumer](consumer::Consumer) for what needs no I/O, such as `assign` and `skip`.
 #[derive(Debug)]
 pub struct Consumer<'m, N> {
-    machine: consumer::Consumer<'m>,
+    pub(crate) machine: consumer::Consumer<'m>,
     network: N,
 }
 
@@ -55,9 +54,9 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// Those of `recv`.
     #[inline]
-    pub async fn recv_timeout(&mut self, timeout_ms: u64) -> Result<Option<Fetched<'_>>, ConsumeError> {
+    pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if !self.machine.is_ready() {
-            self.wait(timeout_ms).await;
+            self.wait(millis(timeout)).await;
         }
         self.machine.poll()
     }
@@ -70,12 +69,17 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// There is no group, the broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.complete(|machine| {
-            // The error of a topic does not hold up a commit. It comes again with the next metadata.
-            let is_relevant = |error: &Error| !matches!(error, Error::Broker(ApiKey::METADATA, _));
-            machine.commit_result().or_else(|| machine.fetcher.cluster.take_error().filter(is_relevant).map(Err))
-        })
-        .await
+        self.complete(commit_result).await
+    }
+
+    /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): that of the next record to process.
+    ///
+    /// # Errors
+    ///
+    /// Those of `commit`, the offset is negative, or the partition is not assigned.
+    pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
+        self.machine.commit_offset(topic, partition, offset)?;
+        self.complete(commit_result).await
     }
 
     /// Looks up the committed offset and the end of each assigned partition. Canceling it loses nothing.
@@ -88,6 +92,71 @@ impl<'m, N: Network> Consumer<'m, N> {
         self.complete(|machine| machine.query_result().or_else(|| machine.fetcher.cluster.take_error().map(Err)))
             .await?;
         Ok(self.machine.partitions())
+    }
+
+    /// Adds a partition, or seeks in it. See [`consumer::Consumer::assign`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
+        self.machine.assign(topic, partition, start)
+    }
+
+    /// Adds all partitions of a topic. See [`consumer::Consumer::assign_all`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
+        self.machine.assign_all(topic, start)
+    }
+
+    /// Removes a partition. See [`consumer::Consumer::unassign`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.machine.unassign(topic, partition)
+    }
+
+    /// Removes all partitions of a topic. See [`consumer::Consumer::unassign_all`].
+    pub fn unassign_all(&mut self, topic: &str) {
+        self.machine.unassign_all(topic);
+    }
+
+    /// Stops reading a partition. See [`consumer::Consumer::pause`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.machine.pause(topic, partition)
+    }
+
+    /// Continues reading a partition. See [`consumer::Consumer::resume`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.machine.resume(topic, partition)
+    }
+
+    /// Gives up unreadable records. See [`consumer::Consumer::skip`].
+    pub fn skip(&mut self, error: &ConsumeError) {
+        self.machine.skip(error);
+    }
+
+    /// Lets the consumer read compressed batches. See [`consumer::Consumer::set_decompressor`].
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.machine.set_decompressor(decompressor);
+    }
+
+    /// The sans-IO consumer, which has the positions and the latest error.
+    pub fn machine(&self) -> &consumer::Consumer<'m> {
+        &self.machine
     }
 
     /// The network.
@@ -112,16 +181,8 @@ impl<'m, N: Network> Consumer<'m, N> {
     }
 }
 
-impl<'m, N> Deref for Consumer<'m, N> {
-    type Target = consumer::Consumer<'m>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.machine
-    }
-}
-
-impl<N> DerefMut for Consumer<'_, N> {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.machine
-    }
+fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Error>> {
+    // The error of a topic does not hold up a commit. It comes again with the next metadata.
+    let is_relevant = |error: &Error| !matches!(error, Error::Broker(ApiKey::METADATA, _));
+    machine.commit_result().or_else(|| machine.fetcher.cluster.take_error().filter(is_relevant).map(Err))
 }

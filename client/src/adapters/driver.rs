@@ -13,14 +13,14 @@ pub(super) const MAX_PIECES: usize = if IS_HOST { 65 } else { 4 };
 /// The number of rounds after the deadline in which work that needs no waiting continues.
 const EXTRA_ROUNDS: u8 = 16;
 
-/// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline`.
+/// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline_ms`.
 ///
 /// `check` is called after each round of I/O. A deadline of 0 does the work that needs no waiting.
 /// The future is cancel-safe.
 pub async fn drive<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
-    deadline: u64,
+    deadline_ms: u64,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
     let mut extra_rounds = 0;
@@ -30,13 +30,13 @@ pub async fn drive<'m, M: Machine<'m>, T>(
             return Some(value);
         }
         let is_busy = round.wake_at <= round.now || has_new_work(machine, &round);
-        if round.now >= deadline {
+        if round.now >= deadline_ms {
             extra_rounds += 1;
             if !is_busy || extra_rounds > EXTRA_ROUNDS {
                 return None;
             }
         } else if !is_busy {
-            network.wait(round.wake_at.min(deadline)).await;
+            network.wait(round.wake_at.min(deadline_ms)).await;
         }
     }
 }
@@ -76,7 +76,7 @@ async fn round<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) -
     while let Some(mut socket) = machine.socket(index) {
         match socket.action() {
             Some(Action::Connect(address)) => {
-                match network.connect(index, address, socket.deadline()).await {
+                match network.connect(index, address, socket.deadline_ms()).await {
                     Ok(()) => socket.connected(),
                     Err(error) => socket.failed(error),
                 }
@@ -86,7 +86,7 @@ async fn round<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) -
                 attempts += 1;
                 let mut pieces = [&[][..]; MAX_PIECES];
                 let count = pieces.iter_mut().zip(socket.output()).map(|(place, piece)| *place = piece).count();
-                let result = network.write(index, pieces.get(..count).unwrap_or_default(), socket.deadline()).await;
+                let result = network.write(index, pieces.get(..count).unwrap_or_default(), socket.deadline_ms()).await;
                 has_progressed |= report(&mut socket, result, Socket::written);
             }
             Some(Action::Close) => {

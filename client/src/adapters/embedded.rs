@@ -1,6 +1,6 @@
 //! Streams of `embedded-io-async`, such as those of embassy-net.
 
-use super::network::Network;
+use super::network::{Blocking, Network};
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
@@ -16,8 +16,8 @@ pub trait Clock {
     /// Reads the clocks.
     fn now(&mut self) -> Time;
 
-    /// Waits until [`Time::uptime_ms`] reaches `deadline`.
-    async fn sleep_until(&mut self, deadline: u64);
+    /// Waits until [`Time::uptime_ms`] reaches `deadline_ms`.
+    async fn sleep_until(&mut self, deadline_ms: u64);
 }
 
 /// Opens streams. Implement it for TLS, or for a stack without `embedded-nal-async`.
@@ -120,17 +120,18 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         core::mem::replace(&mut self.entropy, zerocopy::transmute!(words))
     }
 
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let link = self.links.get_mut(socket).ok_or(NetworkError::Other)?;
         *link = None;
-        let stream = in_time(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline)).await)?;
+        let stream =
+            in_time(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline_ms)).await)?;
         *link = Some(Link { stream, ahead: None, is_torn: false });
         Ok(())
     }
 
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError> {
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
         let link = usable(&mut self.links, socket)?;
-        in_time(select(link.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline)).await)
+        in_time(select(link.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
@@ -152,11 +153,13 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
         }
     }
 
-    async fn wait(&mut self, deadline: u64) {
-        let deadline = deadline.min(self.clock.now().uptime_ms.saturating_add(MAX_SLEEP_MS));
-        select(select_array(self.links.each_mut().map(read_ahead)), self.clock.sleep_until(deadline)).await;
+    async fn wait(&mut self, deadline_ms: u64) {
+        let deadline_ms = deadline_ms.min(self.clock.now().uptime_ms.saturating_add(MAX_SLEEP_MS));
+        select(select_array(self.links.each_mut().map(read_ahead)), self.clock.sleep_until(deadline_ms)).await;
     }
 }
+
+impl<C: Connector, K: Blocking, const SOCKETS: usize> Blocking for EmbeddedNetwork<C, K, SOCKETS> {}
 
 impl<S: Write> Link<S> {
     async fn write(&mut self, pieces: &[&[u8]], is_unbuffered: bool) -> Result<usize, NetworkError> {

@@ -46,10 +46,10 @@ impl Host {
     }
 
     /// How long to wait for a deadline.
-    pub fn time_until(&mut self, deadline: u64) -> Duration {
+    pub fn time_until(&mut self, deadline_ms: u64) -> Duration {
         self.read_clocks(SystemTime::now());
         self.valid.end = self.valid.start; // the wait has to show, even if the wall clock is stopped
-        Duration::from_millis(deadline.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
+        Duration::from_millis(deadline_ms.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
     }
 
     pub fn entropy(&mut self) -> [u8; 32] {

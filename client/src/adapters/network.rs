@@ -7,7 +7,7 @@ use crate::time::Time;
 /// Numbered sockets, clocks and entropy. Deadlines are values of [`Time::uptime_ms`].
 ///
 /// Each future may be dropped. If that leaves a stream in an unknown state, its next read or write must fail.
-/// A network for the [`blocking`](crate::blocking) clients simply blocks in these methods.
+/// A network for the [`blocking`](crate::blocking) clients simply blocks in these methods, and is marked [`Blocking`].
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete network can be")]
 pub trait Network {
     /// The number of sockets.
@@ -24,7 +24,7 @@ pub trait Network {
     /// # Errors
     ///
     /// The attempt failed, or the deadline passed.
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError>;
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError>;
 
     /// Writes a prefix of the pieces, and returns its length, which is 0 if the socket is not ready.
     /// The network has to flush what it accepts, at the latest in [`wait`](Self::wait).
@@ -32,7 +32,7 @@ pub trait Network {
     /// # Errors
     ///
     /// The connection failed, or the deadline passed.
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError>;
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError>;
 
     /// Reads what has arrived, without waiting. Returns 0 if there is nothing.
     ///
@@ -45,8 +45,23 @@ pub trait Network {
     fn close(&mut self, socket: usize);
 
     /// Waits until the deadline, or until a read or write that returned 0 can continue. It may return early.
-    async fn wait(&mut self, deadline: u64);
+    async fn wait(&mut self, deadline_ms: u64);
 }
+
+/// Marks a [`Network`] that needs no executor, as the [`blocking`](crate::blocking) clients require.
+///
+/// Its futures block, or poll the hardware each time that they are polled. An `EmbeddedNetwork` has the mark if its `Clock`
+/// has it.
+///
+/// ```compile_fail,E0277
+/// use kafka_view_client::{Config, adapters::TokioNetwork, blocking::Connection};
+///
+/// Connection::new(TokioNetwork::new().unwrap(), &Config::new("localhost"), &mut []);
+/// ```
+#[diagnostic::on_unimplemented(note = "an async network needs the clients in `adapters` instead of `blocking`")]
+pub trait Blocking {}
+
+impl<N: Blocking> Blocking for &mut N {}
 
 /// Lends a network to a client, so that it outlives a failed `connect`. The sockets stay open when the client is dropped.
 impl<N: Network> Network for &mut N {
@@ -60,12 +75,12 @@ impl<N: Network> Network for &mut N {
         N::entropy(self)
     }
 
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
-        N::connect(self, socket, address, deadline).await
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        N::connect(self, socket, address, deadline_ms).await
     }
 
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline: u64) -> Result<usize, NetworkError> {
-        N::write(self, socket, pieces, deadline).await
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
+        N::write(self, socket, pieces, deadline_ms).await
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
@@ -76,7 +91,7 @@ impl<N: Network> Network for &mut N {
         N::close(self, socket);
     }
 
-    async fn wait(&mut self, deadline: u64) {
-        N::wait(self, deadline).await;
+    async fn wait(&mut self, deadline_ms: u64) {
+        N::wait(self, deadline_ms).await;
     }
 }

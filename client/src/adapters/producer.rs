@@ -4,9 +4,13 @@ use super::driver::drive;
 use super::network::Network;
 use crate::error::{Error, Resource};
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
-use crate::time::{NEVER, Time};
+use crate::time::{NEVER, Time, millis};
 use core::fmt;
+use core::time::Duration;
 use kafka_view::records::RecordBatch;
+
+/// How often a waiting record is offered again. It may also get a block because its leader has become reachable.
+const RETRY_MS: u64 = 1000;
 
 /// An async producer.
 ///
@@ -44,10 +48,10 @@ impl<'m, N: Network> Producer<'m, N> {
     ///
     /// A setting is invalid, the memory is too small, or the network has too few sockets.
     #[inline]
-    pub fn new<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+    pub fn new<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         mut network: N,
         config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         Resource::Sockets.check(N::SOCKETS, S)?;
         let machine = producer::Producer::new(config, memory, network.entropy())?;
@@ -58,21 +62,15 @@ impl<'m, N: Network> Producer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new), a failed login, or no answer within
-    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
-    pub async fn connect<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+    /// Those of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
+    pub async fn connect<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         network: N,
         config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         let mut producer = Self::new(network, config, memory)?;
-        producer.machine.cluster.refresh();
-        let deadline = producer.network.now().uptime() + u64::from(config.client.request_timeout_ms);
-        match producer.run(Goal::Metadata, deadline).await {
-            Err(ProduceError::Client(error)) => Err(error),
-            _ if producer.machine.cluster.is_refreshing() => Err(producer.machine.cluster.cause()),
-            _ => Ok(producer),
-        }
+        producer.ready().await?;
+        Ok(producer)
     }
 
     /// Passes every outcome to `handler`. After that, only [`flush`](Self::flush) reports undelivered records.
@@ -83,6 +81,21 @@ impl<'m, N: Network> Producer<'m, N> {
 }
 
 impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
+    /// Waits until a broker has answered. A failed or canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The login fails, or there is no answer within [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn ready(&mut self) -> Result<(), Error> {
+        self.machine.cluster.refresh();
+        let deadline = self.network.now().uptime() + u64::from(self.machine.cluster.config.request_timeout_ms);
+        match self.run(Goal::Metadata, deadline).await {
+            Err(ProduceError::Client(error)) => Err(error),
+            _ if self.machine.cluster.is_refreshing() => Err(self.machine.cluster.cause()),
+            _ => Ok(()),
+        }
+    }
+
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
     ///
     /// # Errors
@@ -151,13 +164,13 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.run(Goal::Empty, NEVER).await
     }
 
-    /// Sends and receives for a time. Canceling it loses nothing, so `run_for(u64::MAX)` can wait in a `select!`.
+    /// Sends and receives for a time. Canceling it loses nothing, so `run_for(Duration::MAX)` can wait in a `select!`.
     ///
     /// # Errors
     ///
     /// It ends early with the errors of [`flush`](Self::flush).
-    pub async fn run_for(&mut self, duration_ms: u64) -> Result<(), ProduceError> {
-        let deadline = self.network.now().uptime_ms.saturating_add(duration_ms);
+    pub async fn run_for(&mut self, duration: Duration) -> Result<(), ProduceError> {
+        let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
         self.run(Goal::Deadline, deadline).await
     }
 
@@ -200,7 +213,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
                 now = self.network.now();
             }
             match send(&mut self.machine, now) {
-                Err(Error::Full) => wait = Some((Goal::Room, NEVER)),
+                Err(Error::Full) => wait = Some((Goal::Room, now.uptime() + RETRY_MS)),
                 result => return Ok(result?),
             }
         }

@@ -3,10 +3,13 @@
 use super::driver::drive;
 use super::network::Network;
 use crate::error::{Error, Invalid, Resource};
-use crate::share::{self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Receipt, ShareConfig};
-use crate::time::NEVER;
+use crate::share::{
+    self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, PieceReader, Receipt, ShareConfig,
+};
+use crate::time::{NEVER, millis};
 use core::fmt;
-use core::ops::{Deref, DerefMut};
+use core::time::Duration;
+use kafka_view::compression::Decompressor;
 
 /// How often the sockets are served while records come from the buffer.
 const SERVICE_INTERVAL_MS: u64 = 10;
@@ -16,8 +19,6 @@ const SERVICE_INTERVAL_MS: u64 = 10;
 /// It sends heartbeats and acknowledgements only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping,
 /// and [`close`](Self::close) it before you drop it. To see each result, add a handler `H` with
 /// [`on_acknowledged`](Self::on_acknowledged).
-///
-/// It dereferences to the [sans-IO consumer](share::ShareConsumer) for what needs no I/O, such as `set_decompressor`.
 pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
     machine: share::ShareConsumer<'m>,
     network: N,
@@ -67,8 +68,27 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// # Errors
     ///
     /// Those of `poll`.
-    pub async fn recv_timeout(&mut self, timeout_ms: u64) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        if self.wait(timeout_ms).await { self.machine.take().map(Some) } else { Ok(None) }
+    pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
+        if self.wait(millis(timeout)).await { self.machine.take().map(Some) } else { Ok(None) }
+    }
+
+    /// Streams a record that is [too large](share::Unreadable::TooLarge) into `sink`, as [`PieceReader`] describes.
+    ///
+    /// **Act on the pieces only once this returns `Ok`**, because the checksum comes last. Then acknowledge the receipt.
+    /// After an error or a cancellation, another call starts over.
+    ///
+    /// # Errors
+    ///
+    /// The session has ended, the broker refuses, or the batch is unreadable.
+    pub async fn read_in_pieces(&mut self, receipt: Receipt, sink: impl FnMut(Piece<'_>)) -> Result<(), ConsumeError> {
+        let ShareConsumer { machine, network, handler, failure } = self;
+        let mut reader = PieceReader::new(machine, receipt, sink);
+        drive(network, &mut reader, NEVER, |reader| {
+            take_results(reader.consumer(), handler, failure);
+            reader.result().map(drop)
+        })
+        .await;
+        reader.result().unwrap_or(Err(Error::TimedOut.into()))
     }
 
     /// Marks a record as processed. See [`acknowledge`](Self::acknowledge).
@@ -125,9 +145,14 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     }
 
     /// Sends heartbeats and acknowledgements for a time, and asks for no records. Canceling it loses nothing.
-    pub async fn run_for(&mut self, duration_ms: u64) {
+    ///
+    /// # Errors
+    ///
+    /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
+    pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.flush();
-        self.run(duration_ms, |_| false).await;
+        self.run(millis(duration), |machine| machine.fetcher.cluster.has_error()).await;
+        self.machine.fetcher.cluster.take_error().map_or(Ok(()), Err)
     }
 
     /// Flushes, releases all other records, and leaves the group. A canceled call can be repeated.
@@ -140,6 +165,21 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         let timeout_ms = 2 * u64::from(self.machine.fetcher.cluster.config.request_timeout_ms);
         self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.fetcher.cluster.cause())?;
         self.failure.take().map_or(Ok(()), Err)
+    }
+
+    /// Takes the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
+    pub fn unreadable(&mut self) -> Option<Receipt> {
+        self.machine.unreadable()
+    }
+
+    /// Lets the consumer read compressed batches. See [`share::ShareConsumer::set_decompressor`].
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.machine.set_decompressor(decompressor);
+    }
+
+    /// The sans-IO consumer, which has the assignment, the lock timeout and the latest error.
+    pub fn machine(&self) -> &share::ShareConsumer<'m> {
+        &self.machine
     }
 
     /// The network.
@@ -164,31 +204,25 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         let ShareConsumer { machine, network, handler, failure } = self;
         let deadline = network.now().uptime_ms.saturating_add(timeout_ms);
         drive(network, machine, deadline, move |machine| {
-            while let Some(acknowledged) = machine.acknowledged() {
-                *failure = failure.or(acknowledged.result.err());
-                handler(&acknowledged);
-            }
+            take_results(machine, handler, failure);
             goal(machine).then_some(())
         })
-    }
-}
-
-impl<'m, N, H> Deref for ShareConsumer<'m, N, H> {
-    type Target = share::ShareConsumer<'m>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.machine
-    }
-}
-
-impl<N, H> DerefMut for ShareConsumer<'_, N, H> {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.machine
     }
 }
 
 impl<N, H> fmt::Debug for ShareConsumer<'_, N, H> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.machine.fmt(f)
+    }
+}
+
+fn take_results(
+    machine: &mut share::ShareConsumer<'_>,
+    handler: &mut impl FnMut(&Acknowledged<'_>),
+    failure: &mut Option<Error>,
+) {
+    while let Some(acknowledged) = machine.acknowledged() {
+        *failure = failure.or(acknowledged.result.err());
+        handler(&acknowledged);
     }
 }

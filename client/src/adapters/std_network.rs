@@ -1,7 +1,7 @@
 //! Non-blocking `std` sockets, served by the calling thread.
 
 use super::host::{Host, io_slices, nonzero, put, unresolved};
-use super::network::Network;
+use super::network::{Blocking, Network};
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
@@ -80,10 +80,10 @@ impl<S: Read + Write> StdNetwork<S> {
         self.links.get_mut(socket)?.take()?.stream
     }
 
-    fn start(&mut self, address: Address<'_>, deadline: u64) -> io::Result<Link<S>> {
+    fn start(&mut self, address: Address<'_>, deadline_ms: u64) -> io::Result<Link<S>> {
         let mut addresses = (address.host, address.port).to_socket_addrs().map_err(unresolved)?;
         let now = self.host.now().uptime_ms;
-        let ms_per_address = deadline.saturating_sub(now) / addresses.len().max(1) as u64;
+        let ms_per_address = deadline_ms.saturating_sub(now) / addresses.len().max(1) as u64;
         Ok(Link {
             name: address.host.into(),
             peer: address.to_string(),
@@ -131,7 +131,7 @@ impl<S> Link<S> {
                 self.stream = Some(wrap(&self.name, StdStream(tcp))?);
                 return Ok(());
             }
-            None if self.deadline().is_some_and(|deadline| now >= deadline) => ErrorKind::TimedOut.into(),
+            None if self.deadline_ms().is_some_and(|deadline_ms| now >= deadline_ms) => ErrorKind::TimedOut.into(),
             None => {
                 self.attempt = Some(tcp);
                 return Err(ErrorKind::WouldBlock.into());
@@ -142,7 +142,7 @@ impl<S> Link<S> {
         Ok(())
     }
 
-    fn deadline(&self) -> Option<u64> {
+    fn deadline_ms(&self) -> Option<u64> {
         (self.stream.is_none() && self.other_addresses.len() > 0).then_some(self.next_address_at)
     }
 }
@@ -157,13 +157,13 @@ impl<S: Read + Write> Network for StdNetwork<S> {
         self.host.entropy()
     }
 
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
-        let link = self.start(address, deadline).map_err(|error| self.host.failure(&address.to_string(), &error))?;
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        let link = self.start(address, deadline_ms).map_err(|error| self.host.failure(&address.to_string(), &error))?;
         put(&mut self.links, socket, link);
         Ok(())
     }
 
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline: u64) -> Result<usize, NetworkError> {
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
         self.transfer(socket, |stream, needs_flush| {
             flush(stream, needs_flush)?;
             let len = nonzero(stream.write_vectored(&io_slices(pieces))?)?;
@@ -183,12 +183,14 @@ impl<S: Read + Write> Network for StdNetwork<S> {
         self.take_stream(socket);
     }
 
-    async fn wait(&mut self, deadline: u64) {
-        let deadline = self.links.iter().flatten().filter_map(Link::deadline).fold(deadline, u64::min);
+    async fn wait(&mut self, deadline_ms: u64) {
+        let deadline_ms = self.links.iter().flatten().filter_map(Link::deadline_ms).fold(deadline_ms, u64::min);
         // The next round tries every socket, so neither the events nor an interruption matter.
-        let _ = self.poll.poll(&mut self.events, Some(self.host.time_until(deadline)));
+        let _ = self.poll.poll(&mut self.events, Some(self.host.time_until(deadline_ms)));
     }
 }
+
+impl<S> Blocking for StdNetwork<S> {}
 
 impl<S> fmt::Debug for StdNetwork<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -133,13 +133,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         self.host.entropy()
     }
 
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline: u64) -> Result<(), NetworkError> {
-        let attempt = (self.connect)(address, self.host.time_until(deadline));
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        let attempt = (self.connect)(address, self.host.time_until(deadline_ms));
         put(&mut self.links, socket, Link { peer: address.to_string(), state: State::Connecting(attempt) });
         Ok(())
     }
 
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline: u64) -> Result<usize, NetworkError> {
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
         self.transfer(socket, |mut stream, context| {
             let len = ready!(stream.as_mut().poll_write_vectored(context, &io_slices(pieces)))?;
             let _ = stream.poll_flush(context)?; // if it is pending, `read` continues it
@@ -167,8 +167,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         self.take_stream(socket);
     }
 
-    async fn wait(&mut self, deadline: u64) {
-        let mut timer = pin!(sleep(self.host.time_until(deadline)));
+    async fn wait(&mut self, deadline_ms: u64) {
+        let mut timer = pin!(sleep(self.host.time_until(deadline_ms)));
         let mut was_woken = core::mem::take(&mut self.has_yielded);
         poll_fn(
             |context| {

@@ -1,6 +1,6 @@
 //! Requests to leaders, coordinators and other brokers.
 
-use crate::adapters::{self, Network, block_on};
+use crate::adapters::{self, Blocking, Network, block_on};
 use crate::cluster::{Memory, Target};
 use crate::config::Config;
 use crate::error::Error;
@@ -10,7 +10,7 @@ use kafka_view::Request;
 #[derive(Debug)]
 pub struct Cluster<'m, N>(adapters::Cluster<'m, N>);
 
-impl<'m, N: Network> Cluster<'m, N> {
+impl<'m, N: Network + Blocking> Cluster<'m, N> {
     /// Creates a client that connects on demand. See [`adapters::Cluster::new`].
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
         network: N,

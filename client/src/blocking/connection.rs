@@ -1,6 +1,6 @@
 //! Requests to one broker.
 
-use crate::adapters::{self, Network, block_on};
+use crate::adapters::{self, Blocking, Network, block_on};
 use crate::config::Config;
 use crate::connection;
 use crate::error::Error;
@@ -10,7 +10,7 @@ use kafka_view::{ChunkedEvents, Request, Window};
 #[derive(Debug)]
 pub struct Connection<'m, N>(adapters::Connection<'m, N>);
 
-impl<'m, N: Network> Connection<'m, N> {
+impl<'m, N: Network + Blocking> Connection<'m, N> {
     /// Creates a connection that opens on first use. See [`adapters::Connection::new`].
     pub fn new(network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
         adapters::Connection::new(network, config, memory).map(Self)
@@ -19,6 +19,11 @@ impl<'m, N: Network> Connection<'m, N> {
     /// Connects and logs in. See [`adapters::Connection::connect`].
     pub fn connect(network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
         block_on(adapters::Connection::connect(network, config, memory)).map(Self)
+    }
+
+    /// Makes the first `ready` renew a login. See [`adapters::Connection::resume`].
+    pub fn resume(&mut self) {
+        self.0.resume();
     }
 
     /// Waits until the connection is logged in. See [`adapters::Connection::ready`].

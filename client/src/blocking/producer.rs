@@ -1,8 +1,9 @@
 //! The blocking producer.
 
-use crate::adapters::{self, Network, block_on};
+use crate::adapters::{self, Blocking, Network, block_on};
 use crate::error::Error;
 use crate::producer::{self, Delivery, Memory, ProduceError, ProducerConfig, Record};
+use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
 /// A blocking producer.
@@ -12,21 +13,21 @@ use kafka_view::records::RecordBatch;
 #[derive(Debug)]
 pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)>(adapters::Producer<'m, N, H>);
 
-impl<'m, N: Network> Producer<'m, N> {
+impl<'m, N: Network + Blocking> Producer<'m, N> {
     /// Creates a producer that connects on demand. See [`adapters::Producer::new`].
-    pub fn new<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+    pub fn new<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         network: N,
         config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         adapters::Producer::new(network, config, memory).map(Self)
     }
 
     /// Creates a producer, and waits until a broker has answered it. See [`adapters::Producer::connect`].
-    pub fn connect<const S: usize, const P: usize, const Q: usize, const T: usize, const B: usize>(
+    pub fn connect<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         network: N,
         config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, B>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
         block_on(adapters::Producer::connect(network, config, memory)).map(Self)
     }
@@ -37,7 +38,12 @@ impl<'m, N: Network> Producer<'m, N> {
     }
 }
 
-impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
+impl<'m, N: Network + Blocking, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
+    /// Waits until a broker has answered. See [`adapters::Producer::ready`].
+    pub fn ready(&mut self) -> Result<(), Error> {
+        block_on(self.0.ready())
+    }
+
     /// Queues a record with a key and a value. See [`adapters::Producer::send`].
     pub fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
         block_on(self.0.send(topic, key, value))
@@ -70,8 +76,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     }
 
     /// Sends and receives for a time. See [`adapters::Producer::run_for`].
-    pub fn run_for(&mut self, duration_ms: u64) -> Result<(), ProduceError> {
-        block_on(self.0.run_for(duration_ms))
+    pub fn run_for(&mut self, duration: Duration) -> Result<(), ProduceError> {
+        block_on(self.0.run_for(duration))
     }
 
     /// Queues a record without any I/O. See [`adapters::Producer::try_send`].

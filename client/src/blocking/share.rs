@@ -1,20 +1,19 @@
 //! The blocking share consumer.
 
-use crate::adapters::{self, Network, block_on};
+use crate::adapters::{self, Blocking, Network, block_on};
 use crate::error::Error;
-use crate::share::{self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Receipt, ShareConfig};
-use core::ops::{Deref, DerefMut};
+use crate::share::{self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
+use core::time::Duration;
+use kafka_view::compression::Decompressor;
 
 /// A blocking member of a share group.
 ///
 /// It sends heartbeats and acknowledgements only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping,
 /// and [`close`](Self::close) it before you drop it.
-///
-/// It dereferences to the [sans-IO consumer](share::ShareConsumer) for what needs no I/O, such as `set_decompressor`.
 #[derive(Debug)]
 pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)>(adapters::ShareConsumer<'m, N, H>);
 
-impl<'m, N: Network> ShareConsumer<'m, N> {
+impl<'m, N: Network + Blocking> ShareConsumer<'m, N> {
     /// Creates a member. See [`adapters::ShareConsumer::new`].
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
         network: N,
@@ -30,15 +29,20 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
     }
 }
 
-impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
+impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// Waits for the next record. See [`adapters::ShareConsumer::recv`].
     pub fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         block_on(self.0.recv())
     }
 
     /// Waits for the next record for a time. See [`adapters::ShareConsumer::recv_timeout`].
-    pub fn recv_timeout(&mut self, timeout_ms: u64) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        block_on(self.0.recv_timeout(timeout_ms))
+    pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
+        block_on(self.0.recv_timeout(timeout))
+    }
+
+    /// Streams a record that is too large for the memory. See [`adapters::ShareConsumer::read_in_pieces`].
+    pub fn read_in_pieces(&mut self, receipt: Receipt, sink: impl FnMut(Piece<'_>)) -> Result<(), ConsumeError> {
+        block_on(self.0.read_in_pieces(receipt, sink))
     }
 
     /// Marks a record as processed. See [`adapters::ShareConsumer::accept`].
@@ -72,8 +76,8 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     }
 
     /// Sends heartbeats and acknowledgements for a time. See [`adapters::ShareConsumer::run_for`].
-    pub fn run_for(&mut self, duration_ms: u64) {
-        block_on(self.0.run_for(duration_ms));
+    pub fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
+        block_on(self.0.run_for(duration))
     }
 
     /// Flushes, and leaves the group. See [`adapters::ShareConsumer::close`].
@@ -81,22 +85,23 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         block_on(self.0.close())
     }
 
+    /// Takes the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
+    pub fn unreadable(&mut self) -> Option<Receipt> {
+        self.0.unreadable()
+    }
+
+    /// Lets the consumer read compressed batches. See [`share::ShareConsumer::set_decompressor`].
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.0.set_decompressor(decompressor);
+    }
+
+    /// The sans-IO consumer, which has the assignment, the lock timeout and the latest error.
+    pub fn machine(&self) -> &share::ShareConsumer<'m> {
+        self.0.machine()
+    }
+
     /// The network.
     pub fn network(&self) -> &N {
         self.0.network()
-    }
-}
-
-impl<'m, N, H> Deref for ShareConsumer<'m, N, H> {
-    type Target = share::ShareConsumer<'m>;
-
-    fn deref(&self) -> &Self::Target {
-        &self.0
-    }
-}
-
-impl<N, H> DerefMut for ShareConsumer<'_, N, H> {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.0
     }
 }

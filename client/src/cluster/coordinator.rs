@@ -67,7 +67,7 @@ impl Coordinator {
                 let (id, code, throttle_time_ms) = (response.node_id, response.error_code, response.throttle_time_ms);
                 if code.is_ok() {
                     let found = FoundNode { id, host: response.host, port: response.port };
-                    let stored = found.store(&mut cluster.nodes, &cluster.topics, id);
+                    let stored = found.store(cluster.nodes, &cluster.topics, id);
                     cluster.node_stored(id, stored);
                     cluster.kept_node = id;
                     (self.node, self.node_backoff_until) = (Some(id), backoff_until(cluster, id).unwrap_or(0));

@@ -1,15 +1,16 @@
 //! The memory of a cluster. Only these types are generic over sizes.
 
-use super::backoff::{Backoff, Random};
+use super::backoff::Backoff;
 use super::nodes::{Candidate, Node};
 use super::state::{Cluster, Peer, Refresh, Slot, Usage};
-use super::table::Table;
 use super::topics::{Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
 use crate::connection::Connection;
 use crate::error::Error;
 use core::array::from_fn;
+use heapless::Vec;
+use oorandom::Rand32;
 
 /// The memory of one [`Cluster`]: bytes for its sockets, and its tables.
 ///
@@ -36,18 +37,19 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
-    /// Memory with tables for a host, and `len` bytes on the heap.
+    /// Memory on the heap: tables for a host, and `len` bytes.
     #[must_use]
-    pub fn on_heap(len: usize) -> Self {
-        Self::new(alloc::vec![0; len])
+    #[inline(never)] // the tables pass through its frame
+    pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        alloc::boxed::Box::new(Self::new(alloc::vec![0; len]))
     }
 }
 
 pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
     slots: [Slot<'m>; SOCKETS],
-    partitions: [Partition; PARTITIONS],
-    topics: [Topic; TOPICS],
-    nodes: [Node; BROKERS],
+    partitions: Vec<Partition, PARTITIONS>,
+    topics: Vec<Topic, TOPICS>,
+    nodes: Vec<Node, BROKERS>,
 }
 
 impl<const S: usize, const P: usize, const T: usize, const N: usize> Tables<'_, S, P, T, N> {
@@ -56,9 +58,9 @@ impl<const S: usize, const P: usize, const T: usize, const N: usize> Tables<'_, 
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
         Tables {
             slots: from_fn(|_| Slot { usage: Usage::new(Peer::Bootstrap(0), false), connection: Connection::unused() }),
-            partitions: [Partition::UNUSED; P],
-            topics: [Topic::UNUSED; T],
-            nodes: [Node::UNUSED; N],
+            partitions: Vec::new(),
+            topics: Vec::new(),
+            nodes: Vec::new(),
         }
     }
 }
@@ -87,7 +89,8 @@ impl<'m> Cluster<'m> {
         let bootstrap_len = config.check(S, bytes.len())?;
         // Member IDs reveal the generator's seed. It depends on all of the entropy, and says nothing about the secret half.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
-        let mut random = Random::new(secret.wrapping_add(mask).to_ne_bytes());
+        let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
+        let mut random = Rand32::new_inc(seed, stream);
         let share = bytes.len() / S;
         for (index, slot) in tables.slots.iter_mut().enumerate() {
             slot.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
@@ -97,10 +100,10 @@ impl<'m> Cluster<'m> {
             wake_at: 0,
             config,
             slots: &mut tables.slots,
-            nodes: Table::new(&mut tables.nodes),
+            nodes: &mut tables.nodes,
             topics: Topics::new(&mut tables.topics, &mut tables.partitions),
             probe: Candidate::NEW,
-            probes: random.next() as usize,
+            probes: random.rand_u32() as usize,
             is_rebootstrapping: false,
             bootstrap_len,
             turns: 0,

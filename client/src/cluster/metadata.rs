@@ -3,16 +3,16 @@
 use super::backoff::Backoff;
 use super::nodes::{Candidate, Lane, MAX_HOST_LEN, Node};
 use super::state::{Cluster, Peer, Ticket};
-use super::table::Table;
 use super::topics::Topics;
 use crate::config::IS_HOST;
 use crate::connection::Status;
 use crate::error::{Error, ProtocolError, Resource};
+use heapless::VecView;
 use kafka_view::events::Next;
 use kafka_view::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event, MetadataResponseTopicView,
 };
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Part, ReadError, Str};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Part, Str};
 
 const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
@@ -92,7 +92,7 @@ impl Cluster<'_> {
                 Ok(Next::Event(Event::MetadataResponseBroker(part))) => {
                     let broker = part.whole().ok_or(MALFORMED)?;
                     let found = FoundNode { id: broker.node_id, host: broker.host, port: broker.port };
-                    let stored = found.store(&mut self.nodes, &self.topics, self.kept_node);
+                    let stored = found.store(self.nodes, &self.topics, self.kept_node);
                     let id = found.id;
                     self.node_stored(id, stored);
                 }
@@ -108,8 +108,7 @@ impl Cluster<'_> {
                 Ok(Next::More) => return Ok(false),
                 Ok(Next::End) => return Ok(true),
                 Ok(_) => {}
-                Err(ReadError::WindowTooSmall { needed }) => return Err(Resource::Window.needs(needed)),
-                Err(_) => return Err(MALFORMED),
+                Err(error) => return Err(Error::reading(API, &error)),
             }
         }
     }
@@ -199,15 +198,15 @@ impl FoundNode<'_> {
     ///
     /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
     #[inline(never)]
-    pub fn store(&self, nodes: &mut Table<'_, Node>, topics: &Topics<'_>, kept: i32) -> Result<Option<Stored>, Error> {
+    pub fn store(&self, nodes: &mut VecView<Node>, topics: &Topics<'_>, kept: i32) -> Result<Option<Stored>, Error> {
         let (0.., Ok(port)) = (self.id, u16::try_from(self.port)) else { return Ok(None) };
         Resource::HostName.check(MAX_HOST_LEN, self.host.len())?;
         let is_needed = |id| id == kept || topics.partitions().iter().any(|partition| partition.leader == id);
         let known = nodes.iter().position(|node| node.id == self.id);
         let index = match known {
             Some(index) => index,
-            None => match nodes.grow(Resource::Brokers) {
-                Ok(_) => nodes.len() - 1,
+            None => match nodes.push(Node::UNUSED).map_err(|_| Resource::Brokers.needs(nodes.len() + 1)) {
+                Ok(()) => nodes.len() - 1,
                 Err(full) if is_needed(self.id) => nodes.iter().position(|node| !is_needed(node.id)).ok_or(full)?,
                 Err(_) => return Ok(None),
             },
@@ -216,7 +215,8 @@ impl FoundNode<'_> {
         let has_moved = known.is_some() && (node.port != port || node.host.as_bytes() != self.host.as_bytes());
         if known.is_none() || has_moved {
             (node.id, node.port, node.candidate) = (self.id, port, Candidate::NEW);
-            node.host.set(self.host.as_bytes());
+            node.host.clear();
+            let _ = node.host.push_str(self.host.to_str().unwrap_or_default()); // its length has been checked
         }
         Ok(Some(Stored { index, has_moved }))
     }

@@ -2,8 +2,8 @@
 
 use super::backoff::Backoff;
 use crate::address::Address;
-use crate::bytes::Name;
 use crate::config::IS_HOST;
+use heapless::String;
 
 pub(super) const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
 
@@ -32,11 +32,11 @@ pub(super) struct Node {
     pub candidate: Candidate,
     pub id: i32,
     pub port: u16,
-    pub host: Name<MAX_HOST_LEN>,
+    pub host: String<MAX_HOST_LEN, u8>,
 }
 
 impl Node {
-    pub const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, host: Name::EMPTY };
+    pub const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, host: String::new() };
 
     pub fn address(&self) -> Address<'_> {
         Address { host: self.host.as_str(), port: self.port }

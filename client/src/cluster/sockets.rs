@@ -23,7 +23,7 @@ impl<'m> Machine<'m> for Cluster<'m> {
         let address = match usage.peer {
             _ if connection.phase != Phase::Connecting => Address::default(),
             Peer::Bootstrap(entry) => self.config.bootstrap_address(entry),
-            Peer::Node(id, _) => find(&mut self.nodes, id).map(|node| Node::address(node)).unwrap_or_default(),
+            Peer::Node(id, _) => find(self.nodes, id).map(|node| Node::address(node)).unwrap_or_default(),
         };
         Some(Socket { connection, address, payload: Payload::default() })
     }
@@ -59,7 +59,7 @@ impl Cluster<'_> {
             slot.usage.is_wanted = true;
             return slot.is_ready().then_some(socket);
         }
-        match find(&mut self.nodes, node) {
+        match find(self.nodes, node) {
             Some(node) => node.candidate.wants = node.candidate.wants.or(Some(lane)),
             None => self.refresh(),
         }
@@ -71,6 +71,13 @@ impl Cluster<'_> {
         let leads = |node: &&Node| self.topics.partitions().iter().any(|partition| partition.leader == node.id);
         let has_spare = self.nodes.iter().filter(leads).count().max(1) < self.slots.len();
         self.socket_to(node, if has_spare { Lane::Control } else { Lane::Data })
+    }
+
+    /// Whether a broker is known, and has not failed recently. Only another attempt shows that it is back.
+    #[inline(never)]
+    pub(crate) fn is_reachable(&self, id: i32) -> bool {
+        let since = self.now.saturating_sub(self.config.request_timeout_ms.into());
+        self.nodes.iter().any(|node| node.id == id && node.candidate.backoff.until <= since)
     }
 
     /// Whether another broker is waiting for the socket.
@@ -132,7 +139,7 @@ impl Cluster<'_> {
             self.is_rebootstrapping = false;
         }
         if let Peer::Node(id, _) = usage.peer {
-            if let Some(node) = find(&mut self.nodes, id) {
+            if let Some(node) = find(self.nodes, id) {
                 update(&mut node.candidate.backoff);
             }
         }

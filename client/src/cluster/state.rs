@@ -1,15 +1,16 @@
 //! What a client knows about its cluster, with its clock and its errors.
 
-use super::backoff::{Backoff, Random};
+use super::backoff::Backoff;
 use super::nodes::{Candidate, Lane, Node};
-use super::table::Table;
 use super::topics::Topics;
 use crate::config::Config;
 use crate::connection::Connection;
 use crate::error::Error;
 use core::fmt;
+use heapless::VecView;
 use kafka_view::ChunkedEvents;
 use kafka_view::messages::metadata::MetadataResponseView;
+use oorandom::Rand32;
 
 /// Sans-IO connections to the brokers of a cluster. Drive it as a [`Machine`](crate::Machine), and get a connection
 /// with a [`Route`](super::Route).
@@ -22,7 +23,7 @@ pub struct Cluster<'m> {
     pub(super) wake_at: u64,
     pub(crate) config: &'m Config<'m>,
     pub(super) slots: &'m mut [Slot<'m>],
-    pub(super) nodes: Table<'m, Node>,
+    pub(super) nodes: &'m mut VecView<Node>,
     pub(crate) topics: Topics<'m>,
     /// A probe is a connection to any broker that answers.
     pub(super) probe: Candidate,
@@ -37,7 +38,8 @@ pub struct Cluster<'m> {
     pub(super) kept_node: i32,
     pub(super) last_error: Option<Error>,
     pub(super) unreported_error: Option<Error>,
-    pub(super) random: Random,
+    /// For jitter and IDs, not for secrets.
+    pub(super) random: Rand32,
     pub(super) refresh: Refresh,
 }
 
@@ -104,6 +106,10 @@ impl Cluster<'_> {
         self.unreported_error.take()
     }
 
+    pub(crate) fn has_error(&self) -> bool {
+        self.unreported_error.is_some()
+    }
+
     /// The latest error of any kind. It is cleared when a broker answers again after a failed connection.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
@@ -167,7 +173,7 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn random(&mut self) -> u32 {
-        self.random.next()
+        self.random.rand_u32()
     }
 }
 

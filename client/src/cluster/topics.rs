@@ -1,8 +1,7 @@
 //! The topics and partitions that a client uses. Their positions in these tables are called slots.
 
-use super::table::Table;
-use crate::bytes::Name;
 use crate::error::{Error, Invalid, Resource};
+use heapless::{String, VecView};
 use kafka_view::{Str, Uuid};
 
 const MAX_NAME_LEN: usize = 249;
@@ -14,21 +13,24 @@ pub(crate) struct Topic {
     pub partition_count: usize,
     /// What the latest metadata said against the topic.
     pub error: Option<Error>,
+    /// Whether the client has stopped using it, so that it need not exist.
+    pub is_retired: bool,
     /// Whether each of its partitions gets a slot.
-    has_all_partitions: bool,
+    pub has_all_partitions: bool,
     /// The slot of partition 0. The others usually follow it.
     first_slot: usize,
-    name: Name<MAX_NAME_LEN>,
+    name: String<MAX_NAME_LEN, u8>,
 }
 
 impl Topic {
-    pub(super) const UNUSED: Self = Topic {
+    const NEW: Self = Topic {
+        is_retired: false,
         id: Uuid::ZERO,
         partition_count: 0,
         error: None,
         has_all_partitions: false,
         first_slot: 0,
-        name: Name::EMPTY,
+        name: String::new(),
     };
 
     pub fn name(&self) -> &str {
@@ -46,19 +48,24 @@ pub(crate) struct Partition {
 }
 
 impl Partition {
-    pub(super) const UNUSED: Self = Partition { topic: 0, index: 0, leader: 0, leader_epoch: 0 };
+    const VACANT: Self = Partition { topic: usize::MAX, index: -1, leader: -1, leader_epoch: -1 };
+
+    /// Whether the slot has been given back.
+    pub fn is_vacant(&self) -> bool {
+        self.index < 0
+    }
 }
 
 pub(crate) struct Topics<'m> {
-    topics: Table<'m, Topic>,
-    partitions: Table<'m, Partition>,
+    topics: &'m mut VecView<Topic>,
+    partitions: &'m mut VecView<Partition>,
     /// Whether a topic whose partitions do not all fit gets its slots on demand, instead of an error.
     pub allows_sparse: bool,
 }
 
 impl<'m> Topics<'m> {
-    pub(super) fn new(topics: &'m mut [Topic], partitions: &'m mut [Partition]) -> Self {
-        Topics { topics: Table::new(topics), partitions: Table::new(partitions), allows_sparse: false }
+    pub(super) fn new(topics: &'m mut VecView<Topic>, partitions: &'m mut VecView<Partition>) -> Self {
+        Topics { topics, partitions, allows_sparse: false }
     }
 
     pub fn len(&self) -> usize {
@@ -71,8 +78,8 @@ impl<'m> Topics<'m> {
     }
 
     #[inline]
-    pub fn name(&self, slot: usize) -> Str<'_> {
-        self.get(slot).map(|topic| topic.name.as_bytes()).unwrap_or_default().into()
+    pub fn name(&self, slot: usize) -> &str {
+        self.get(slot).map_or("", Topic::name)
     }
 
     pub fn id(&self, slot: usize) -> Uuid {
@@ -101,20 +108,25 @@ impl<'m> Topics<'m> {
         if let Some(slot) = self.find(name.as_bytes()) {
             return Ok(slot);
         }
+        self.push(name, all_partitions)
+    }
+
+    #[inline(never)]
+    fn push(&mut self, name: &str, all_partitions: bool) -> Result<usize, Error> {
         let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-        if !(1..=MAX_NAME_LEN).contains(&name.len()) || !name.bytes().all(is_legal) {
+        if name.is_empty() || !name.bytes().all(is_legal) {
             return Err(Invalid::TopicName.into());
         }
         let slot = self.topics.len();
-        let topic = self.topics.grow(Resource::Topics)?;
-        topic.name.set(name.as_bytes());
-        topic.has_all_partitions = all_partitions;
+        let mut topic = Topic { has_all_partitions: all_partitions, ..Topic::NEW };
+        topic.name.push_str(name).map_err(|_| Invalid::TopicName)?;
+        self.topics.push(topic).map_err(|_| Resource::Topics.needs(slot + 1))?;
         Ok(slot)
     }
 
     #[inline]
     pub fn partitions(&self) -> &[Partition] {
-        &self.partitions
+        self.partitions
     }
 
     pub fn partition_mut(&mut self, slot: usize) -> Option<&mut Partition> {
@@ -139,12 +151,23 @@ impl<'m> Topics<'m> {
         if let Some(slot) = self.find_partition(topic, index) {
             return Ok(slot);
         }
-        let slot = self.partitions.len();
-        *self.partitions.grow(Resource::Partitions)? = Partition { topic, index, leader: -1, leader_epoch: -1 };
+        let slot = self.partitions.iter().take_while(|partition| !partition.is_vacant()).count();
+        let partition = Partition { topic, index, ..Partition::VACANT };
+        match self.partitions.get_mut(slot) {
+            Some(vacant) => *vacant = partition,
+            None => self.partitions.push(partition).map_err(|_| Resource::Partitions.needs(slot + 1))?,
+        }
         if let (0, Some(topic)) = (index, self.get_mut(topic)) {
             topic.first_slot = slot;
         }
         Ok(slot)
+    }
+
+    /// Frees the slot of a partition. Metadata does not bring it back.
+    pub fn remove_partition(&mut self, slot: usize) -> Option<()> {
+        let topic = core::mem::replace(self.partition_mut(slot)?, Partition::VACANT).topic;
+        self.get_mut(topic)?.has_all_partitions = false;
+        Some(())
     }
 
     /// Forgets the leader epochs unless the ID shows that it is the same topic. A recreated one starts at epoch 0.
@@ -178,7 +201,7 @@ impl<'m> Topics<'m> {
     /// Gives slots to all `count` partitions of a topic that wants them, or to no further one.
     pub(super) fn reserve(&mut self, topic: usize, count: usize) -> Result<(), Error> {
         if self.get(topic).is_some_and(|topic| topic.has_all_partitions) {
-            let others = self.partitions.iter().filter(|partition| partition.topic != topic).count();
+            let others = self.partitions.iter().filter(|other| other.topic != topic && !other.is_vacant()).count();
             if let Err(error) = Resource::Partitions.check(self.partitions.capacity(), others.saturating_add(count)) {
                 return if self.allows_sparse { Ok(()) } else { Err(error) };
             }

@@ -4,8 +4,8 @@ use super::config::Start;
 use super::group::TOPIC_RECREATED;
 use super::state::{Assigned, Consumer};
 use crate::error::{Error, Invalid};
-use crate::fetched::{Problem, signed};
-use kafka_view::{Str, Uuid};
+use crate::fetched::{ConsumeError, Cursor, Problem, signed};
+use kafka_view::Uuid;
 
 /// The offsets of an assigned partition, as far as the consumer knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,7 +13,7 @@ use kafka_view::{Str, Uuid};
 #[non_exhaustive]
 pub struct PartitionStatus<'a> {
     /// The name of the topic.
-    pub topic: Str<'a>,
+    pub topic: &'a str,
     /// The index of the partition.
     pub partition: i32,
     /// Where reading continues.
@@ -48,6 +48,7 @@ impl Consumer<'_> {
             (partition.is_explicit, partition.commits_start) = (true, false);
         }
         self.has_new_start = true;
+        self.update_topic(topic);
         Ok(())
     }
 
@@ -68,13 +69,14 @@ impl Consumer<'_> {
             (whole.start, whole.count, whole.commits_start) = (Some(start), 0, false);
         }
         self.has_new_start = true;
+        self.update_topic(topic);
         self.assign_new_partitions();
         Ok(())
     }
 
     /// Drops an unreported error about a position that a seek replaces. Acting on it would undo the seek.
     fn forget_position_error(&mut self, topic_slot: usize, index: Option<i32>) {
-        use crate::fetched::ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
+        use ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
         if let Some(
             OutOfRange { topic, partition, .. }
             | Truncated { topic, partition, .. }
@@ -88,28 +90,85 @@ impl Consumer<'_> {
         }
     }
 
-    /// Stops or resumes reading a partition. It keeps its position.
+    /// Removes a partition, and frees its place in the memory. Commit first: its position and an unsent commit are dropped.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not among the [`partitions`](Self::partitions).
+    pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        let (slot, _) = self.find(topic, partition)?;
+        self.remove(slot);
+        Ok(())
+    }
+
+    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). The topic still counts toward `TOPICS`.
+    pub fn unassign_all(&mut self, topic: &str) {
+        let Some(topic) = self.fetcher.cluster.topics.find(topic.as_bytes()) else { return };
+        if let Some(whole) = self.topics.get_mut(topic) {
+            (whole.start, whole.commits_start) = (None, false);
+        }
+        for slot in 0..self.len() {
+            if self.fetcher.cluster.topics.partitions().get(slot).is_some_and(|found| found.topic == topic) {
+                self.remove(slot);
+            }
+        }
+        self.update_topic(topic);
+    }
+
+    fn remove(&mut self, slot: usize) -> Option<()> {
+        let found = *self.fetcher.cluster.topics.partitions().get(slot)?;
+        (*self.partitions.get_mut(slot)?, *self.fetcher.cursors.get_mut(slot)?) = (Assigned::NEW, Cursor::NEW);
+        self.fetcher.field.buffer.discard(slot);
+        self.fetcher.cluster.topics.remove_partition(slot);
+        self.forget_position_error(found.topic, Some(found.index));
+        self.update_topic(found.topic)
+    }
+
+    /// Retires a topic of which nothing is assigned, or takes it back into use.
+    fn update_topic(&mut self, slot: usize) -> Option<()> {
+        let (topics, is_whole) = (&mut self.fetcher.cluster.topics, self.topics.get(slot)?.start.is_some());
+        let is_used = is_whole || topics.partitions().iter().any(|found| found.topic == slot);
+        let topic = topics.get_mut(slot)?;
+        topic.is_retired = !is_used;
+        topic.has_all_partitions &= is_whole;
+        Some(())
+    }
+
+    /// Stops reading a partition. It keeps its position.
     ///
     /// # Errors
     ///
     /// The partition is not assigned.
-    pub fn pause(&mut self, topic: &str, partition: i32, is_paused: bool) -> Result<(), Error> {
-        let topics = &self.fetcher.cluster.topics;
-        let slot = topics.find(topic.as_bytes()).and_then(|topic| topics.find_partition(topic, partition));
-        let slot = slot.ok_or(Invalid::Unassigned)?;
-        let partition = self.partitions.get_mut(slot).ok_or(Invalid::Unassigned)?;
-        partition.is_paused = is_paused;
-        if let Assigned { is_paused: true, start: None, position: (offset, leader_epoch), .. } = *partition {
+    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        let (slot, partition) = self.find(topic, partition)?;
+        partition.is_paused = true;
+        if let Assigned { start: None, position: (offset, leader_epoch), .. } = *partition {
             self.move_to(slot, offset, leader_epoch);
         }
         Ok(())
+    }
+
+    /// Continues reading a paused partition.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not assigned.
+    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition).map(|(_, partition)| partition.is_paused = false)
+    }
+
+    /// The slot and the state of an assigned partition.
+    pub(super) fn find(&mut self, topic: &str, partition: i32) -> Result<(usize, &mut Assigned), Error> {
+        let topics = &self.fetcher.cluster.topics;
+        let slot = topics.find(topic.as_bytes()).and_then(|topic| topics.find_partition(topic, partition));
+        slot.and_then(|slot| Some((slot, self.partitions.get_mut(slot)?))).ok_or(Invalid::Unassigned.into())
     }
 
     /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
     pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
         let (topics, known) = (&self.fetcher.cluster.topics, |offset| (offset >= 0).then_some(offset));
         let rows = topics.partitions().iter().zip(self.partitions.iter().zip(self.fetcher.cursors.iter()));
-        rows.map(move |(found, (partition, cursor))| PartitionStatus {
+        rows.filter(|(found, _)| !found.is_vacant()).map(move |(found, (partition, cursor))| PartitionStatus {
             topic: topics.name(found.topic),
             partition: found.index,
             position: partition.start.is_none().then_some(partition.position.0),
@@ -142,7 +201,7 @@ impl Consumer<'_> {
                 .partitions
                 .iter()
                 .take(self.len())
-                .any(|partition| partition.needs_committed || partition.needs_end);
+                .any(|partition| partition.is_used() && (partition.needs_committed || partition.needs_end));
         self.query.take_if(|result| !is_pending || result.is_err())
     }
 
@@ -171,7 +230,7 @@ impl Consumer<'_> {
     /// Treats the positions in a recreated topic as out of range, and drops the requests for the old one.
     pub(super) fn check_topic_ids(&mut self) -> Option<()> {
         let (topics, now) = (&self.fetcher.cluster.topics, self.fetcher.cluster.now());
-        for (slot, found) in topics.partitions().iter().enumerate() {
+        for (slot, found) in topics.partitions().iter().enumerate().filter(|(_, found)| !found.is_vacant()) {
             let (old, new) = (self.topics.get(found.topic)?.id, topics.get(found.topic)?.id);
             let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
             if old != new && old != Uuid::ZERO && new != Uuid::ZERO {
@@ -191,7 +250,7 @@ impl Consumer<'_> {
         Some(())
     }
 
-    fn check(&self, start: Start) -> Result<(), Invalid> {
+    pub(super) fn check(&self, start: Start) -> Result<(), Invalid> {
         match start {
             Start::Committed if self.config.group.is_none() => Err(Invalid::Group),
             Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),

@@ -48,6 +48,13 @@ impl<'a> ConsumerConfig<'a> {
             window_len: DEFAULT_WINDOW_LEN,
         }
     }
+
+    /// The bytes that a [`Memory`](super::Memory) with these `SOCKETS` needs for a record buffer of `buffer_len` bytes.
+    #[must_use]
+    pub const fn memory_len(&self, sockets: usize, buffer_len: usize) -> usize {
+        let per_socket = self.client.request_buffer_len.saturating_add(self.window_len);
+        per_socket.saturating_mul(sockets).saturating_add(buffer_len)
+    }
 }
 
 /// Where to start reading a partition.

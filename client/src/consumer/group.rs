@@ -1,7 +1,7 @@
 //! Requests to the group's coordinator: OffsetCommit and OffsetFetch, one at a time, so that commits stay in order.
 
 use super::config::Start;
-use super::state::{Consumer, Position};
+use super::state::{Assigned, Consumer, Position};
 use crate::cluster::{Backoff, Ticket};
 use crate::error::{Error, Invalid};
 use crate::fetched::{Problem, Selection};
@@ -31,7 +31,8 @@ impl Consumer<'_> {
         self.settle_positions();
         (self.commit, self.wants_records) = (Some(Ok(())), false);
         let len = self.len();
-        let is_awaited = |start| self.has_new_start && !matches!(start, None | Some(Start::Committed));
+        let is_awaited =
+            |start| self.has_new_start && !matches!(start, None | Some(Start::Committed | Assigned::NO_START));
         for whole in self.topics.iter_mut() {
             whole.commits_start = whole.count == 0 && is_awaited(whole.start);
         }
@@ -53,7 +54,27 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Takes the result of [`commit`](Self::commit), once it has one. Outages are retried without limit.
+    /// Starts to commit the offset of one assigned partition: that of the next record to process. The position stays.
+    ///
+    /// Unless it is the position, it is stored without a leader epoch, so that truncation goes unnoticed across a restart.
+    ///
+    /// # Errors
+    ///
+    /// The configuration has no group, the offset is negative, the partition is not assigned, or its topic was recreated.
+    pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
+        self.config.group.ok_or(Invalid::Group)?;
+        self.check(Start::Offset(offset))?;
+        let (_, partition) = self.find(topic, partition)?;
+        if partition.is_orphaned {
+            return Err(TOPIC_RECREATED);
+        }
+        let position = if offset == partition.position.0 { partition.position } else { (offset, -1) };
+        (partition.to_commit, partition.commits_start) = (Some(position), false);
+        (self.commit, self.wants_records) = (Some(Ok(())), false);
+        Ok(())
+    }
+
+    /// Takes the result of a commit, once it has one. Outages are retried without limit.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
         if self.is_committing() || self.awaits_starts() { None } else { self.commit.take() }
     }
@@ -85,6 +106,7 @@ impl Consumer<'_> {
             return false;
         };
         match api {
+            _ if !partition.is_used() => false,
             ApiKey::OFFSET_COMMIT => partition.to_commit.is_some(),
             _ => {
                 partition.needs_committed
@@ -134,7 +156,7 @@ impl Consumer<'_> {
                 Some(())
             },
             |entry, _, found, run| {
-                (entry.name, entry.topic_id) = (names.name(found.topic), names.id(found.topic));
+                (entry.name, entry.topic_id) = (names.name(found.topic).into(), names.id(found.topic));
                 entry.partitions = run.into();
                 Some(())
             },
@@ -157,7 +179,7 @@ impl Consumer<'_> {
                 Some(())
             },
             |entry, _, found, run| {
-                (entry.name, entry.partition_indexes) = (names.name(found.topic), run.into());
+                (entry.name, entry.partition_indexes) = (names.name(found.topic).into(), run.into());
                 Some(())
             },
         )?;
@@ -198,6 +220,7 @@ impl Consumer<'_> {
         (partition.committed, partition.needs_committed) = (offset, false);
         // A commit that is still to be sent would make the answer stale.
         if let (Some(Start::Committed), None) = (partition.start, partition.to_commit) {
+            partition.min_leader_epoch = leader_epoch;
             match self.config.reset.start() {
                 _ if offset >= 0 => self.move_to(slot, offset, leader_epoch),
                 Some(start) => self.restart(slot, start),

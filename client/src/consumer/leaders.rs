@@ -4,7 +4,7 @@ use super::config::Start;
 use super::state::{Assigned, Consumer};
 use crate::cluster::{Lane, Partition, Ticket};
 use crate::error::Error;
-use crate::fetched::{FETCH_PARTITION_LEN, Limits, Selection};
+use crate::fetched::{FETCH_PARTITION_LEN, Limits, Problem, Selection};
 use crate::machine::{Machine, Socket};
 use crate::time::Time;
 use kafka_view::messages::list_offsets::{
@@ -15,6 +15,9 @@ use kafka_view::{ApiKey, ErrorCode};
 /// The longest poll while other partitions wait for the same socket.
 const SHARED_WAIT_MS: u32 = 50;
 
+/// After this many refreshes, which include the bootstrap list, a committed leader epoch is reported as unknown.
+const REFRESHES_PER_REPORT: u32 = 32;
+
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.fetcher.begin(now, true);
@@ -24,6 +27,9 @@ impl<'m> Machine<'m> for Consumer<'m> {
         self.ask_group();
         for socket in 0..self.requests.len() {
             self.read_leader(socket);
+        }
+        for slot in 0..self.len() {
+            self.check_leader_epoch(slot);
         }
         self.commit_starts();
         if self.wants_records && self.fetcher.field.buffer.front().is_none() {
@@ -53,6 +59,24 @@ impl Consumer<'_> {
         }
         let is_read = self.wants_records && partition.start.is_none() && !partition.is_paused && !partition.is_orphaned;
         (is_read && cursor.is_free(now)).then_some(ApiKey::FETCH)
+    }
+
+    /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
+    fn check_leader_epoch(&mut self, slot: usize) -> Option<()> {
+        const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
+        self.next_request(slot).filter(|next| *next == ApiKey::FETCH)?;
+        let known = self.fetcher.cluster.topics.partitions().get(slot)?.leader_epoch;
+        let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
+        if known >= partition.min_leader_epoch {
+            partition.min_leader_epoch = -1;
+        } else if known >= 0 {
+            cursor.refused(&mut self.fetcher.cluster, ApiKey::FETCH, CODE);
+            // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
+            if cursor.backoff.failures % REFRESHES_PER_REPORT == 0 {
+                cursor.problem = Some(Problem::Refused(CODE));
+            }
+        }
+        Some(())
     }
 
     /// If a partition is ready for `api`, sends it for all such partitions of its leader.
@@ -127,7 +151,7 @@ impl Consumer<'_> {
                 Some(())
             },
             |entry, _, found, run| {
-                (entry.name, entry.partitions) = (names.name(found.topic), run.into());
+                (entry.name, entry.partitions) = (names.name(found.topic).into(), run.into());
                 Some(())
             },
         )?;
@@ -190,7 +214,7 @@ impl Assigned {
     /// What to ask ListOffsets for.
     fn timestamp(&self) -> Option<i64> {
         // The end comes after the committed offset, so that the lag is not too small.
-        self.start_timestamp().or((self.needs_end && !self.needs_committed).then_some(LATEST))
+        self.start_timestamp().or((self.is_used() && self.needs_end && !self.needs_committed).then_some(LATEST))
     }
 
     fn start_timestamp(&self) -> Option<i64> {

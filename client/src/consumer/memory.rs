@@ -48,17 +48,18 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
-    /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    /// Memory on the heap: tables for a host, and `len` bytes. With default settings, 4 MiB suit batches of 1 MiB.
     /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]
-    pub fn on_heap(len: usize) -> Self {
-        Memory {
+    #[inline(never)] // the tables pass through its frame
+    pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        alloc::boxed::Box::new(Memory {
             #[cfg(feature = "std")]
             codecs: crate::fetched::HeapCodecs::new(len),
             ..Self::new(alloc::vec![0; len])
-        }
+        })
     }
 }
 

@@ -4,7 +4,6 @@ use super::config::Reset;
 use super::state::Consumer;
 use crate::fetched::{ConsumeError, Problem};
 use core::ops::Deref;
-use kafka_view::Str;
 use kafka_view::records::Record;
 
 /// A record with its origin. It dereferences to the [`Record`], and borrows from the consumer.
@@ -13,7 +12,7 @@ use kafka_view::records::Record;
 #[non_exhaustive]
 pub struct Fetched<'a> {
     /// The name of the topic.
-    pub topic: Str<'a>,
+    pub topic: &'a str,
     /// The index of the partition.
     pub partition: i32,
     /// The offset, timestamp, key, value and headers.

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::fetched::{Aborted, Fetcher, TopicName};
 use core::fmt;
 use kafka_view::compression::Decompressor;
-use kafka_view::{ApiKey, Str, Uuid};
+use kafka_view::{ApiKey, Uuid};
 
 /// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`](crate::Machine), and [`poll`](Self::poll) it.
 ///
@@ -51,6 +51,8 @@ pub(super) struct Assigned {
     pub commits_start: bool,
     /// The group's offset, or -1.
     pub committed: i64,
+    /// The leader epoch of a committed start, until the metadata has reached it, or -1.
+    pub min_leader_epoch: i32,
     /// When the partition last came first in a Fetch.
     pub turn: u32,
     pub is_paused: bool,
@@ -68,13 +70,17 @@ pub(super) struct Assigned {
 }
 
 impl Assigned {
+    /// The start in an unused slot. No request looks it up.
+    pub const NO_START: Start = Start::Offset(-1);
+
     pub const NEW: Self = Assigned {
-        start: Some(Start::Earliest),
+        start: Some(Self::NO_START),
         position: (0, -1),
         to_commit: None,
         committing: (0, 0),
         commits_start: false,
         committed: -1,
+        min_leader_epoch: -1,
         turn: 0,
         is_paused: false,
         is_orphaned: false,
@@ -84,6 +90,11 @@ impl Assigned {
         is_listing_start: false,
         awaits_group: false,
     };
+
+    pub fn is_used(&self) -> bool {
+        // A real offset becomes the position at once.
+        !matches!(self.start, Some(Start::Offset(_)))
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -112,7 +123,7 @@ impl<'m> Consumer<'m> {
 
     /// The whole name of the topic in an error.
     #[must_use]
-    pub fn topic(&self, name: &TopicName) -> Str<'_> {
+    pub fn topic(&self, name: &TopicName) -> &str {
         self.fetcher.cluster.topics.name(name.slot)
     }
 
@@ -135,7 +146,7 @@ impl<'m> Consumer<'m> {
         let (offset, start) = if let Start::Offset(offset) = start { (offset, None) } else { (0, Some(start)) };
         self.move_to(slot, offset, -1);
         if let Some(partition) = self.partitions.get_mut(slot) {
-            (partition.start, partition.is_orphaned) = (start, false);
+            (partition.start, partition.is_orphaned, partition.min_leader_epoch) = (start, false, -1);
         }
     }
 

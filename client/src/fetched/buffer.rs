@@ -2,8 +2,7 @@
 
 use super::unreadable::Unreadable;
 use core::cell::Cell;
-use kafka_view::records::{BatchHeader, HEADER_LEN, Record};
-use kafka_view::varint;
+use kafka_view::records::{BatchHeader, HEADER_LEN, Record, RecordPrefix};
 
 /// An entry starts with the slot of its partition and the length of its records.
 const PREFIX_LEN: usize = 8;
@@ -261,9 +260,6 @@ impl Draft {
 
 /// The size and the offset delta of the record at the front of `bytes`, of which only the start has to be there.
 fn size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
-    let (length, attributes_at) = varint::signed(bytes).ok()?;
-    let rest = bytes.get(attributes_at + 1..)?;
-    let timestamp_len = rest.iter().take(10).position(|byte| byte & 0x80 == 0)? + 1;
-    let (delta, _) = varint::signed(rest.get(timestamp_len..)?).ok()?;
-    Some((attributes_at + usize::try_from(length).ok()?, delta.into()))
+    let (prefix, len) = RecordPrefix::read(bytes)?;
+    Some((len + prefix.content_len, prefix.offset_delta.into()))
 }

@@ -11,6 +11,9 @@ pub(crate) trait Codecs: Send {
     fn decompress(&mut self, payload: &mut ChunkedPayload, window: &mut Window<'_>)
     -> Result<Option<&[u8]>, ReadError>;
 
+    /// Lends the decompressor to another reader.
+    fn lend(&mut self, reader: &mut dyn FnMut(&mut Decompressor<'_>));
+
     /// Decompresses a message of magic 0 or 1 as a whole, because its offsets count back from its end.
     #[cfg(feature = "legacy")]
     fn decompress_message(&mut self, message: &RecordBatch<'_>) -> Result<&[u8], ReadError>;
@@ -23,6 +26,10 @@ impl Codecs for Decompressor<'_> {
         window: &mut Window<'_>,
     ) -> Result<Option<&[u8]>, ReadError> {
         payload.decompress(window, self)
+    }
+
+    fn lend(&mut self, reader: &mut dyn FnMut(&mut Decompressor<'_>)) {
+        reader(self);
     }
 
     #[cfg(feature = "legacy")]

@@ -15,15 +15,20 @@ use kafka_view::ErrorCode;
 pub enum ConsumeError {
     /// A failure that retrying is unlikely to fix, such as a wrong password.
     Client(Error),
-    /// The broker refuses a partition, or it has been missing for `request_timeout_ms`. Partition -1 is the whole topic.
-    Partition { topic: TopicName, partition: i32, code: ErrorCode },
+    /// The broker refuses a partition, or it has been missing for `request_timeout_ms`. `None` is the whole topic.
+    #[non_exhaustive]
+    Partition { topic: TopicName, partition: Option<i32>, code: ErrorCode },
     /// The records from `first_offset` through `last_offset` cannot be read. Nothing is skipped until you say so.
+    #[non_exhaustive]
     Unreadable { topic: TopicName, partition: i32, first_offset: i64, last_offset: i64, cause: Unreadable },
     /// The log does not contain `offset`, for example because retention has deleted it, or the topic was created anew.
+    #[non_exhaustive]
     OutOfRange { topic: TopicName, partition: i32, offset: i64 },
     /// A new leader lacks the records from `end_offset` up to `position`, which were read from an earlier one.
+    #[non_exhaustive]
     Truncated { topic: TopicName, partition: i32, position: i64, end_offset: i64 },
     /// The group has no committed offset, and the consumer must not reset.
+    #[non_exhaustive]
     NoOffset { topic: TopicName, partition: i32 },
 }
 
@@ -37,8 +42,8 @@ impl fmt::Display for ConsumeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Client(error) => error.fmt(f),
-            Self::Partition { topic, partition: -1, code } => write!(f, "{topic}: {code}"),
-            Self::Partition { topic, partition, code } => write!(f, "{topic}-{partition}: {code}"),
+            Self::Partition { topic, partition: None, code } => write!(f, "{topic}: {code}"),
+            Self::Partition { topic, partition: Some(partition), code } => write!(f, "{topic}-{partition}: {code}"),
             Self::Unreadable { topic, partition, first_offset, last_offset, cause } => {
                 write!(f, "{topic}-{partition}, offsets {first_offset} to {last_offset}: {cause}")
             }
@@ -67,17 +72,25 @@ pub struct TopicName {
 }
 
 impl TopicName {
-    /// The name, or its first 48 characters.
+    /// The name, unless it has more than 48 characters.
     #[must_use]
-    pub fn as_str(&self) -> &str {
+    pub fn to_str(&self) -> Option<&str> {
+        (self.len <= self.start.len()).then(|| self.start())
+    }
+
+    fn ellipsis(&self) -> &'static str {
+        if self.len > self.start.len() { "..." } else { "" }
+    }
+
+    fn start(&self) -> &str {
         core::str::from_utf8(self.start.get(..self.len).unwrap_or(&self.start)).unwrap_or_default()
     }
 }
 
 impl fmt::Display for TopicName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())?;
-        f.write_str(if self.len > self.start.len() { "..." } else { "" })
+        f.write_str(self.start())?;
+        f.write_str(self.ellipsis())
     }
 }
 
@@ -90,7 +103,7 @@ impl fmt::Debug for TopicName {
 #[cfg(feature = "defmt")]
 impl defmt::Format for TopicName {
     fn format(&self, f: defmt::Formatter<'_>) {
-        self.as_str().format(f);
+        defmt::write!(f, "{=str}{=str}", self.start(), self.ellipsis());
     }
 }
 
@@ -113,12 +126,14 @@ impl Problem {
     }
 
     #[inline(never)]
-    pub(super) fn of(&self, topics: &Topics<'_>, topic: usize, partition: i32, offset: i64) -> ConsumeError {
+    pub fn of(&self, topics: &Topics<'_>, topic: usize, partition: i32, offset: i64) -> ConsumeError {
         let name = topics.name(topic).as_bytes();
         let mut topic = TopicName { slot: topic, len: name.len(), start: [0; 48] };
         copy(&mut topic.start, name);
         match *self {
-            Problem::Refused(code) => ConsumeError::Partition { topic, partition, code },
+            Problem::Refused(code) => {
+                ConsumeError::Partition { topic, partition: (partition >= 0).then_some(partition), code }
+            }
             Problem::Unreadable(cause, last_offset) => {
                 ConsumeError::Unreadable { topic, partition, first_offset: offset, last_offset, cause }
             }

@@ -7,17 +7,17 @@ use super::field::{Destination, Verdict};
 use super::selection::{Selection, signed};
 use crate::cluster::{Backoff, Ticket};
 use crate::connection::Status;
-use crate::error::{Error, ProtocolError, Resource};
+use crate::error::Error;
 use kafka_view::events::Next;
 use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchTopic};
 use kafka_view::records::BatchHeader;
-use kafka_view::{ApiKey, ChunkedEvents, ReadError};
+use kafka_view::{ApiKey, ChunkedEvents};
 
 const API: ApiKey = ApiKey::FETCH;
 
 /// The last version with topic names, and the first in which the leader checks for truncation (KIP-595).
 const BY_NAME: i16 = 12;
-const BY_ID: i16 = 13;
+pub(crate) const BY_ID: i16 = 13;
 
 /// The bytes of a partition in a request.
 pub(crate) const FETCH_PARTITION_LEN: usize = 33;
@@ -53,7 +53,7 @@ impl Fetcher<'_> {
                 Some(())
             },
             |entry, _, partition, run| {
-                (entry.topic, entry.topic_id) = (names.name(partition.topic), names.id(partition.topic));
+                (entry.topic, entry.topic_id) = (names.name(partition.topic).into(), names.id(partition.topic));
                 entry.partitions = run.into();
                 Some(())
             },
@@ -133,7 +133,7 @@ impl Fetcher<'_> {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
                 Ok((Next::End, _)) => return Some(Ok(())),
                 Ok(_) => return None,
-                Err(error) => return Some(Err(read_error(API, error))),
+                Err(error) => return Some(Err(Error::reading(API, error))),
             };
             self.field.start(records_len);
             match event {
@@ -186,13 +186,5 @@ impl Fetcher<'_> {
                 _ => {}
             }
         }
-    }
-}
-
-/// Why a response cannot be read in chunks.
-pub(crate) fn read_error(api: ApiKey, error: &ReadError) -> Error {
-    match error {
-        ReadError::WindowTooSmall { needed } => Resource::Window.needs(*needed),
-        _ => ProtocolError::Malformed(api).into(),
     }
 }

@@ -37,7 +37,7 @@ pub(crate) struct Fetcher<'m> {
     pub field: FieldReader<'m>,
     /// What the next poll returns.
     pub error: Option<ConsumeError>,
-    pub(super) events: Option<ChunkedEvents<FetchResponseView<'static>>>,
+    pub events: Option<ChunkedEvents<FetchResponseView<'static>>>,
 }
 
 #[derive(Clone, Copy)]
@@ -156,6 +156,10 @@ impl<'m> Fetcher<'m> {
         let (cluster, mut missing) = (&mut self.cluster, None);
         for slot in 0..cluster.topics.len() {
             let Some(topic) = cluster.topics.get_mut(slot) else { break };
+            if topic.is_retired {
+                topic.error = None;
+                continue;
+            }
             let (count, error) = (topic.partition_count, topic.error);
             let is_beyond = |found: &&Partition| {
                 has_chosen_partitions && found.topic == slot && (1..=found.index as usize).contains(&count)

@@ -11,6 +11,7 @@ use kafka_view::{DecodeError, DecodeErrorKind, ReadError};
 #[non_exhaustive]
 pub enum Unreadable {
     /// The record does not fit into the record buffer.
+    #[non_exhaustive]
     TooLarge {
         /// The size of a record buffer that holds it, in bytes.
         needed: usize,

@@ -36,12 +36,11 @@ impl Producer<'_> {
         if self.open_batch(to).is_some_and(|(index, limit)| self.append(index, limit, record, timestamp, len)) {
             return Ok(());
         }
-        let is_sticky = record.partition.is_none() && record.key.is_none() && to.slot.is_some();
-        let index = self.allocate(len.saturating_add(OVERHEAD), !is_sticky && self.needs_spare(to))?;
-        if is_sticky {
+        if record.partition.is_none() && record.key.is_none() && to.slot.is_some() {
             to.partition = self.next_sticky(to.topic);
             to.slot = to.partition.and_then(|partition| self.cluster.topics.find_partition(to.topic, partition));
         }
+        let index = self.allocate(len.saturating_add(OVERHEAD), to)?;
         self.enqueue(to, index, Batch::new(timestamp), now);
         self.append(index, usize::MAX, record, timestamp, len);
         Ok(())
@@ -66,7 +65,7 @@ impl Producer<'_> {
             batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
         let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
         let to = self.destination(topic, Some(partition), None)?;
-        let index = self.allocate(batch.size() + ID_LEN, self.needs_spare(to))?;
+        let index = self.allocate(batch.size() + ID_LEN, to)?;
         let (block, memory) = self.pool.get(index).ok_or(Error::Full)?;
         block.state = State::Waiting;
         let batch = Batch::copy_of(&batch, count as usize, id, memory);
@@ -125,16 +124,27 @@ impl Producer<'_> {
         place.map(|place| record.write_content(&mut Writer::new(place))).is_some()
     }
 
-    /// Whether a new batch has to leave a block free: to sort unassigned records into partitions, or for a partition that
-    /// has none, in case this one is stuck.
-    fn needs_spare(&self, to: Destination) -> bool {
-        let Some(own) = to.slot.and_then(|slot| self.partitions.get(slot)) else { return true };
-        let count = self.cluster.topics.partitions().len();
-        !own.queue.is_empty() && self.partitions.iter().take(count).any(|other| other.queue.is_empty())
+    /// The blocks that a new batch has to leave free, so that stuck partitions cannot starve the others.
+    ///
+    /// Up to half of the blocks are kept for reachable partitions that have none. The first batch of a queue may take one
+    /// of them, but the last only if it can be sent. Unassigned records need that block to be sorted into partitions.
+    fn spare_blocks(&self, to: Destination) -> usize {
+        let (mut idle, mut reachable, mut is_stuck) = (0, 0, false);
+        let mut is_first = self.topics.get(to.topic).is_some_and(|topic| topic.unassigned.is_empty());
+        for (slot, (found, partition)) in self.cluster.topics.partitions().iter().zip(&*self.partitions).enumerate() {
+            if to.slot == Some(slot) {
+                (is_first, is_stuck) = (partition.queue.is_empty(), !self.cluster.is_reachable(found.leader));
+            } else if partition.queue.is_empty() && reachable < self.pool.blocks.len() / 2 {
+                idle += 1;
+                reachable += usize::from(self.cluster.is_reachable(found.leader));
+            }
+        }
+        let spare = if is_first { usize::from(is_stuck && reachable > 0) } else { reachable.max(idle.min(1)) };
+        spare.max(usize::from(to.slot.is_none()))
     }
 
-    fn allocate(&mut self, len: usize, needs_spare: bool) -> Result<usize, Error> {
-        let result = self.pool.allocate(len, usize::from(needs_spare));
+    fn allocate(&mut self, len: usize, to: Destination) -> Result<usize, Error> {
+        let result = self.pool.allocate(len, self.spare_blocks(to));
         // Lingering must not hold up the caller. While a response is about to make room, batches are better left to grow.
         let frees_soon = |block: &Block| matches!(block.state, State::InFlight(_) | State::Done(_));
         if matches!(result, Err(Error::Full)) && !self.pool.blocks.iter().any(frees_soon) {

@@ -3,14 +3,12 @@
 //! Its memory holds the header and the records at the front, and the records' IDs at the back. The library's builder
 //! would need a second buffer to take records out, which a producer with full memory does not have.
 
-use super::record::write_varint;
-use crate::bytes::{Writer, copy};
+use crate::bytes::copy;
 use core::cell::Cell;
 use core::ops::Range;
-use kafka_view::records::{HEADER_LEN, RecordBatch, crc32c};
+use kafka_view::compression::Codec;
+use kafka_view::records::{HEADER_LEN, ProduceHeader, RecordBatch, RecordPrefix};
 use kafka_view::varint;
-use zerocopy::big_endian::{I16, I32, I64, U32};
-use zerocopy::{Immutable, IntoBytes};
 
 pub(super) const ID_LEN: usize = size_of::<u32>();
 
@@ -53,8 +51,8 @@ pub(super) struct Batch {
     pub front: Extent,
     /// The number of records after those.
     pub held_back: usize,
-    /// The attributes of a batch that the application has finished. It has one ID, and its records are not read.
-    pub finished: Option<i16>,
+    /// The codec of a batch that the application has finished. It has one ID, and its records are not read.
+    pub finished: Option<Codec>,
     pub base_timestamp: i64,
 }
 
@@ -68,9 +66,8 @@ pub(super) struct Entry<'a> {
 
 impl<'a> Entry<'a> {
     pub fn key(&self) -> Option<&'a [u8]> {
-        let mut at = 0;
-        let len = usize::try_from(read_varint(self.content, &mut at)).ok()?;
-        self.content.get(at..)?.get(..len)
+        let (len, at) = varint::signed(self.content).ok()?;
+        self.content.get(at..)?.get(..usize::try_from(len).ok()?)
     }
 }
 
@@ -83,7 +80,7 @@ impl Batch {
         copy(memory, batch.as_bytes());
         set_id(memory, 0, id);
         let front = Extent { len: batch.size(), count, max_timestamp: batch.max_timestamp() };
-        Batch { front, held_back: 0, finished: Some(batch.codec().id().into()), base_timestamp: batch.base_timestamp() }
+        Batch { front, held_back: 0, finished: Some(batch.codec()), base_timestamp: batch.base_timestamp() }
     }
 
     pub fn can_split(&self) -> bool {
@@ -102,17 +99,9 @@ impl Batch {
     ) -> Option<&'b mut [u8]> {
         let Extent { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
-        let write_deltas = |out: &mut Writer<'_>| {
-            out.byte(0); // attributes
-            write_varint(timestamp.wrapping_sub(self.base_timestamp), out);
-            write_varint(count as i64, out);
-        };
-        let mut counter = Writer::new(&mut []);
-        write_deltas(&mut counter);
-        let mut out = Writer::new(memory.get_mut(len..limit)?);
-        write_varint(counter.len().checked_add(content_len)? as i64, &mut out);
-        write_deltas(&mut out);
-        let start = len + out.len();
+        let timestamp_delta = timestamp.wrapping_sub(self.base_timestamp);
+        let prefix = RecordPrefix { timestamp_delta, offset_delta: count.try_into().ok()?, content_len };
+        let start = len + prefix.write(memory.get_mut(len..limit)?)?;
         let end = start.checked_add(content_len).filter(|end| *end <= limit)?;
         set_id(memory, count, id);
         self.front.add(end, timestamp);
@@ -161,59 +150,26 @@ impl Batch {
 
     /// The timestamp and the content of the record at a position.
     #[inline(never)]
-    fn read(&self, memory: &[u8], mut at: usize) -> (i64, Range<usize>) {
-        let len = usize::try_from(read_varint(memory, &mut at)).unwrap_or(0);
-        let end = at + len;
-        at += 1;
-        let timestamp = self.base_timestamp.wrapping_add(read_varint(memory, &mut at));
-        read_varint(memory, &mut at);
-        (timestamp, at..end)
+    fn read(&self, memory: &[u8], at: usize) -> (i64, Range<usize>) {
+        let (prefix, len) = memory.get(at..).and_then(RecordPrefix::read).unwrap_or_default();
+        (self.base_timestamp.wrapping_add(prefix.timestamp_delta), at + len..at + len + prefix.content_len)
     }
 
     /// Writes the header and the checksum of the front.
     #[inline(never)]
     pub fn seal(&self, memory: &mut [u8], numbers: &Numbers) {
-        const LENGTH_END: usize = core::mem::offset_of!(Header, partition_leader_epoch);
-        const CRC_START: usize = core::mem::offset_of!(Header, crc);
-        const CRC_END: usize = core::mem::offset_of!(Header, attributes);
-        let int = |value: usize| I32::new(value.try_into().unwrap_or(i32::MAX));
-        let header = Header {
-            base_offset: I64::ZERO,
-            length: int(self.front.len - LENGTH_END),
-            partition_leader_epoch: I32::new(-1),
-            magic: 2,
-            crc: U32::ZERO,
-            attributes: self.finished.unwrap_or(0).into(),
-            last_offset_delta: int(self.front.count.wrapping_sub(1)),
-            base_timestamp: self.base_timestamp.into(),
-            max_timestamp: self.front.max_timestamp.into(),
-            producer_id: numbers.producer_id.into(),
-            producer_epoch: numbers.epoch.into(),
-            base_sequence: numbers.sequence.into(),
-            count: int(self.front.count),
+        let header = ProduceHeader {
+            codec: self.finished.unwrap_or(Codec::None),
+            records_count: self.front.count,
+            base_timestamp: self.base_timestamp,
+            max_timestamp: self.front.max_timestamp,
+            producer_id: numbers.producer_id,
+            producer_epoch: numbers.epoch,
+            base_sequence: numbers.sequence,
         };
-        copy(memory, header.as_bytes());
-        let crc = crc32c(memory.get(CRC_END..self.front.len).unwrap_or_default());
-        copy(memory.get_mut(CRC_START..).unwrap_or_default(), &crc.to_be_bytes());
+        // Only a batch above 2 GiB fails, and no request can carry that.
+        let _ = header.seal(memory.get_mut(..self.front.len).unwrap_or_default());
     }
-}
-
-#[derive(IntoBytes, Immutable)]
-#[repr(C)]
-struct Header {
-    base_offset: I64,
-    length: I32,
-    partition_leader_epoch: I32,
-    magic: u8,
-    crc: U32,
-    attributes: I16,
-    last_offset_delta: I32,
-    base_timestamp: I64,
-    max_timestamp: I64,
-    producer_id: I64,
-    producer_epoch: I16,
-    base_sequence: I32,
-    count: I32,
 }
 
 pub(super) fn id(memory: &[u8], index: usize) -> u32 {
@@ -229,17 +185,10 @@ fn set_id(memory: &mut [u8], index: usize, id: u32) {
     }
 }
 
-#[inline(never)]
-fn read_varint(bytes: &[u8], at: &mut usize) -> i64 {
-    let (value, len) = varint::signed_long(bytes.get(*at..).unwrap_or_default()).unwrap_or_default();
-    *at += len;
-    value
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::producer::Record;
+    use crate::{bytes::Writer, producer::Record};
     use kafka_view::records::{BatchSettings, Batches, NewRecord, RecordBatchBuilder, RecordHeader};
     use std::{vec, vec::Vec};
 

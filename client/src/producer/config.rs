@@ -55,6 +55,17 @@ impl<'a> ProducerConfig<'a> {
         }
     }
 
+    /// The bytes that a [`Memory`](super::Memory) with these `SOCKETS` and `BATCHES` needs for blocks of `block_len` bytes.
+    #[must_use]
+    pub const fn memory_len(&self, sockets: usize, batches: usize, block_len: usize) -> usize {
+        let for_sockets = self.client.request_buffer_len.saturating_mul(sockets.saturating_mul(2));
+        for_sockets.saturating_add(self.blocks(sockets, batches).saturating_mul(block_len))
+    }
+
+    pub(super) const fn blocks(&self, sockets: usize, batches: usize) -> usize {
+        if self.compression.is_some() { batches.saturating_add(sockets) } else { batches }
+    }
+
     pub(super) fn check(&self) -> Result<(), Error> {
         match self {
             Self { idempotent: true, acks: Acks::Leader, .. } => Err(Invalid::Acks.into()),

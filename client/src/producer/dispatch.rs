@@ -11,6 +11,7 @@ use crate::machine::{Machine, Socket};
 use crate::time::Time;
 use core::ops::Range;
 use kafka_view::ApiKey;
+use kafka_view::compression::Codec;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::HEADER_LEN;
 
@@ -20,6 +21,9 @@ const PARTITION_OVERHEAD: usize = 48;
 
 /// The most bytes of records in a request with several batches, like `max.request.size` of the Java client.
 const MAX_PAYLOAD_LEN: usize = 1 << 20;
+
+/// Kafka's longest error message quotes three invalid records.
+const WINDOW_FOR_MESSAGES: usize = 4096;
 
 /// The batches of a request, as partition slots and block indices.
 type Selection = heapless::Vec<(usize, usize), BATCHES_PER_REQUEST>;
@@ -62,8 +66,9 @@ impl Producer<'_> {
         let socket = self.cluster.socket_to(leader, Lane::Data)?;
         let connection =
             self.cluster.connection(socket).filter(|connection| connection.in_flight() < self.config.max_in_flight)?;
-        // Version 7 is the last whose responses have a bounded size. Later ones add a message for each invalid record.
-        let newest = (*connection.versions(ApiKey::PRODUCE).start()).clamp(7, 12);
+        // Version 8 adds error messages, each of which has to fit into the window.
+        let preferred = if self.config.client.request_buffer_len >= WINDOW_FOR_MESSAGES { 8 } else { 7 };
+        let newest = (*connection.versions(ApiKey::PRODUCE).start()).max(preferred).min(12);
         let version = self.cluster.version(socket, ApiKey::PRODUCE, 3..=newest)?;
         let mut selection = Selection::new();
         self.select(leader, socket, clock, &mut selection);
@@ -117,7 +122,7 @@ impl Producer<'_> {
             block.batch.seal(memory, &numbers);
             let batch = block.batch;
             let mut splice = Splice { after: 0, start: index * self.pool.block_len, len: batch.front.len };
-            if let (Some(compression), None | Some(0)) = (&self.config.compression, batch.finished) {
+            if let (Some(compression), None | Some(Codec::None)) = (&self.config.compression, batch.finished) {
                 match self.compress(compression, &batch, &numbers, splice.start, &mut scratch) {
                     Some(compressed) => (splice, previous_len) = (compressed, compressed.len),
                     // It gets the whole scratch block when it comes first.
@@ -145,8 +150,7 @@ impl Producer<'_> {
         let (records, out) = (blocks.get(start + HEADER_LEN..start + batch.front.len)?, rest.get_mut(scratch.clone())?);
         let len = (compression.compress)(records, out.get_mut(HEADER_LEN..)?).filter(|len| *len < records.len())?
             + HEADER_LEN;
-        let compressed =
-            Batch { front: Extent { len, ..batch.front }, finished: Some(compression.codec.id().into()), ..*batch };
+        let compressed = Batch { front: Extent { len, ..batch.front }, finished: Some(compression.codec), ..*batch };
         compressed.seal(out.get_mut(..len)?, numbers);
         let start = blocks.len() + scratch.start;
         scratch.start += len;

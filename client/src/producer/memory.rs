@@ -4,7 +4,7 @@ use super::config::ProducerConfig;
 use super::identity::Identity;
 use super::pool::{Block, Pool, Queue};
 use super::sequencer::Sequencer;
-use super::state::{BATCHES_PER_REQUEST, Producer, TopicState};
+use super::state::{BATCHES_PER_REQUEST, Producer, Response, TopicState};
 use crate::bytes::take;
 use crate::cluster::{Cluster, Tables};
 use crate::connection::Splice;
@@ -19,9 +19,9 @@ const MIN_BLOCK_LEN: usize = 96;
 /// |---|---|
 /// | `SOCKETS` | connections at a time; if there are more leaders, they take turns |
 /// | `PARTITIONS` | the partitions of all topics; of a topic that does not fit, those that get records |
-/// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
 /// | `TOPICS` | all topics that it ever sends to |
 /// | `BROKERS` | the leaders of the partitions |
+/// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
 ///
 /// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The rest is divided
 /// into `BATCHES` equal blocks, and with compression one more per socket. A batch fills one block. A larger record can
@@ -38,20 +38,21 @@ pub struct Memory<
     B,
     const SOCKETS: usize = 1,
     const PARTITIONS: usize = 4,
-    const BATCHES: usize = 6,
     const TOPICS: usize = 1,
     const BROKERS: usize = 4,
+    const BATCHES: usize = 6,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     blocks: [Block; BATCHES],
     partitions: [Sequencer; PARTITIONS],
     topics: [TopicState; TOPICS],
     splices: [[Splice; BATCHES_PER_REQUEST]; SOCKETS],
+    responses: [Option<Response>; SOCKETS],
     bytes: B,
 }
 
-impl<B: AsMut<[u8]>, const S: usize, const P: usize, const Q: usize, const T: usize, const N: usize>
-    Memory<'_, B, S, P, Q, T, N>
+impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
+    Memory<'_, B, S, P, T, N, Q>
 {
     /// Memory with the bytes of an array, a slice or a `Vec`.
     #[inline]
@@ -63,17 +64,19 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const Q: usize, const T: us
             partitions: [Sequencer::NEW; P],
             topics: [TopicState { unassigned: Queue::EMPTY, sticky: None }; T],
             splices: [[Splice::default(); BATCHES_PER_REQUEST]; S],
+            responses: [const { None }; S],
             bytes,
         }
     }
 }
 
 #[cfg(feature = "alloc")]
-impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 64, 32, 32> {
-    /// Memory with tables for a host, and `len` bytes on the heap. The sockets take 512 KiB by default.
+impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
+    /// Memory on the heap: tables for a host, and `len` bytes. The sockets take 512 KiB by default.
     #[must_use]
-    pub fn on_heap(len: usize) -> Self {
-        Self::new(alloc::vec![0; len])
+    #[inline(never)] // the tables pass through its frame
+    pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        alloc::boxed::Box::new(Self::new(alloc::vec![0; len]))
     }
 }
 
@@ -84,18 +87,16 @@ impl<'m> Producer<'m> {
     ///
     /// A setting is invalid, or the memory is too small.
     #[inline]
-    pub fn new<const S: usize, const P: usize, const Q: usize, const T: usize, const N: usize>(
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, Q, T, N>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
         config.check()?;
         let mut bytes = memory.bytes.as_mut();
-        let blocks = if config.compression.is_some() { Q + S } else { Q };
-        let for_sockets = config.client.request_buffer_len.saturating_mul(2 * S);
-        Resource::Memory.check(bytes.len(), for_sockets.saturating_add(blocks * MIN_BLOCK_LEN))?;
-        let for_sockets = take(&mut bytes, for_sockets);
-        let block_len = bytes.len().checked_div(blocks).unwrap_or(0);
+        Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN))?;
+        let for_sockets = take(&mut bytes, config.memory_len(S, Q, 0));
+        let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
         let mut identity = Identity::NONE;
         identity.current = (!config.idempotent).then_some((-1, -1));
         let mut cluster = Cluster::with_tables(&config.client, &mut memory.tables, for_sockets, entropy)?;
@@ -106,6 +107,8 @@ impl<'m> Producer<'m> {
             partitions: &mut memory.partitions,
             topics: &mut memory.topics,
             splices: &mut memory.splices,
+            responses: &mut memory.responses,
+            error_message: heapless::Vec::new(),
             due_at: NEVER,
             identity,
             cluster,

@@ -12,6 +12,7 @@ use core::fmt;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub enum Outcome {
     /// The partition has the record once, after the stored records that this producer accepted earlier.
+    #[non_exhaustive]
     Stored {
         /// The offset of the delivery's first record, unless the broker left it out.
         base_offset: Option<i64>,

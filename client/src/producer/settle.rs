@@ -1,74 +1,16 @@
-//! Applies responses, lost connections and timeouts to the batches.
+//! Applies lost connections and timeouts to the batches.
 
 use super::pool::State;
 use super::sequencer::{Clock, Sequencer};
 use super::state::Producer;
-use crate::cluster::Ticket;
 use crate::connection::Status;
-use crate::error::{Error, Invalid};
+use crate::error::Error;
 use crate::time::LATE_MS;
-use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{ApiKey, ErrorCode};
 
 const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
 
 impl Producer<'_> {
-    /// Reads the Produce responses that have arrived.
-    #[inline(never)]
-    pub(super) fn receive(&mut self) {
-        for socket in 0..self.splices.len() {
-            while self.receive_one(socket).is_some() {}
-        }
-    }
-
-    fn receive_one(&mut self, socket: usize) -> Option<()> {
-        let (connection, topics) = self.cluster.connection_and_topics(socket)?;
-        let ticket = Ticket { socket, id: connection.oldest_of(ApiKey::PRODUCE)? };
-        let response = match connection.response::<ProduceRequest<'_>>(ticket.id) {
-            Ok(response) => response?,
-            Err(error) => {
-                connection.fail(error);
-                self.cluster.report(error);
-                return None;
-            }
-        };
-        let (mut is_stale, mut has_create_time) = (false, false);
-        for topic in response.responses {
-            let topic_slot = topics.find(topic.name.as_bytes());
-            for result in topic.partition_responses {
-                let slot = topic_slot.and_then(|topic| topics.find_partition(topic, result.index));
-                let Some(partition) = slot.and_then(|slot| self.partitions.get_mut(slot)) else { continue };
-                let is_sent = |state| matches!(state, State::InFlight(sent) if sent == ticket);
-                let Some((index, block)) =
-                    self.pool.iter(partition.queue.first).find(|(_, block)| is_sent(block.state))
-                else {
-                    continue;
-                };
-                has_create_time |= result.error_code.is_ok() && !block.is_in_doubt && result.log_append_time_ms == -1;
-                match result.error_code {
-                    ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
-                        partition.stored(&mut self.pool, index, Some(result.base_offset).filter(|offset| *offset >= 0));
-                    }
-                    code => {
-                        // Also after a timeout, the broker may be a former leader that is cut off from its cluster.
-                        is_stale |= code.is_retriable();
-                        partition.failed(&mut self.pool, index, Ok(code));
-                    }
-                }
-            }
-        }
-        connection.throttle(response.throttle_time_ms);
-        // A batch that the response leaves out is lost from here on.
-        connection.finish(ticket.id);
-        if has_create_time && self.config.log_append_time {
-            self.cluster.report(Invalid::LogAppendTime.into());
-        }
-        if is_stale {
-            self.cluster.refresh();
-        }
-        Some(())
-    }
-
     /// Handles a partition's lost requests, and then gives up its head or prepares it for sending.
     #[inline(never)]
     pub(super) fn settle(&mut self, slot: usize, clock: &Clock) -> Option<()> {

@@ -9,9 +9,13 @@ use crate::config::IS_HOST;
 use crate::connection::Splice;
 use crate::error::Error;
 use core::fmt;
+use kafka_view::messages::produce::ProduceResponseView;
+use kafka_view::{ChunkedEvents, ErrorCode, Str};
 
 /// The most partitions in one request.
 pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
+
+const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 0 };
 
 /// A sans-IO producer. Drive it as a [`Machine`](crate::Machine), and take each [`delivery`](Self::delivery).
 #[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
@@ -24,10 +28,30 @@ pub struct Producer<'m> {
     pub(super) topics: &'m mut [TopicState],
     /// By socket: the batches of the request that is being written. Unused entries are empty.
     pub(super) splices: &'m mut [[Splice; BATCHES_PER_REQUEST]],
+    /// By socket.
+    pub(super) responses: &'m mut [Option<Response>],
     /// The uptime at which `advance` should be called.
     pub(crate) due_at: u64,
     pub(super) identity: Identity,
     pub(crate) cluster: Cluster<'m>,
+    pub(super) error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
+}
+
+/// The latest Produce response on a socket.
+pub(super) struct Response {
+    pub id: i32,
+    /// The slot of its current topic.
+    pub topic: Option<usize>,
+    /// The result of its current partition, until the error message has arrived too.
+    pub answer: Option<Answer>,
+    pub events: ChunkedEvents<ProduceResponseView<'static>>,
+}
+
+pub(super) struct Answer {
+    pub slot: Option<usize>,
+    pub code: ErrorCode,
+    pub base_offset: i64,
+    pub has_create_time: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -59,6 +83,14 @@ impl Producer<'_> {
     /// Takes an error that retrying is unlikely to fix, such as a wrong password. The records stay queued.
     pub fn take_error(&mut self) -> Option<Error> {
         self.cluster.take_error()
+    }
+
+    /// The first 1,024 bytes of the broker's explanation for the latest batch that it answered with an error.
+    ///
+    /// It needs a host, Produce 8, and a [`request_buffer_len`](crate::Config::request_buffer_len) of at least 4 KiB.
+    #[must_use]
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        (!self.error_message.is_empty()).then(|| self.error_message.as_slice().into())
     }
 
     /// The latest error of a connection. It is cleared when a broker answers again after a failure.

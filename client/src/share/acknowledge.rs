@@ -2,19 +2,20 @@
 
 use super::state::{Receipt, SESSION_LOST, ShareConsumer, SharePartition};
 use crate::error::{Error, Invalid};
+use kafka_view::ApiKey;
 use kafka_view::share::AcknowledgeType;
-use kafka_view::{ApiKey, Str};
 
 /// The result of acknowledging a range of offsets, which may include some without a record.
 ///
-/// The consumer adds its own: gaps for offsets without a record, and releases for records that have left their broker.
+/// The consumer adds its own: gaps for offsets without a record, and releases for records that have left their broker, or
+/// whose locks would not last at the pace of the application.
 /// Records whose locks expired before they were handed over appear as a failed release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct Acknowledged<'a> {
     /// The name of the topic.
-    pub topic: Str<'a>,
+    pub topic: &'a str,
     /// The index of the partition.
     pub partition: i32,
     /// The first offset.

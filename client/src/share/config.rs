@@ -46,7 +46,7 @@ impl<'a> ShareConfig<'a> {
     }
 
     /// The acquired ranges that a session can hold. The minimum is for brokers that exceed `max_records`.
-    pub(super) fn ranges_per_session(&self) -> usize {
-        self.max_records.max(16) as usize
+    pub(super) const fn ranges_per_session(&self) -> usize {
+        if self.max_records < 16 { 16 } else { self.max_records as usize }
     }
 }

@@ -39,12 +39,18 @@ impl Member {
 impl ShareConsumer<'_> {
     /// The ID under which the group lists this member.
     #[must_use]
-    pub fn member_id(&self) -> Str<'_> {
-        self.member.id.as_slice().into()
+    pub fn member_id(&self) -> &str {
+        core::str::from_utf8(&self.member.id).unwrap_or_default()
+    }
+
+    /// The member's epoch, which grows when the group changes. It is 0 while the member is joining.
+    #[must_use]
+    pub fn member_epoch(&self) -> i32 {
+        self.member.epoch
     }
 
     /// The assigned topics and partitions. Other members may have the same ones.
-    pub fn assignment(&self) -> impl Iterator<Item = (Str<'_>, i32)> {
+    pub fn assignment(&self) -> impl Iterator<Item = (&str, i32)> {
         let topics = &self.fetcher.cluster.topics;
         let assigned = topics.partitions().iter().zip(self.used()).filter(|(_, partition)| partition.is_assigned);
         assigned.map(|(found, _)| (topics.name(found.topic), found.index))
@@ -134,6 +140,7 @@ impl ShareConsumer<'_> {
         let error = Error::Broker(API, code);
         if is_fenced {
             member.epoch = 0;
+            cluster.note(error);
         } else if !code.is_ok() {
             cluster.report(error);
             member.coordinator.forget(cluster);

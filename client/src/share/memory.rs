@@ -1,6 +1,7 @@
 //! The memory of a share consumer.
 
 use super::config::{MAX_TOPICS, ShareConfig};
+use super::pace::Pace;
 use super::request::MIN_REQUEST_LEN;
 use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
 use crate::cluster::Tables;
@@ -11,8 +12,8 @@ use zerocopy::FromBytes;
 
 /// The bytes and tables of one [`ShareConsumer`]. `PARTITIONS` counts those that are assigned at one time.
 ///
-/// Each socket takes `request_buffer_len + window_len + 18 * max(max_records, 16)` bytes. The rest is the record buffer,
-/// which needs 69 bytes more than the largest record.
+/// [`ShareConfig::memory_len`] has the bytes that the sockets take. The rest is the record buffer, which needs 69 bytes more
+/// than the largest record that is read as a whole.
 ///
 /// It works best with a socket for each leader and one for heartbeats. With fewer, brokers take turns between deliveries.
 pub struct Memory<
@@ -50,17 +51,28 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
-    /// Memory with tables for a host, and `len` bytes on the heap. With default settings, 4 MiB suit batches of 1 MiB.
+    /// Memory on the heap: tables for a host, and `len` bytes. With default settings, 4 MiB suit batches of 1 MiB.
     /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
     #[must_use]
-    pub fn on_heap(len: usize) -> Self {
-        Memory {
+    #[inline(never)] // the tables pass through its frame
+    pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        alloc::boxed::Box::new(Memory {
             #[cfg(feature = "std")]
             codecs: crate::fetched::HeapCodecs::new(len),
             ..Self::new(alloc::vec![0; len])
-        }
+        })
+    }
+}
+
+impl ShareConfig<'_> {
+    /// The bytes that a [`Memory`] with these `SOCKETS` needs for a record buffer of `buffer_len` bytes.
+    #[must_use]
+    pub const fn memory_len(&self, sockets: usize, buffer_len: usize) -> usize {
+        let ranges = self.ranges_per_session().saturating_mul(size_of::<AcquiredRange>());
+        let per_socket = self.client.request_buffer_len.saturating_add(self.window_len).saturating_add(ranges);
+        per_socket.saturating_mul(sockets).saturating_add(buffer_len)
     }
 }
 
@@ -108,8 +120,7 @@ impl<'m> ShareConsumer<'m> {
             partitions,
             sessions,
             ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
-            record_limit: config.max_records,
-            handed_over: 0,
+            pace: Pace::new(config.max_records),
             lock_ms: 0,
             member: Member::new(&mut fetcher.cluster),
             fetcher,

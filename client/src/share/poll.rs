@@ -6,7 +6,7 @@ use crate::fetched::{ConsumeError, Problem, Unreadable};
 use core::ops::Deref;
 use kafka_view::records::Record;
 use kafka_view::share::AcknowledgeType;
-use kafka_view::{ApiKey, ErrorCode, Str};
+use kafka_view::{ApiKey, ErrorCode};
 
 /// What the broker says about a record whose lock has expired.
 const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
@@ -17,7 +17,7 @@ const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_REC
 #[non_exhaustive]
 pub struct Acquired<'a> {
     /// The name of the topic.
-    pub topic: Str<'a>,
+    pub topic: &'a str,
     /// The index of the partition.
     pub partition: i32,
     /// The number of deliveries so far, including this one.
@@ -65,6 +65,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Takes the receipt for the latest [`ConsumeError::Unreadable`]. Reject it, or release it to a member that can read it.
+    /// A record that is [too large](Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.unreadable.take()
     }
@@ -73,16 +74,15 @@ impl ShareConsumer<'_> {
     #[inline(never)]
     pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         let slot = self.fetcher.field.buffer.front().filter(|_| self.fetcher.error.is_none()).unwrap_or(usize::MAX);
-        let range = self.next_range(slot).copied();
-        let Some((range, receipt)) = range.and_then(|range| Some((range, self.hand_over(slot, range.first.get())?)))
-        else {
+        let first = self.next_range(slot).map(|range| range.first.get());
+        let Some(receipt) = first.and_then(|first| self.hand_over(slot, first)) else {
             self.unreadable = self.next_unreadable.take().or(self.unreadable);
             return Err(self.fetcher.error.take().unwrap_or(self.fetcher.cluster.cause().into()));
         };
         let (topics, offset) = (&self.fetcher.cluster.topics, receipt.first_offset);
         match self.fetcher.field.buffer.pop(offset) {
             Ok((record, _)) => {
-                let (partition, delivery_count) = (receipt.partition, range.delivery_count.get());
+                let Receipt { partition, delivery_count, .. } = receipt;
                 Ok(Acquired { topic: topics.name(receipt.topic), partition, delivery_count, receipt, record })
             }
             Err((cause, _)) => {
@@ -121,47 +121,83 @@ impl ShareConsumer<'_> {
     /// Deals with the next acquired offset of a partition. Either the next record is the partition's, or the buffer is empty.
     #[inline(never)]
     fn step(&mut self, slot: usize, is_buffered: bool) -> Option<Step> {
-        let (range, is_at_leader) = (self.next_range(slot).copied(), is_buffered || self.is_at_leader(slot));
-        let (partition, fetcher) = (self.partitions.get(slot)?, &mut self.fetcher);
-        // While a response has the partition, its ranges or records are incomplete.
+        self.check_cursor(slot)?;
+        let Some(first) = self.next_range(slot).map(|range| range.first.get()) else {
+            self.fetcher.field.buffer.discard(slot);
+            return is_buffered.then_some(Step::Again);
+        };
+        let partition = self.partitions.get(slot)?;
+        let locked_until = self.sessions.get(partition.socket?)?.unread_until;
+        if self.fetcher.cluster.is_due(locked_until) {
+            self.expire(slot)
+        } else if !partition.queued.has_room() {
+            None
+        } else if self.fetcher.cluster.now() + self.pace.needed_ms(self.lock_ms) >= locked_until {
+            self.pace.slow_down();
+            self.release(slot)
+        } else if is_buffered {
+            self.match_record(slot, first)
+        } else {
+            self.find_record(slot, first)
+        }
+    }
+
+    /// Returns `None` if an error comes first, or while a response is adding ranges or records to the partition.
+    fn check_cursor(&mut self, slot: usize) -> Option<()> {
+        let fetcher = &mut self.fetcher;
         let cursor =
             fetcher.cursors.get_mut(slot).filter(|cursor| cursor.socket.is_none() && fetcher.error.is_none())?;
         if let Some(problem) = cursor.problem.take_if(|problem| matches!(problem, Problem::Refused(_))) {
             fetcher.error = Some(problem.at(&fetcher.cluster.topics, slot, -1));
             return None;
         }
-        let Some(first) = range.map(|range| range.first.get()) else {
-            fetcher.field.buffer.discard(slot);
-            return is_buffered.then_some(Step::Again);
-        };
-        if fetcher.cluster.is_due(self.sessions.get(partition.socket?)?.unread_until) {
-            return self.expire(slot);
-        }
-        partition.queued.has_room().then_some(())?;
-        let next = if is_buffered { fetcher.field.buffer.peek_offset() } else { Some(cursor.progress.offset) };
-        match (next, cursor.progress.failure) {
-            // No checksum covers a base offset. If batches contradict each other, a gap could hide records for good.
-            (Some(next), Some((cause @ Unreadable::Inconsistent, _))) if next > first => {
-                self.fail(slot, cause, next - 1)
-            }
-            (Some(next), _) if next > first => self.pass(slot, next - 1, AcknowledgeType::GAP),
-            (Some(next), _) if is_buffered && next == first => Some(Step::Ready),
-            (Some(_), _) if is_buffered && fetcher.field.buffer.skip().is_some() => Some(Step::Again),
-            _ if is_buffered => {
-                cursor.restart(first, -1);
-                fetcher.field.buffer.discard(slot);
+        Some(())
+    }
+
+    /// Compares the next record in the buffer with the acquired offset `first`.
+    fn match_record(&mut self, slot: usize, first: i64) -> Option<Step> {
+        let buffer = &mut self.fetcher.field.buffer;
+        match buffer.peek_offset() {
+            Some(next) if next == first => Some(Step::Ready),
+            Some(next) if next > first => self.pass_gap(slot, next),
+            Some(_) if buffer.skip().is_some() => Some(Step::Again), // it is another member's
+            _ => {
+                buffer.discard(slot);
+                self.fetcher.cursors.get_mut(slot)?.restart(first, -1);
                 self.fail(slot, Unreadable::Inconsistent, first)
             }
-            (_, Some((cause, last))) if last >= first => self.fail(slot, cause, last),
-            // The records have left this broker.
-            _ if cursor.problem.take().is_some() || !is_at_leader => {
-                self.pass(slot, i64::MAX, AcknowledgeType::RELEASE)
-            }
-            _ => {
-                cursor.restart(first, -1); // for a Fetch
-                None
-            }
         }
+    }
+
+    /// Decides on the acquired offset `first`, for which the buffer has no record.
+    fn find_record(&mut self, slot: usize, first: i64) -> Option<Step> {
+        let is_at_leader = self.is_at_leader(slot);
+        let cursor = self.fetcher.cursors.get_mut(slot)?;
+        let next = cursor.progress.offset;
+        if next > first {
+            self.pass_gap(slot, next)
+        } else if let Some((cause, last)) = cursor.progress.failure.filter(|(_, last)| *last >= first) {
+            self.fail(slot, cause, last)
+        } else if cursor.problem.take().is_some() || !is_at_leader {
+            self.release(slot) // the records have left this broker
+        } else {
+            cursor.restart(first, -1); // for a Fetch
+            None
+        }
+    }
+
+    /// Passes the offsets below `next`, which have no record.
+    fn pass_gap(&mut self, slot: usize, next: i64) -> Option<Step> {
+        match self.fetcher.cursors.get(slot)?.progress.failure {
+            // No checksum covers a base offset. If batches contradict each other, a gap could hide records for good.
+            Some((cause @ Unreadable::Inconsistent, _)) => self.fail(slot, cause, next - 1),
+            _ => self.pass(slot, next - 1, AcknowledgeType::GAP),
+        }
+    }
+
+    /// Gives the next range back to the group.
+    fn release(&mut self, slot: usize) -> Option<Step> {
+        self.pass(slot, i64::MAX, AcknowledgeType::RELEASE)
     }
 
     /// Takes the offsets of the next range, through `last` at most.
@@ -177,6 +213,7 @@ impl ShareConsumer<'_> {
             lease: partition.lease,
             topic: found.topic,
             partition: found.index,
+            delivery_count: range.delivery_count.get(),
             first_offset,
             last_offset,
         })
@@ -188,7 +225,7 @@ impl ShareConsumer<'_> {
         let session = self.sessions.get_mut(partition.socket?)?;
         (partition.held, session.held_until) =
             (partition.held.saturating_add(1), session.held_until.max(session.unread_until));
-        self.handed_over = self.handed_over.saturating_add(1);
+        self.pace.hand_over(self.fetcher.cluster.now());
         self.take_offsets(slot, last)
     }
 
@@ -219,7 +256,7 @@ impl ShareConsumer<'_> {
     fn expire(&mut self, slot: usize) -> Option<Step> {
         self.unsent.is_none().then_some(())?;
         self.unsent = Some((self.take_offsets(slot, i64::MAX)?, AcknowledgeType::RELEASE, EXPIRED));
-        self.record_limit = self.record_limit.min(self.handed_over / 2).max(1);
+        self.pace.slow_down();
         Some(Step::Again)
     }
 }

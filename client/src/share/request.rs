@@ -33,11 +33,12 @@ impl ShareConsumer<'_> {
             },
             _ => 0,
         });
-        if selection.is_partial && purpose == Purpose::Acquire {
+        if purpose == Purpose::Acquire && (selection.is_partial || self.awaits_turn()) {
+            selection.slots().first()?;
             purpose = Purpose::Update;
         }
         if purpose == Purpose::Acquire {
-            self.handed_over = 0;
+            self.pace.acquire(socket);
         }
         let ticket = if purpose == Purpose::Reread {
             let max_wait_ms = self.config.max_wait_ms;
@@ -54,6 +55,12 @@ impl ShareConsumer<'_> {
         };
         self.sessions.get_mut(socket)?.request = Some((ticket?, purpose));
         Some(())
+    }
+
+    /// Whether the application is so slow that only one session may acquire at a time, and another one does.
+    fn awaits_turn(&self) -> bool {
+        self.pace.needs_turns(self.sessions.iter().filter(|session| session.peer.is_some()).count(), self.lock_ms)
+            && self.sessions.iter().any(|session| matches!(session.request, Some((_, Purpose::Acquire))))
     }
 
     fn next_purpose(&mut self, socket: usize) -> Option<Purpose> {
@@ -140,7 +147,7 @@ impl ShareConsumer<'_> {
         }
         let limit = |value| if purpose == Purpose::Acquire { value } else { 0 };
         let (max_wait_ms, max_records, max_bytes) =
-            (limit(self.config.max_wait_ms), signed(limit(self.record_limit)), limit(self.max_bytes()));
+            (limit(self.config.max_wait_ms), signed(limit(self.pace.record_limit)), limit(self.max_bytes()));
         let session = self.sessions.get_mut(socket)?;
         let request = ShareFetchRequest {
             group_id: Some(self.config.group.into()),

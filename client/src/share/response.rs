@@ -4,7 +4,6 @@ use super::state::{AcquiredRange, Purpose, SESSION_LOST, ShareConsumer};
 use crate::cluster::Backoff;
 use crate::connection::Status;
 use crate::error::{Error, ProtocolError, Resource};
-use crate::fetched::read_error;
 use kafka_view::events::Next;
 use kafka_view::messages::share_fetch::ShareFetchResponseEvent as Event;
 use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
@@ -57,7 +56,7 @@ impl ShareConsumer<'_> {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
                 Ok((Next::End, _)) => return Some(Ok(())),
                 Ok(_) => return None,
-                Err(error) => return Some(Err(read_error(API, error))),
+                Err(error) => return Some(Err(Error::reading(API, error))),
             };
             self.fetcher.field.start(records_len);
             match event {
@@ -168,7 +167,7 @@ impl ShareConsumer<'_> {
         } else if partition.guess > 0 || cursor.progress.offset <= self.response.last_offset {
             partition.guess = self.response.last_offset + 1;
         }
-        self.record_limit = self.record_limit.saturating_add(1).min(self.config.max_records);
+        self.pace.speed_up(self.config.max_records);
         Some(())
     }
 }

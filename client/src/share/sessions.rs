@@ -7,9 +7,21 @@ use crate::machine::{Machine, Socket};
 use crate::time::Time;
 
 impl<'m> Machine<'m> for ShareConsumer<'m> {
-    #[inline(never)]
     fn advance(&mut self, now: Time) -> u64 {
         self.fetcher.begin(now, false);
+        self.finish_round()
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.fetcher.cluster.socket(index)
+    }
+}
+
+impl ShareConsumer<'_> {
+    /// Does the work of a round that the fetcher has begun.
+    #[inline(never)]
+    pub(super) fn finish_round(&mut self) -> u64 {
+        self.pace.update(self.fetcher.cluster.now(), self.wants_records);
         for socket in 0..self.sessions.len() {
             self.read_response(socket);
             self.check_session(socket);
@@ -20,7 +32,8 @@ impl<'m> Machine<'m> for ShareConsumer<'m> {
         for slot in 0..self.len() {
             self.place(slot);
         }
-        for socket in 0..self.sessions.len() {
+        let (first, count) = (self.pace.next_socket, self.sessions.len());
+        for socket in (first..count).chain(0..first) {
             self.send_request(socket);
             let holds_records = self.holds_records(socket);
             self.fetcher.cluster.pin(socket, holds_records);
@@ -31,12 +44,6 @@ impl<'m> Machine<'m> for ShareConsumer<'m> {
         self.fetcher.cluster.end()
     }
 
-    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.fetcher.cluster.socket(index)
-    }
-}
-
-impl ShareConsumer<'_> {
     /// Ends a session whose connection has closed, or that has nothing to close.
     fn check_session(&mut self, socket: usize) -> Option<()> {
         let session = self.sessions.get(socket).filter(|session| session.request.is_none())?;

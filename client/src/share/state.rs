@@ -1,6 +1,7 @@
 //! The state of a share consumer.
 
 use super::config::ShareConfig;
+use super::pace::Pace;
 use crate::cluster::{Backoff, Coordinator, Ticket};
 use crate::config::IS_HOST;
 use crate::error::Error;
@@ -10,7 +11,7 @@ use core::ops::Range;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
 use kafka_view::share::{AcknowledgeType, Acknowledgements};
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Str, Uuid};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 use zerocopy::native_endian::{I16, I64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
@@ -38,10 +39,7 @@ pub struct ShareConsumer<'m> {
     pub(super) sessions: &'m mut [Session],
     /// Each session has an equal part.
     pub(super) ranges: &'m mut [AcquiredRange],
-    /// How many records to acquire. When locks expire unread, it drops to half of what was handed over.
-    pub(super) record_limit: u32,
-    /// The number of records since the latest request to acquire.
-    pub(super) handed_over: u32,
+    pub(super) pace: Pace,
     pub(super) lock_ms: u32,
     pub(super) member: Member,
     pub(crate) fetcher: Fetcher<'m>,
@@ -188,8 +186,17 @@ pub struct Receipt {
     pub(super) lease: u32,
     pub(super) topic: usize,
     pub(super) partition: i32,
+    pub(super) delivery_count: i16,
     pub(super) first_offset: i64,
     pub(super) last_offset: i64,
+}
+
+impl Receipt {
+    /// The number of deliveries so far, including this one.
+    #[must_use]
+    pub const fn delivery_count(&self) -> i16 {
+        self.delivery_count
+    }
 }
 
 impl<'m> ShareConsumer<'m> {
@@ -212,7 +219,7 @@ impl<'m> ShareConsumer<'m> {
 
     /// The whole name of the topic in an error.
     #[must_use]
-    pub fn topic(&self, name: &TopicName) -> Str<'_> {
+    pub fn topic(&self, name: &TopicName) -> &str {
         self.fetcher.cluster.topics.name(name.slot)
     }
 

@@ -4,10 +4,11 @@ use crate::{display, drive, unknown};
 use core::hint::black_box;
 use kafka_view::compression::Decompressor;
 use kafka_view_client::consumer::{self, ConsumeError, Consumer, ConsumerConfig, Start, TopicName, Unreadable};
-use kafka_view_client::share::{self, AcknowledgeType, ShareConfig, ShareConsumer};
+use kafka_view_client::share::{self, AcknowledgeType, PieceReader, ShareConfig, ShareConsumer};
 
 pub fn partitions() {
     let config = black_box(ConsumerConfig::new(unknown()));
+    black_box(config.memory_len(unknown(), unknown()));
     let mut decompressor = Decompressor::new(unknown(), unknown());
     let mut memory = consumer::Memory::<&mut [u8], 3>::new(unknown());
     let Ok(mut consumer) = Consumer::new(&config, &mut memory, unknown()) else { return };
@@ -15,7 +16,11 @@ pub fn partitions() {
     drive(&mut consumer);
     black_box(&consumer.assign(unknown(), unknown(), black_box(Start::Earliest)));
     black_box(&consumer.assign_all(unknown(), black_box(Start::Earliest)));
-    black_box(&consumer.pause(unknown(), unknown(), unknown()));
+    black_box(&consumer.pause(unknown(), unknown()));
+    black_box(&consumer.resume(unknown(), unknown()));
+    black_box(&consumer.unassign(unknown(), unknown()));
+    consumer.unassign_all(unknown());
+    black_box(&consumer.commit_offset(unknown(), unknown(), unknown()));
     black_box(consumer.is_ready());
     black_box(&consumer.poll());
     black_box(&consumer.commit());
@@ -24,13 +29,14 @@ pub fn partitions() {
     consumer.partitions().for_each(|partition| _ = black_box(black_box(partition).lag()));
     if let Some((error, name, cause)) = unknown::<Option<(ConsumeError, TopicName, Unreadable)>>() {
         consumer.skip(&error);
-        black_box((consumer.topic(&name), name.as_str(), cause.is_configuration()));
+        black_box((consumer.topic(&name), name.to_str(), cause.is_configuration()));
         display(error);
     }
 }
 
 pub fn share() {
     let config = black_box(ShareConfig::new(unknown(), unknown(), unknown()));
+    black_box(config.memory_len(unknown(), unknown()));
     let mut decompressor = Decompressor::new(unknown(), unknown());
     let mut memory = share::Memory::<&mut [u8], 3>::new(unknown());
     let Ok(mut consumer) = ShareConsumer::new(&config, &mut memory, unknown()) else { return };
@@ -40,6 +46,9 @@ pub fn share() {
     black_box(&consumer.poll());
     if let Some(receipt) = black_box(consumer.unreadable()) {
         black_box(&consumer.acknowledge(receipt, black_box(AcknowledgeType::ACCEPT)));
+        let mut reader = PieceReader::new(&mut consumer, receipt, |piece| _ = black_box(piece));
+        drive(&mut reader);
+        black_box(&(reader.result(), reader.consumer().member_epoch(), receipt.delivery_count()));
     }
     black_box(consumer.acknowledged());
     black_box(consumer.lock_timeout_ms());

@@ -76,7 +76,7 @@ fn drive<'m>(machine: &mut impl Machine<'m>) {
     if let Some(Action::Connect(address)) = socket.action() {
         display(address);
     }
-    black_box(socket.deadline());
+    black_box(socket.deadline_ms());
     socket.output().for_each(|piece| _ = black_box(piece));
     black_box(socket.input());
     black_box(&mut socket).connected();

@@ -21,6 +21,7 @@ pub fn producer() {
     if let Some(Ok(batch)) = Batches::new(unknown()).next() {
         black_box(&black_box(&mut producer).send_batch(unknown(), unknown(), batch, unknown(), now()));
     }
+    black_box((producer.error_message(), config.memory_len(unknown(), unknown(), unknown())));
     producer.flush();
     black_box((producer.is_empty(), producer.take_error(), producer.last_error()));
     if let Some(mut delivery) = black_box(&mut producer).delivery() {

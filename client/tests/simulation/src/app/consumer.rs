@@ -4,7 +4,6 @@ use super::run::{App, Size};
 use crate::model::Entry;
 use crate::world::World;
 use crate::writer::{Writer, Written, id_of};
-use kafka_view::Str;
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 use kafka_view_client::Error;
@@ -62,7 +61,7 @@ impl ConsumerApp<'_, '_> {
         trace!("{config:?}, {size:?}, {codec:?}");
         let mut history = vec![0; if codec == Codec::None { 0 } else { 200_000 }];
         let mut decompressor = Decompressor::new(&mut history, 1 << 20);
-        let bytes = vec![0xAA; SOCKETS * (config.client.request_buffer_len + config.window_len) + size.buffer_len];
+        let bytes = vec![0xAA; config.memory_len(SOCKETS, size.buffer_len)];
         let mut memory = Memory::<_, SOCKETS, 6, 2, 3>::new(bytes);
         let mut consumer = Consumer::new(config, &mut memory, world.entropy()).unwrap();
         if codec != Codec::None {
@@ -99,10 +98,18 @@ impl ConsumerApp<'_, '_> {
         self.pause(at, false);
     }
 
+    pub fn unassign(&mut self, at: usize) {
+        trace!("unassign p{at}");
+        let partition = &self.world.cluster.partitions[at];
+        self.consumer.unassign(partition.topic.name, partition.index).unwrap();
+        self.cursors[at] = Cursor::default();
+    }
+
     pub fn pause(&mut self, at: usize, is_paused: bool) {
         trace!("p{at} paused: {is_paused}");
         let partition = &self.world.cluster.partitions[at];
-        self.consumer.pause(partition.topic.name, partition.index, is_paused).unwrap();
+        let change = if is_paused { Consumer::pause } else { Consumer::resume };
+        change(&mut self.consumer, partition.topic.name, partition.index).unwrap();
         self.cursors[at].is_paused = is_paused;
     }
 
@@ -214,7 +221,7 @@ impl App for ConsumerApp<'_, '_> {
                 event!("error", "{error:?}");
                 self.errors.push(*error);
             }
-            let find = |topic: Str<'_>, partition| self.world.cluster.find(topic, partition).unwrap();
+            let find = |topic: &str, partition| self.world.cluster.find(topic, partition).unwrap();
             match polled {
                 _ if !self.world.is_honest() => {}
                 Ok(record) => {

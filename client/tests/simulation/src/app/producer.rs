@@ -55,9 +55,8 @@ impl ProducerApp<'_, '_> {
         script: impl FnOnce(&mut ProducerApp<'_, '_>),
     ) {
         trace!("{config:?}, {size:?}, {BATCHES} batches");
-        let blocks = BATCHES + if config.compression.is_none() { 0 } else { SOCKETS };
-        let bytes = vec![0xAA; SOCKETS * 2 * config.client.request_buffer_len + blocks * size.buffer_len];
-        let mut memory = Memory::<_, SOCKETS, 6, BATCHES, 2, 3>::new(bytes);
+        let bytes = vec![0xAA; config.memory_len(SOCKETS, BATCHES, size.buffer_len)];
+        let mut memory = Memory::<_, SOCKETS, 6, 2, 3, BATCHES>::new(bytes);
         let producer = Producer::new(config, &mut memory, world.entropy()).unwrap();
         let mut app = ProducerApp {
             world,
@@ -145,7 +144,7 @@ impl ProducerApp<'_, '_> {
                 _ => 0..=1 + sent.repeats,
             };
             assert!(allowed.contains(&copies), "record {id} is {:?}, and in the log {copies} times", sent.outcome);
-            if let Some(Outcome::Stored { base_offset: Some(base) }) = sent.outcome {
+            if let Some(Outcome::Stored { base_offset: Some(base), .. }) = sent.outcome {
                 let at = self.world.cluster.find(sent.topic, sent.partition.unwrap()).unwrap();
                 let found = self.world.cluster.partitions[at].log.entry(base + sent.entry.offset);
                 assert_eq!(found.map(id_of), Some(id), "the reported offset holds another record");

@@ -60,9 +60,7 @@ impl ShareApp<'_, '_> {
         trace!("{config:?}, {size:?}, {codec:?}");
         let mut history = vec![0; if codec == Codec::None { 0 } else { 200_000 }];
         let mut decompressor = Decompressor::new(&mut history, 1 << 20);
-        let per_socket =
-            config.client.request_buffer_len + config.window_len + 18 * config.max_records.max(16) as usize;
-        let bytes = vec![0xAA; SOCKETS * per_socket + size.buffer_len];
+        let bytes = vec![0xAA; config.memory_len(SOCKETS, size.buffer_len)];
         let mut memory = Memory::<_, SOCKETS, 6, 2, 3>::new(bytes);
         let mut consumer = ShareConsumer::new(config, &mut memory, world.entropy()).unwrap();
         if codec != Codec::None {

@@ -36,6 +36,10 @@ pub fn run(world: &mut World) {
                 3 if is_stormy => app.world.cause(Incident::Delete { partition, count }),
                 4 => {
                     let start = any_start(app.world, partition);
+                    if count < 4 {
+                        app.unassign(partition);
+                        (1..count).for_each(|_| setting::pass_time(app));
+                    }
                     app.assign(partition, start);
                 }
                 5 => app.pause(partition, count < 4),

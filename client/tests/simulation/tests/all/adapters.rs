@@ -2,7 +2,10 @@
 
 mod embedded;
 mod host;
+mod large_records;
+mod retries;
 mod slow_worker;
+mod wire;
 
 use client_simulation::model::{Cluster, Connection, Served, Topic};
 

@@ -17,6 +17,7 @@ use std::future::{pending, poll_fn};
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 use test_support::rng::Rng;
 
 struct Stack {
@@ -172,7 +173,7 @@ fn produce_with_cancellations<const SOCKETS: usize>(stack: &Stack) {
     for number in (0..200u32).map(u32::to_be_bytes) {
         while stack.attempt(producer.send(TOPIC, Some(&number), &number)).transpose().unwrap().is_none() {}
         if stack.below(20) == 0 {
-            assert_eq!(stack.attempt(producer.run_for(u64::MAX)), None);
+            assert_eq!(stack.attempt(producer.run_for(Duration::MAX)), None);
         }
     }
     while stack.attempt(producer.flush()).transpose().unwrap().is_none() {}
@@ -221,7 +222,7 @@ fn undelivered_records_are_reported_once() {
     let record = Record::new(TOPIC, &[0; 4]);
     block_on(async {
         producer.try_send(&record.partition(3)).unwrap();
-        let error = producer.run_for(10_000).await.unwrap_err();
+        let error = producer.run_for(Duration::from_secs(10)).await.unwrap_err();
         assert!(matches!(error, ProduceError::Undelivered { refused: 1, unknown: 0, cause, .. } if cause == missing));
         producer.send_all([record]).await.unwrap();
         producer.flush().await.unwrap();
@@ -234,7 +235,7 @@ fn undelivered_records_are_reported_once() {
             }
         });
         producer.try_send(&record.partition(3)).unwrap();
-        producer.run_for(10_000).await.unwrap();
+        producer.run_for(Duration::from_secs(10)).await.unwrap();
         assert!(matches!(producer.flush().await, Err(ProduceError::Undelivered { refused: 1, .. })));
         assert_eq!(outcomes, [Outcome::Refused(missing); 2]);
     });
@@ -252,10 +253,10 @@ fn only_records_for_partitions_that_do_not_fit_are_refused() {
         let record = Record::new(TOPIC, &value);
         producer.try_send(&key.as_ref().map_or(record, |key| record.key(key))).unwrap();
     }
-    let full = Error::TooSmall { resource: Resource::Partitions, needed: 3 };
-    assert!(
-        matches!(block_on(producer.flush()), Err(ProduceError::Undelivered { refused: 1, cause, .. }) if cause == full)
-    );
+    let Err(ProduceError::Undelivered { refused: 1, cause: full, .. }) = block_on(producer.flush()) else {
+        panic!("one record should be refused")
+    };
+    assert!(matches!(full, Error::TooSmall { resource: Resource::Partitions, needed: 3, .. }));
     assert_eq!(producer.try_send(&Record::new(TOPIC, b"").partition(1)), Err(full));
     for number in (4..200u32).map(u32::to_be_bytes) {
         block_on(producer.send(TOPIC, None, &number)).unwrap();
@@ -298,7 +299,7 @@ fn the_last_error_ends_with_the_outage() {
     producer.try_send(&Record::new(TOPIC, b"")).unwrap();
     for is_up in [false, true] {
         stack.cluster.borrow_mut().nodes[0].is_up = is_up;
-        block_on(producer.run_for(3000)).unwrap();
+        block_on(producer.run_for(Duration::from_secs(3))).unwrap();
         assert_eq!(producer.machine().last_error().is_none(), is_up);
     }
 }

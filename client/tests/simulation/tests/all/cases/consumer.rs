@@ -6,8 +6,8 @@ use client_simulation::model::Fault;
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::Error;
 use kafka_view_client::consumer::{ConsumeError, ConsumerConfig, Start, Unreadable};
+use kafka_view_client::{Error, Invalid};
 
 fn consume(world: &mut World, size: Size, case: impl FnOnce(&mut ConsumerApp<'_, '_>)) {
     let mut config = ConsumerConfig::new(BOOTSTRAP);
@@ -91,7 +91,7 @@ fn a_record_that_does_not_fit_names_the_memory_that_it_needs() {
             app.run_for(10_000);
             assert_eq!(app.position(0), Some(app.received.len() as i64));
             match app.errors.first() {
-                Some(&ConsumeError::Unreadable { cause: Unreadable::TooLarge { needed }, .. })
+                Some(&ConsumeError::Unreadable { cause: Unreadable::TooLarge { needed, .. }, .. })
                     if needed > size.buffer_len =>
                 {
                     size.buffer_len = needed
@@ -254,5 +254,88 @@ fn a_fetch_that_is_refused_for_its_topic_ids_refreshes_the_metadata() {
         app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Error(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR)]);
         app.run_for(5000);
         assert_eq!((requests(app.world, ApiKey::METADATA).len(), &app.errors[..]), (count + 1, &[][..]));
+    });
+}
+
+#[test]
+fn a_leader_that_predates_the_committed_offset_causes_no_reset() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        // Node 0 has missed an election, and the records that followed it.
+        app.writer.write(app.world, 0, 2);
+        app.world.cluster.partitions[0].commits.push((4, 1));
+        app.assign(0, Start::Committed);
+        app.run_for(10_000);
+        assert_eq!((&app.errors[..], app.position(0)), (&[][..], Some(4)));
+        app.run_until("the wait is reported", |app| !app.errors.is_empty());
+        let [ConsumeError::Partition { partition, code, .. }] = app.errors[..] else { panic!("{:?}", app.errors) };
+        assert_eq!((partition, code), (Some(0), ErrorCode::UNKNOWN_LEADER_EPOCH));
+
+        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        app.writer.write(app.world, 0, 3);
+        app.catch_up();
+        assert_eq!(app.received, [(0, 4)]);
+    });
+}
+
+#[test]
+fn an_unassigned_partition_is_left_alone_and_frees_its_slot() {
+    consume(&mut world(7), ONE_SOCKET, |app| {
+        (0..6).for_each(|partition| app.assign(partition, Start::Earliest));
+        app.writer.write(app.world, 0, 3);
+        app.appetite = 1;
+        app.run_until("two records are buffered", |app| app.received.len() == 1);
+        assert!(matches!(app.consumer.assign("t", 6, Start::Earliest), Err(Error::TooSmall { .. })));
+        (0..2).for_each(|partition| app.unassign(partition));
+        assert_eq!(app.consumer.unassign("t", 0), Err(Invalid::Unassigned.into()));
+        app.assign(6, Start::Earliest);
+        app.commit().unwrap();
+        app.consumer.query_offsets();
+        app.run_until("the query ends", |app| app.consumer.query_result() == Some(Ok(())));
+        (0..7).for_each(|partition| app.writer.write(app.world, partition, 1));
+        app.appetite = usize::MAX;
+        app.catch_up();
+        app.received.sort_unstable();
+        assert_eq!(app.received, [0, 2, 3, 4, 5, 6].map(|partition| (partition, 0)));
+        assert!(app.world.cluster.partitions.iter().map(|it| it.commits.len()).eq([0, 0, 1, 1, 1, 1, 1]));
+    });
+}
+
+#[test]
+fn metadata_does_not_bring_back_what_is_unassigned() {
+    consume(&mut world(3), ONE_SOCKET, |app| {
+        let missing = "long-name-".repeat(6);
+        app.consumer.assign_all("t", Start::Earliest).unwrap();
+        app.consumer.assign_all(&missing, Start::Earliest).unwrap();
+        app.run_until("the topic is reported", |app| !app.errors.is_empty());
+        let [ConsumeError::Partition { topic, partition: None, .. }] = app.errors[..] else {
+            panic!("{:?}", app.errors)
+        };
+        assert_eq!((topic.to_str(), app.consumer.topic(&topic)), (None, missing.as_str()));
+        app.unassign(1);
+        app.consumer.unassign_all(&missing);
+        app.run_for(400_000);
+        assert!(app.consumer.partitions().map(|it| it.partition).eq([0, 2]));
+        app.consumer.unassign_all("t");
+        assert_eq!((app.consumer.partitions().count(), app.errors.len()), (0, 1));
+        app.consumer.assign_all("t", Start::Earliest).unwrap();
+        app.catch_up();
+        assert_eq!(app.consumer.partitions().count(), 3);
+    });
+}
+
+#[test]
+fn one_offset_is_committed_without_moving_the_position() {
+    consume(&mut world(2), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        (0..2).for_each(|partition| app.assign(partition, Start::Earliest));
+        app.catch_up();
+        assert_eq!(app.consumer.commit_offset("t", 0, -1), Err(Invalid::Start.into()));
+        assert_eq!(app.consumer.commit_offset("t", 2, 0), Err(Invalid::Unassigned.into()));
+        for offset in [1, 3] {
+            app.consumer.commit_offset("t", 0, offset).unwrap();
+            app.run_until("it is committed", |app| app.commit_result.take() == Some(Ok(())));
+            assert_eq!(app.position(0), Some(3));
+        }
+        assert!(app.world.cluster.partitions.iter().map(|it| &it.commits[..]).eq([&[(1, -1), (3, 0)][..], &[]]));
     });
 }

@@ -18,7 +18,7 @@ fn share(partitions: i32, size: Size, codec: Codec, case: impl FnOnce(&mut Share
     let too_small = config;
     let mut memory: Memory<'_, _> = Memory::new(vec![0; 1 << 16]);
     config.client.request_buffer_len = match ShareConsumer::new(&too_small, &mut memory, [0; 32]).err() {
-        Some(Error::TooSmall { resource: Resource::RequestBuffer, needed }) => needed,
+        Some(Error::TooSmall { resource: Resource::RequestBuffer, needed, .. }) => needed,
         error => panic!("{error:?}"),
     };
     ShareApp::with(&mut world(partitions), &config, size, codec, case);
@@ -87,7 +87,8 @@ fn busy_share_sessions_take_turns_on_two_sockets() {
 fn an_assignment_that_does_not_fit_is_reported() {
     share(8, ROOMY, Codec::None, |app| {
         app.run_until("there is an error", |app| !app.errors.is_empty());
-        assert_eq!(app.errors, [Error::TooSmall { resource: Resource::Partitions, needed: 8 }.into()]);
+        let [ConsumeError::Client(error)] = app.errors[..] else { panic!("{:?}", app.errors) };
+        assert!(matches!(error, Error::TooSmall { resource: Resource::Partitions, needed: 8, .. }));
         assert_eq!(app.consumer.assignment().count(), 6);
     });
 }

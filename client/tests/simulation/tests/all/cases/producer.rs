@@ -1,8 +1,8 @@
 //! Retries, sequences and outcomes. A sequence takes too long to wrap here, so the sequencer has a unit test for that.
 
 use super::{ONE_SOCKET, ROOMY, every_error, world};
-use client_simulation::app::ProducerApp;
-use client_simulation::model::{DAY, Fault, HOUR};
+use client_simulation::app::{ProducerApp, Sent};
+use client_simulation::model::{DAY, Fault, HOUR, Topic};
 use client_simulation::{App, BOOTSTRAP, Incident};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
@@ -197,6 +197,31 @@ fn a_stuck_partition_does_not_hold_up_the_others() {
                 assert!(app.run(5000, |app| app.sent.last().unwrap().is_stored()));
             }
             assert_eq!(app.sent[1].outcome, None);
+        });
+    }
+}
+
+#[test]
+fn several_stuck_partitions_do_not_starve_a_healthy_one() {
+    for is_sticky in [false, true] {
+        let mut world = world(5);
+        world.cluster.create(Topic::new("healthy", 1));
+        ProducerApp::with(&mut world, &CONFIG, ONE_SOCKET, |app| {
+            [0, 5].into_iter().for_each(|partition| send(app, partition, 1));
+            app.settle();
+            for partition in 0..5 {
+                app.world.cause(Incident::MoveLeader { partition, node: -1, lag_ms: 0 });
+            }
+            for partition in (0..5).cycle().take(10) {
+                let chosen = (!is_sticky).then_some(partition);
+                while app.try_send(&Sent { partition: chosen, ..app.record(0, 200) }).is_ok() {}
+                // The first three fill up before the producer can know that they are stuck.
+                if partition >= 2 {
+                    send(app, 5, 1);
+                    app.run_for(3000);
+                    assert!(app.sent.last().unwrap().is_stored());
+                }
+            }
         });
     }
 }

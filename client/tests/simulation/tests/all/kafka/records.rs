@@ -9,6 +9,7 @@ use kafka_view_client::consumer::{self, ConsumeError, ConsumerConfig, Start};
 use kafka_view_client::producer::{self, Compression, ProduceError, ProducerConfig, Record};
 use kafka_view_client::{Error, blocking};
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 #[test]
 #[ignore = "needs Kafka: tests/kafka/run client"]
@@ -28,7 +29,7 @@ fn one_socket_and_a_few_kilobytes() {
     let topic = create(Topic::new("small", 4));
     let mut producing = ProducerConfig::new(config(Plain).bootstrap);
     producing.client.request_buffer_len = 512;
-    let mut memory = producer::Memory::<_, 1, 4, 6, 1, 3>::new([0; 6000]);
+    let mut memory = producer::Memory::<_, 1, 4, 1, 3>::new([0; 6000]);
     let mut producer = blocking::Producer::new(tcp(), &producing, &mut memory).unwrap();
     send(&mut producer, topic, 0..1000);
     producer.flush().unwrap();
@@ -72,7 +73,7 @@ fn codecs_and_partitioner_agree_with_the_java_client() {
 
     let mut consumer = consumer(tcp(), config(Plain), theirs);
     let mut read_by_us = Vec::from_iter((0..codecs.len() * COUNT).map(|_| {
-        let record = consumer.recv_timeout(PATIENCE_MS).unwrap().unwrap();
+        let record = consumer.recv_timeout(Duration::from_millis(PATIENCE_MS)).unwrap().unwrap();
         let [key, value] = [record.key, record.value].map(|bytes| String::from_utf8_lossy(bytes.unwrap()));
         let header = record.headers.iter().next().unwrap().key;
         format!("{} {} {} {key} {header} {value}", record.partition, record.offset, record.timestamp)
@@ -123,7 +124,10 @@ fn a_position_out_of_range_is_reported_and_reset() {
     let mut consumer = consumer(tcp(), config(Plain), topic);
     expect(&mut consumer, 0..10);
     consumer.assign(topic, 0, Start::Offset(99)).unwrap();
-    assert!(matches!(consumer.recv_timeout(PATIENCE_MS), Err(ConsumeError::OutOfRange { offset: 99, .. })));
+    assert!(matches!(
+        consumer.recv_timeout(Duration::from_millis(PATIENCE_MS)),
+        Err(ConsumeError::OutOfRange { offset: 99, .. })
+    ));
     expect(&mut consumer, 0..10);
 }
 
@@ -145,7 +149,10 @@ fn a_topic_recreated_between_two_calls_is_read_from_its_start() {
     admin.call(&DeleteTopicsRequest { topics: (&topics).into(), timeout_ms: 30_000, ..Default::default() }).unwrap();
     create_with(10..16);
 
-    assert!(matches!(reader.recv_timeout(PATIENCE_MS), Err(ConsumeError::OutOfRange { offset: 3, .. })));
+    assert!(matches!(
+        reader.recv_timeout(Duration::from_millis(PATIENCE_MS)),
+        Err(ConsumeError::OutOfRange { offset: 3, .. })
+    ));
     expect(&mut reader, 10..16);
     if admin.machine().versions(ApiKey::OFFSET_COMMIT).contains(&10) {
         assert_eq!(committer.commit(), Err(Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID)));

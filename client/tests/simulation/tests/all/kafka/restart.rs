@@ -20,7 +20,7 @@ fn records_arrive_once_and_in_order_while_a_leader_crashes() {
         let launcher = std::thread::spawn(move || cluster(&[command, &port().to_string(), &node.to_string()]));
         while !launcher.is_finished() || next < first + 1000 {
             send(&mut producer, topic, next..next + 50);
-            producer.run_for(pause_ms).unwrap();
+            producer.run_for(std::time::Duration::from_millis(pause_ms)).unwrap();
             next += 50;
         }
         launcher.join().unwrap();

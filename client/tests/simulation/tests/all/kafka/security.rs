@@ -4,7 +4,7 @@ use super::setup::{Listener::*, *};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use client_simulation::model::{PASSWORD, USER};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view_client::adapters::{Network, StdNetwork};
+use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
 use kafka_view_client::{AuthError, Config, Error, NetworkError, ProtocolError, Sasl};
 use rustls::pki_types::{CertificateDer, pem::PemObject};
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
@@ -31,7 +31,7 @@ fn login(listener: Listener, sasl: Sasl<'static>) -> Config<'static> {
     config
 }
 
-fn tls(trusts_broker: bool) -> impl Network {
+fn tls(trusts_broker: bool) -> impl Network + Blocking {
     let mut roots = RootCertStore::empty();
     if trusts_broker {
         roots.add(CertificateDer::from_pem_file(std::env::var("KAFKA_CERTIFICATE").unwrap()).unwrap()).unwrap();

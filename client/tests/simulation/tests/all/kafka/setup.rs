@@ -6,12 +6,13 @@ use kafka_view::compression::Decompressor;
 use kafka_view::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::Config;
-use kafka_view_client::adapters::{Network, StdNetwork};
+use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
 use kafka_view_client::blocking::{Connection, Consumer, Producer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::producer::{self, ProducerConfig, Record};
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 use test_support::java;
 
 pub const PATIENCE_MS: u64 = 120_000;
@@ -41,11 +42,11 @@ pub fn tcp() -> StdNetwork {
     StdNetwork::new().unwrap()
 }
 
-pub fn connection<N: Network>(network: N, config: Config<'static>) -> Connection<'static, N> {
+pub fn connection<N: Network + Blocking>(network: N, config: Config<'static>) -> Connection<'static, N> {
     Connection::new(network, leak(config), vec![0; 1 << 16].leak()).unwrap()
 }
 
-pub fn producer<N: Network>(
+pub fn producer<N: Network + Blocking>(
     network: N,
     client: Config<'static>,
     change: impl FnOnce(&mut ProducerConfig<'static>),
@@ -53,14 +54,18 @@ pub fn producer<N: Network>(
     let config = leak(ProducerConfig::new(""));
     config.client = client;
     change(config);
-    Producer::new(network, config, leak(producer::Memory::on_heap(4 << 20))).unwrap()
+    Producer::new(network, config, Box::leak(producer::Memory::on_heap(4 << 20))).unwrap()
 }
 
 /// A consumer of a whole topic, in the group of the same name.
-pub fn consumer<N: Network>(network: N, client: Config<'static>, topic: &'static str) -> Consumer<'static, N> {
+pub fn consumer<N: Network + Blocking>(
+    network: N,
+    client: Config<'static>,
+    topic: &'static str,
+) -> Consumer<'static, N> {
     let config = leak(ConsumerConfig::new(""));
     (config.client, config.group, config.read_committed) = (client, Some(topic), true);
-    let mut consumer = Consumer::new(network, config, leak(consumer::Memory::on_heap(4 << 20))).unwrap();
+    let mut consumer = Consumer::new(network, config, Box::leak(consumer::Memory::on_heap(4 << 20))).unwrap();
     consumer.set_decompressor(leak(Decompressor::new(vec![0; 8 << 20].leak(), 1 << 30)));
     consumer.assign_all(topic, Start::Committed).unwrap();
     consumer
@@ -121,7 +126,7 @@ fn eventually<T>(mut ask: impl FnMut() -> Option<T>) -> T {
 }
 
 /// Sends numbers as keys and values.
-pub fn send(producer: &mut Producer<'_, impl Network>, topic: &str, numbers: Range<u32>) {
+pub fn send(producer: &mut Producer<'_, impl Network + Blocking>, topic: &str, numbers: Range<u32>) {
     for number in numbers.map(|number| number.to_string()) {
         producer.send_record(&Record::new(topic, number.as_bytes()).key(number.as_bytes())).unwrap();
     }
@@ -132,13 +137,13 @@ pub fn number(value: Option<&[u8]>) -> u32 {
 }
 
 /// Checks that exactly these numbers arrive, in order within each partition.
-pub fn expect(consumer: &mut Consumer<'_, impl Network>, numbers: Range<u32>) {
+pub fn expect(consumer: &mut Consumer<'_, impl Network + Blocking>, numbers: Range<u32>) {
     let mut partitions = BTreeMap::<_, Vec<_>>::new();
     for _ in numbers.clone() {
-        let record = consumer.recv_timeout(PATIENCE_MS).unwrap().expect("a record is missing");
+        let record = consumer.recv_timeout(Duration::from_millis(PATIENCE_MS)).unwrap().expect("a record is missing");
         partitions.entry(record.partition).or_default().push(number(record.value));
     }
-    assert!(consumer.recv_timeout(700).unwrap().is_none());
+    assert!(consumer.recv_timeout(Duration::from_millis(700)).unwrap().is_none());
     assert!(partitions.values().all(|numbers| numbers.is_sorted()));
     let mut all: Vec<_> = partitions.into_values().flatten().collect();
     all.sort_unstable();
@@ -146,7 +151,7 @@ pub fn expect(consumer: &mut Consumer<'_, impl Network>, numbers: Range<u32>) {
 }
 
 /// Produces to three leaders, consumes and commits. A second consumer then resumes.
-pub fn round_trip<N: Network>(name: &'static str, network: impl Fn() -> N, client: Config<'static>) {
+pub fn round_trip<N: Network + Blocking>(name: &'static str, network: impl Fn() -> N, client: Config<'static>) {
     let topic = create(Topic::new(name, 3));
     let mut producer = producer(network(), client, |config| config.batch_size = 2000);
     for numbers in [0..3000, 3000..3100] {

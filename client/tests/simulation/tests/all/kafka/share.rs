@@ -11,6 +11,7 @@ use kafka_view_client::adapters::StdNetwork;
 use kafka_view_client::blocking::{Cluster, ShareConsumer};
 use kafka_view_client::cluster::{self, Target};
 use kafka_view_client::share::{Memory, ShareConfig};
+use std::time::Duration;
 
 /// Creates a topic, and a group of the same name that reads its committed records from the start.
 fn create_with_group(name: &'static str) -> &'static str {
@@ -47,14 +48,14 @@ fn join<const SOCKETS: usize>(
 
 /// Accepts the next record, and returns its number.
 fn accept(member: &mut ShareConsumer<'_, StdNetwork>, timeout_ms: u64) -> Option<u32> {
-    let record = member.recv_timeout(timeout_ms).unwrap()?;
+    let record = member.recv_timeout(Duration::from_millis(timeout_ms)).unwrap()?;
     let (number, receipt) = (number(record.value), record.receipt);
     member.accept(receipt).unwrap();
     Some(number)
 }
 
 fn members(group: &str) -> usize {
-    let mut cluster = Cluster::new(tcp(), leak(config(Plain)), leak(cluster::Memory::on_heap(1 << 20))).unwrap();
+    let mut cluster = Cluster::new(tcp(), leak(config(Plain)), Box::leak(cluster::Memory::on_heap(1 << 20))).unwrap();
     let groups = [group.into()];
     let request = ShareGroupDescribeRequest { group_ids: (&groups).into(), ..Default::default() };
     let group = cluster.call(Target::Coordinator(group), &request).unwrap().groups.iter().next().unwrap();
@@ -97,8 +98,9 @@ fn only_released_records_return_through_the_gateway() {
     let (mut member, mut deliveries) = (join::<2>(Gateway, topic, 300), Vec::new());
     let mut expected =
         Vec::from_iter((0..300).map(|number| (number, 1)).chain((0..300).step_by(10).map(|number| (number, 2))));
-    while let Some(record) =
-        member.recv_timeout(if deliveries.len() < expected.len() { PATIENCE_MS } else { 3000 }).unwrap()
+    while let Some(record) = member
+        .recv_timeout(Duration::from_millis(if deliveries.len() < expected.len() { PATIENCE_MS } else { 3000 }))
+        .unwrap()
     {
         let (number, count, receipt) = (number(record.value), record.delivery_count, record.receipt);
         deliveries.push((number, count));

@@ -1,0 +1,61 @@
+//! A blocking network to the model cluster.
+
+use super::answer;
+use client_simulation::{World, model::Connection};
+use kafka_view_client::adapters::{Blocking, Network};
+use kafka_view_client::{Address, NetworkError, Time};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
+use std::io::Read;
+
+/// A network on the model's clock. Each socket has its broker, its responses, and the time at which they arrive.
+pub struct Wire<'a>(&'a RefCell<World>, BTreeMap<usize, (Connection, VecDeque<u8>, u64)>);
+
+impl<'a> Wire<'a> {
+    pub fn new(world: &'a RefCell<World>) -> Self {
+        Wire(world, BTreeMap::new())
+    }
+}
+
+impl Blocking for Wire<'_> {}
+
+impl Network for Wire<'_> {
+    fn now(&mut self) -> Time {
+        Time::new(self.0.borrow().cluster.now, None)
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        [1; 32]
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, _: u64) -> Result<(), NetworkError> {
+        let node = self.0.borrow().cluster.node_at(address.host, address.port).ok_or(NetworkError::Refused)?;
+        self.1.insert(socket, (Connection::new(socket, node, 0), VecDeque::new(), 0));
+        Ok(())
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], _: u64) -> Result<usize, NetworkError> {
+        let ((broker, responses, at), cluster) = (self.1.get_mut(&socket).unwrap(), &mut self.0.borrow_mut().cluster);
+        responses.extend(answer(cluster, broker, pieces[0]));
+        *at = cluster.now + 5;
+        Ok(pieces[0].len())
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        let (_, responses, at) = self.1.get_mut(&socket).unwrap();
+        Ok(if *at <= self.0.borrow().cluster.now { responses.read(buffer).unwrap() } else { 0 })
+    }
+
+    fn close(&mut self, socket: usize) {
+        self.1.remove(&socket);
+    }
+
+    async fn wait(&mut self, _: u64) {
+        pass(self.0, 5);
+    }
+}
+
+pub fn pass(world: &RefCell<World>, ms: u64) {
+    let cluster = &mut world.borrow_mut().cluster;
+    cluster.advance(cluster.now + ms);
+}
