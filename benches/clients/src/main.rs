@@ -52,6 +52,7 @@ fn produce(broker: &str, count: u64) -> Result<(u64, Duration)> {
 fn consume(broker: &str, count: u64, offset: i64) -> Result<(u64, Duration)> {
     let mut config = ConsumerConfig::new(broker);
     config.max_partition_bytes = Some(FETCH_LEN);
+    config.window_len = 64 << 10; // the default has room for compressed blocks
     config.reset = Reset::Fail;
     let bytes = vec![0; config.memory_len(1, FETCH_LEN as usize)];
     let mut memory = consumer::Memory::<_>::new(bytes);
