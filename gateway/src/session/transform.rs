@@ -8,8 +8,7 @@ use crate::failure::{Failure, Side};
 use crate::fields::{self, field};
 use crate::policy;
 use crate::tenant::{Exchange, RequestEditor, ResponseEditor};
-use crate::transform::addresses::{self, Editor};
-use crate::transform::{auto_create, compress};
+use crate::transform::{addresses, auto_create, compress};
 use crate::transport::frame::Frame;
 use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use crate::transport::writer::Writer;
@@ -154,8 +153,7 @@ impl Session<'_> {
         if context.miss.is_none() || !frame.is_whole() || frame.len() > DEFAULT_BUFFER_LEN {
             return Ok(None);
         }
-        let mut editor = self.editor(frame, response)?;
-        let mut rewriter = Rewriter::new(&editor.entities(frame.is_whole()), |field| editor.edit(field));
+        let mut rewriter = addresses::rewriter(self.listener, self.tenant_editor(frame, response)?, true);
         let mut out = vec![0; frame.buffer().room()];
         match rewriter.response(api, version, frame.content(), &mut out) {
             Ok(Some(len)) => Ok(out.get(..len).map(<[u8]>::to_vec)),
@@ -165,12 +163,11 @@ impl Session<'_> {
         }
     }
 
-    fn editor(&self, frame: &Frame<'_>, response: &Matched) -> Result<Editor<'_>, Failure> {
-        let Some(tenant) = &self.tenant else { return Ok(Editor::new(self.listener, None)) };
+    fn tenant_editor(&self, frame: &Frame<'_>, response: &Matched) -> Result<Option<ResponseEditor<'_>>, Failure> {
+        let Some(tenant) = &self.tenant else { return Ok(None) };
         let Matched { api, version, ref context } = *response;
         let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
-        let names = ResponseEditor::new(tenant, api, version, context.exchange.clone(), body)?;
-        Ok(Editor::new(self.listener, Some(names)))
+        Ok(Some(ResponseEditor::new(tenant, api, version, context.exchange.clone(), body)?))
     }
 
     /// Sends a response while it arrives, with the gateway's addresses and a tenant's names.
@@ -182,8 +179,7 @@ impl Session<'_> {
     ) -> Result<(), Failure> {
         let Matched { api, version, .. } = *response;
         let message = ChunkedRewrite::response(api, version, frame.bytes(), frame.len())?;
-        let mut editor = self.editor(&frame, response)?;
-        let mut rewriter = Rewriter::new(&editor.entities(frame.is_whole()), |field| editor.edit(field));
+        let mut rewriter = addresses::rewriter(self.listener, self.tenant_editor(&frame, response)?, frame.is_whole());
         let cache = self.listener.cache.as_ref().filter(|_| !frame.is_whole());
         let mut errors = cache.and_then(|_| LateErrors::new(api, version, frame.content(), frame.len()));
         let changes = &self.listener.shared.process.changes;

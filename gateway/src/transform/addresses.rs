@@ -6,58 +6,32 @@ use crate::server::listener::Listener;
 use crate::tenant::ResponseEditor;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::header::ResponseHeaderView;
-use kafka_view::rewrite::Field;
-use kafka_view::schema::{Entity, Select, Value};
+use kafka_view::rewrite::{Field, Rewriter};
+use kafka_view::schema::{Entity, Select};
 use kafka_view::{ApiKey, Decode, Encode, frame};
 use std::sync::Arc;
 
-/// Changes one response.
-pub struct Editor<'l> {
-    listener: &'l Arc<Listener>,
-    tenant: Option<ResponseEditor<'l>>,
-    /// The last host, until its port comes.
-    host: String,
+/// The rewriter for one response. `is_whole` tells whether all of the response has arrived.
+pub fn rewriter(
+    listener: &Arc<Listener>,
+    mut tenant: Option<ResponseEditor<'_>>,
+    is_whole: bool,
+) -> Rewriter<impl FnMut(&mut Field<'_, '_>)> {
+    let with_names = tenant.as_ref().map(|tenant| [Entity::ADDRESSES, tenant.entities(is_whole)].concat());
+    Rewriter::new(with_names.as_deref().unwrap_or(Entity::ADDRESSES), move |field| match &mut tenant {
+        Some(tenant) if !Entity::ADDRESSES.contains(&field.entity()) => tenant.edit(field),
+        _ => advertise(listener, field),
+    })
 }
 
-impl<'l> Editor<'l> {
-    pub fn new(listener: &'l Arc<Listener>, tenant: Option<ResponseEditor<'l>>) -> Self {
-        Editor { listener, tenant, host: String::new() }
-    }
-
-    /// The fields to change. `is_whole` tells whether all of the response has arrived.
-    pub fn entities(&self, is_whole: bool) -> Vec<Entity> {
-        let names = self.tenant.as_ref().map_or(&[][..], |tenant| tenant.entities(is_whole));
-        [&[Entity::Host, Entity::Port], names].concat()
-    }
-
-    pub fn edit(&mut self, field: &mut Field<'_, '_>) {
-        match (field.entity(), field.value()) {
-            // Without a node, there is no address.
-            (Entity::Host, Value::String(host)) if !host.is_empty() => {
-                self.host = host.to_string();
-                field.replace(self.listener.host(node(field)).as_str());
-            }
-            (Entity::Port, Value::Int(port)) if !self.host.is_empty() => {
-                let host = std::mem::take(&mut self.host);
-                let address = Address { host, port: u16::try_from(port).unwrap_or_default() };
-                match node(field) {
-                    Some(node) => field.replace(i32::from(self.listener.node(node, Some(address)))),
-                    None => field.replace(i32::from(self.listener.config.advertised_port())),
-                }
-            }
-            (Entity::Host | Entity::Port, _) => {}
-            _ => {
-                if let Some(tenant) = &mut self.tenant {
-                    tenant.edit(field);
-                }
-            }
-        }
-    }
-}
-
-/// The node that an address belongs to.
-fn node(field: &Field<'_, '_>) -> Option<i32> {
-    field.broker_id().filter(|id| *id >= 0)
+/// Replaces a broker's address by the gateway's, and remembers where the broker is.
+fn advertise(listener: &Arc<Listener>, field: &mut Field<'_, '_>) {
+    let Some(address) = field.address() else { return };
+    let port = match address.broker_id {
+        Some(node) => listener.node(node, Some(Address { host: address.host.to_string(), port: address.port })),
+        None => listener.config.advertised_port(),
+    };
+    field.replace_address(&listener.host(address.broker_id), port);
 }
 
 /// The ends of the names of broker configurations whose values are addresses.
