@@ -89,6 +89,10 @@ fn encrypted_keys_need_their_password() {
         assert!(error.contains("does not decrypt") && !error.contains("hunter2"), "{error}");
     }
     site.load("good.pem", "key", "key_password_env = 'PASSWORD'").unwrap();
+    site.0.write("password", "changeit \r\n");
+    site.load("good.pem", "key", PASSWORD).unwrap();
+    site.0.write("password", "");
+    assert!(site.load("good.pem", "key", PASSWORD).unwrap_err().contains("is empty"));
 }
 
 #[test]

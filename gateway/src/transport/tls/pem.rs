@@ -15,7 +15,7 @@ const BEGIN: &str = "-----BEGIN ";
 pub enum Error {
     #[error(transparent)]
     Read(#[from] FileError),
-    #[error("{}: {format}; convert it: `{}`", path.display(), conversion(path, *format, *content))]
+    #[error("{}: {format}; `{}` {}", path.display(), conversion(path, *format, *content), format.remedy())]
     Format { path: PathBuf, format: Format, content: Content },
     #[error("{}: {problem}", path.display())]
     Content { path: PathBuf, problem: Problem },
@@ -33,6 +33,8 @@ pub enum Problem {
     Damaged,
     #[error("the key is encrypted: set key_password_file or key_password_env")]
     NoPassword,
+    #[error("the key is encrypted, but its password file or variable is empty")]
+    EmptyPassword,
     #[error("the password does not decrypt the key")]
     WrongPassword,
 }
@@ -99,12 +101,15 @@ impl<'a> File<'a> {
         let info = EncryptedPrivateKeyInfo::from_der(encrypted.secret_der()).ok();
         let info = info.filter(|info| info.encryption_algorithm.pbes2().is_some());
         let info = info.ok_or_else(|| self.foreign(Format::LegacyEncryption))?;
-        match info.decrypt(password.unwrap_or_default()) {
+        let typed = password.unwrap_or_default();
+        // Whitespace around a password is rarely part of it, and here a second try tells.
+        match info.decrypt(typed).or_else(|_| info.decrypt(typed.trim())) {
             Ok(key) => Ok(PrivateKeyDer::Pkcs8(key.as_bytes().to_vec().into())),
             Err(pkcs8::Error::EncryptedPrivateKey(pkcs5::Error::UnsupportedAlgorithm { .. })) => {
                 Err(self.foreign(Format::LegacyEncryption))
             }
             Err(_) if password.is_none() => Err(self.problem(Problem::NoPassword)),
+            Err(_) if typed.is_empty() => Err(self.problem(Problem::EmptyPassword)),
             Err(_) => Err(self.problem(Problem::WrongPassword)),
         }
     }

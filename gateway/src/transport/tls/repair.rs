@@ -25,12 +25,15 @@ pub fn advice(defect: &Defect, files: &Files) -> String {
     };
     let (how, signer) = match defect {
         // `openssl req -x509` makes such certificates, so there is usually no CA.
-        Defect::Authority => ("self-sign a new one, and trust that", format!("-signkey {key}")),
-        _ => ("reissue it with your CA", "-CA ca.pem -CAkey ca.key -CAcreateserial".into()),
+        Defect::Authority => ("self-signs a new one, which you then have to trust", format!("-signkey {key}")),
+        _ => (
+            "has your CA reissue it, as version 3 with a subjectAltName",
+            "-CA ca.pem -CAkey ca.key -CAcreateserial".into(),
+        ),
     };
     format!(
-        "; {how}: `echo subjectAltName={name} > san.ext && openssl x509 -x509toreq -in {certificate} -signkey {key} \
-         | openssl x509 -req {signer} -days 365 -extfile san.ext -out {certificate}.new`"
+        "; `echo subjectAltName={name} > san.ext && openssl x509 -x509toreq -in {certificate} -signkey {key} \
+         | openssl x509 -req {signer} -days 365 -extfile san.ext -out {certificate}.new` {how}"
     )
 }
 
@@ -47,6 +50,16 @@ pub enum Format {
     Pkcs7,
     #[error("the key is encrypted with another scheme than PKCS#8 with PBES2")]
     LegacyEncryption,
+}
+
+impl Format {
+    /// What [`conversion`] does to such a file.
+    pub fn remedy(self) -> &'static str {
+        match self {
+            Format::LegacyEncryption => "encrypts it with PBES2",
+            _ => "converts it to PEM",
+        }
+    }
 }
 
 /// What a file should contain.
