@@ -1,9 +1,12 @@
 //! Refuses a Produce request while it streams.
 
 use super::{Error, MAX_PARTS, write_frame};
+use crate::fields::field;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::header::RequestPreamble;
-use kafka_view::messages::produce::{ProduceRequestEvent, ProduceRequestView};
+use kafka_view::messages::produce::{
+    PartitionProduceResponse, ProduceRequestEvent, ProduceRequestView, ProduceResponse, TopicProduceResponse,
+};
 use kafka_view::schema::{FieldInfo, Tree, Value};
 use kafka_view::{DecodeError, ErrorCode, Uuid, Window};
 
@@ -110,15 +113,25 @@ impl<'a> Tree<'a> for Node<'a> {
     }
 
     fn field(self, info: &'static FieldInfo) -> Option<Self> {
-        let part = match (self.part, info.name) {
-            (Part::Response(topics), "Responses") => Part::Topics(topics),
-            (Part::Topic((name, ..)), "Name") => Part::Value(Value::String(name.as_slice().into())),
-            (Part::Topic((_, id, _)), "TopicId") => Part::Value(Value::Uuid(*id)),
-            (Part::Topic((.., indexes)), "PartitionResponses") => Part::Partitions(indexes),
-            (Part::Partition(index), "Index") => Part::Value(Value::Int(index.into())),
-            (Part::Partition(_), "ErrorCode") => Part::Value(Value::Int(self.code.0.into())),
-            (Part::Partition(_), "BaseOffset") => Part::Value(Value::Int(-1)),
-            (Part::Partition(_), "ErrorMessage") => Part::Value(Value::String(self.reason.into())),
+        let part = match self.part {
+            Part::Response(topics) if field!(ProduceResponse.responses).is(info) => Part::Topics(topics),
+            Part::Topic((name, ..)) if field!(TopicProduceResponse.name).is(info) => {
+                Part::Value(Value::String(name.as_slice().into()))
+            }
+            Part::Topic((_, id, _)) if field!(TopicProduceResponse.topic_id).is(info) => Part::Value(Value::Uuid(*id)),
+            Part::Topic((.., indexes)) if field!(TopicProduceResponse.partition_responses).is(info) => {
+                Part::Partitions(indexes)
+            }
+            Part::Partition(index) if field!(PartitionProduceResponse.index).is(info) => {
+                Part::Value(Value::Int(index.into()))
+            }
+            Part::Partition(_) if field!(PartitionProduceResponse.error_code).is(info) => {
+                Part::Value(Value::Int(self.code.0.into()))
+            }
+            Part::Partition(_) if field!(PartitionProduceResponse.base_offset).is(info) => Part::Value(Value::Int(-1)),
+            Part::Partition(_) if field!(PartitionProduceResponse.error_message).is(info) => {
+                Part::Value(Value::String(self.reason.into()))
+            }
             _ => return None,
         };
         Some(Node { part, ..self })
