@@ -110,6 +110,21 @@ fn every_subcommand_reads_text_and_notices_a_forgotten_flag() {
     }
 }
 
+/// Each text consists of the smallest unit of one parser.
+#[test]
+#[cfg(target_os = "linux")]
+fn memory_is_a_small_multiple_of_the_text() {
+    for unit in ["\n", "x\n", "0 ", "0,", "0:", "0: 00\n", "\"\""] {
+        let file = Temporary::new(unit.repeat((1 << 20) / unit.len()).as_bytes());
+        let output = std::process::Command::new("sh")
+            .args(["-c", "ulimit -d 16384; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
+            .args(["json", "HeartbeatResponse", "--version", "1", "--hex", file.path()])
+            .output()
+            .unwrap();
+        assert!(matches!(output.status.code(), Some(0 | 1)), "{unit:?}: {output:?}");
+    }
+}
+
 #[test]
 fn the_message_decides_whether_zeros_are_an_offset() {
     for text in ["0000   00 00 00 00 00 1b", "0000 00 00 00 00 00 1b", "00000000   00 1b", "00000000 001b", "AAAAAAAb"]

@@ -14,7 +14,7 @@ mod words;
 use super::reading::{Form, Reading};
 use super::unicode;
 use crate::value::count;
-use candidate::{Candidate, Parsed};
+use candidate::{Candidate, Parsed, could_also_be};
 
 /// The largest text whose form is detected. Plain hex has no limit.
 const MAX_TEXT: usize = 64 << 20;
@@ -57,10 +57,6 @@ pub(super) fn parse(input: &[u8], reading: Reading<'_>) -> Result<Pasted, String
     Ok(Pasted { bytes, form, notes: remarks })
 }
 
-fn could_also_be(form: Form) -> String {
-    format!("the text could also be {}", form.describe())
-}
-
 /// Returns the readings of a text, the likeliest first.
 fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed {
     if text.len() > MAX_TEXT {
@@ -92,7 +88,7 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
     }
     let others = match forced {
         Some(Form::Hex) => return Ok(vec![hex?]),
-        Some(Form::Dump | Form::Words | Form::Od) => return dump::parse(&text, forced),
+        Some(Form::Dump | Form::Words | Form::Od | Form::Bits) => return dump::parse(&text, forced),
         Some(_) => return without_offsets(&exact, &text, forced),
         None => match dump::parse(&text, None) {
             Ok(dumps) if dumps.iter().any(|dump| dump.is_usual) || dumps.len() > 1 => Ok(dumps),
@@ -101,6 +97,11 @@ fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed 
         },
     };
     let hex = hex.map(|hex| hex.remark_if(digits::splits_bytes(&text), "joined groups with an odd number of digits"));
+    rank(hex, others, reading)
+}
+
+/// Places the reading as plain hex among the others.
+fn rank(hex: Result<Candidate, String>, others: Parsed, reading: Reading<'_>) -> Parsed {
     match (hex, others) {
         (Ok(hex), Ok(others)) => {
             // Plain hex wins if it fits. Otherwise it is the last resort, except against several better readings.

@@ -24,6 +24,8 @@ pub(crate) enum Form {
     Words,
     /// A dump with octal offsets, as from od
     Od,
+    /// A dump with binary digits, as from xxd -b
+    Bits,
     /// An escaped string, as in C, Go and Python
     String,
     /// An escaped string without octal escapes, as in Rust
@@ -47,6 +49,7 @@ impl Form {
             Form::Dump => "a dump with offsets",
             Form::Words => "a dump of little-endian words",
             Form::Od => "a dump with octal offsets",
+            Form::Bits => "a dump of binary digits",
             Form::String => "an escaped string",
             Form::RustString => "a string without octal escapes",
             Form::Latin1 => "a Latin-1 string",

@@ -99,7 +99,7 @@ pub(super) fn without_markup(text: &str) -> String {
         let is_fence = fence.is_some_and(|language| language.chars().all(|c| c.is_ascii_lowercase()));
         if is_fence || (index <= 1 && line.starts_with("$ ")) { "" } else { line }
     });
-    let text = lines.collect::<Vec<_>>().join("\n");
+    text = lines.flat_map(|line| ["\n", line]).skip(1).collect();
     let text = if text.starts_with('`') { text.trim_end().trim_matches('`') } else { &text };
     // Within real quotes or among escapes, an entity may be data.
     if text.contains(['"', '\'']) || text.trim_start().starts_with('\\') {

@@ -8,6 +8,11 @@ pub(super) type Parsed = Result<Vec<Candidate>, String>;
 /// The remark for a text that its printer has shortened.
 pub(super) const TRUNCATED: &str = "the text is truncated, so bytes are missing at the end";
 
+/// The remark for a reading that was not chosen.
+pub(super) fn could_also_be(form: Form) -> String {
+    format!("the text could also be {}", form.describe())
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub(super) form: Form,

@@ -4,11 +4,12 @@
 
 mod row;
 
-use super::candidate::{Candidate, Parsed};
+use super::candidate::{Candidate, Parsed, could_also_be};
 use super::digits::is_hex;
 use crate::input::reading::Form;
 use crate::value::count;
 use row::{Row, TextColumn};
+use std::cmp::Reverse;
 
 /// The most bytes that the repeat marks of a text may stand for.
 const MAX_REPEATED: usize = 16 << 20;
@@ -27,22 +28,12 @@ enum Line<'a> {
 
 /// Reads the dumps in a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
-    let lines = lines(text);
-    let mut rows = lines.iter().filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None });
+    let mut rows = lines(text).filter_map(|(_, line)| if let Line::Row(row) = line { Some(row) } else { None });
     let is_od = text.trim_start().starts_with("0000000 ");
     let unsupported = || "this output of od or hexdump is damaged or not in hex or octal: use od -t x1".to_owned();
     let Some(first) = rows.next() else { return if is_od { Err(unsupported()) } else { Ok(Vec::new()) } };
-    let is_zero = first.offset.bytes().all(|digit| digit == b'0');
     let has_more = rows.next().is_some();
-    // Hex that is grouped by field may look like a row, too.
-    let is_evident = is_od
-        || forced.is_some()
-        || (first.is_marked && (first.prefix == 0 || is_zero))
-        || (first.offset.ends_with('0')
-            && first.is_set_apart
-            && first.width() == 2
-            && (is_zero || first.digits() == 32))
-        || (first.offset.ends_with('0') && has_more && first.digits() == 32);
+    let is_evident = is_od || forced.is_some() || begins_dump(&first, has_more);
 
     // Wireshark's "Follow TCP Stream" indents what the server sends.
     if is_evident
@@ -52,30 +43,34 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     }
 
     let (mut found, mut errors) = (Vec::new(), Vec::new());
-    for form in forced.map_or_else(|| forms(first), |form| vec![form]) {
-        let read = |radix| Assembly::new(form, radix).read(&lines);
+    for form in forced.map_or_else(|| forms(&first), |form| vec![form]) {
+        let read = |radix| Assembly::new(form, radix).read(text);
         // Old versions of librdkafka print decimal offsets.
-        match if form == Form::Od {
-            read(8)
-        } else {
-            read(16).or_else(|error| read(10).map_err(|other| error.or_later(other)))
-        } {
+        let assembly = match form {
+            Form::Od => read(8),
+            _ => read(16).or_else(|error| read(10).map_err(|other| error.or_later(other))),
+        };
+        match assembly {
             Ok(assembly) => found.push(assembly),
             Err(error) => errors.push(error),
         }
     }
-    let Some(fewest) = found.iter().map(|it| it.differing.len()).min() else {
+    let Some(best) = found.iter().map(Assembly::score).max() else {
         let error = errors.into_iter().reduce(Damage::or_later).filter(|_| is_evident);
         return error.map_or(Ok(Vec::new()), |it| Err(format!("line {} of the dump: {}", it.line, it.cause)));
     };
-    found.retain(|it| it.differing.len() == fewest);
-    // Only od and hexdump swap pairs of bytes without being asked.
-    if !first.is_from_od() && first.width() <= 4 {
+    found.retain(|it| it.score() == best);
+    // Outside of od and hexdump, groups of these sizes are rarely swapped. Only xxd has an option for it.
+    if !first.is_from_od() && !(5..=16).contains(&first.width()) {
+        if let ([usual, others @ ..], true) = (found.as_mut_slice(), first.is_from_xxd()) {
+            let others = others.iter().filter(|other| other.result.bytes != usual.result.bytes);
+            usual.result.remarks.extend(others.map(|other| could_also_be(other.result.form)));
+        }
         found.truncate(1);
     }
-    let is_spelled = |it: &Assembly| it.has_text == Some(true) && it.differing.is_empty();
-    let is_certain = is_evident || has_more || found.iter().any(|it| is_spelled(it) || it.has_ended);
-    if !is_certain && !is_zero {
+    let has_matching_text = |it: &Assembly| it.has_text == Some(true) && it.differing.is_empty();
+    let is_certain = is_evident || has_more || found.iter().any(|it| has_matching_text(it) || it.has_ended);
+    if !is_certain && !first.is_at_zero() {
         return Ok(Vec::new());
     }
     // One unmarked row is more likely hex that begins with a zero field, so its byte order is no reason to refuse it.
@@ -86,22 +81,31 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     Ok(found.into_iter().map(|it| it.into_candidate().usual(is_usual)).collect())
 }
 
+/// Whether a first row clearly belongs to a dump. Hex that is grouped by field may look like a row, too.
+fn begins_dump(first: &Row<'_>, has_more: bool) -> bool {
+    let is_full = first.digits() == 32;
+    let has_single_bytes = first.is_set_apart && first.width() == 2 && (first.is_at_zero() || is_full);
+    (first.is_marked && (first.prefix == 0 || first.is_at_zero()))
+        || (first.offset.ends_with('0') && (has_single_bytes || (has_more && is_full)))
+}
+
 /// The forms that a dump with this first row may have.
 fn forms(first: &Row<'_>) -> Vec<Form> {
     let has_words = first.width() > 3;
     let is_od = first.is_from_od();
     let forms = [
         (Form::Dump, !(is_od && has_words)),
-        (Form::Words, has_words && first.width() <= 16),
+        (Form::Words, has_words && (first.width() <= 16 || first.is_from_xxd())),
+        (Form::Bits, first.is_from_xxd() && first.width().is_multiple_of(8)),
         (Form::Od, is_od && first.offset.len() == 7),
     ];
     forms.into_iter().filter_map(|(form, is_possible)| is_possible.then_some(form)).collect()
 }
 
-/// Classifies and numbers the lines that are not empty.
-fn lines(text: &str) -> Vec<(usize, Line<'_>)> {
+/// Classifies and numbers the lines that are not empty. A parsed line is many times larger than its text, so none is kept.
+fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
     let (mut prefix, mut offset_len) = (0, 0);
-    let mut classify = |line| {
+    let mut classify = move |line| {
         if let Some(row) = Row::parse(line, prefix) {
             (prefix, offset_len) = (row.prefix, row.offset.len());
             return Line::Row(row);
@@ -118,8 +122,7 @@ fn lines(text: &str) -> Vec<(usize, Line<'_>)> {
     (1..)
         .zip(text.lines())
         .filter(|(_, line)| !line.trim().is_empty())
-        .map(|(number, line)| (number, classify(line)))
-        .collect()
+        .map(move |(number, line)| (number, classify(line)))
 }
 
 fn is_offset(word: &str, len: usize) -> bool {
@@ -129,10 +132,14 @@ fn is_offset(word: &str, len: usize) -> bool {
 
 /// Whether a line has bytes in hex, other than the numbers of the columns.
 fn has_bytes(line: &str) -> bool {
-    let words: Vec<_> = line.split_whitespace().collect();
-    let numbers = words.iter().filter_map(|word| u8::from_str_radix(word, 16).ok());
-    let is_cell = |word: &&str| is_hex(word) && matches!(word.len(), 2 | 4);
-    (words.iter().all(|word| is_hex(word)) || words.windows(4).any(|run| run.iter().all(is_cell))) && !numbers.eq(0..16)
+    let words = || line.split_whitespace();
+    let numbers = words().filter_map(|word| u8::from_str_radix(word, 16).ok());
+    let mut run = 0;
+    let has_cells = words().any(|word| {
+        run = if is_hex(word) && matches!(word.len(), 2 | 4) { run + 1 } else { 0 };
+        run == 4
+    });
+    (has_cells || words().all(is_hex)) && !numbers.eq(0..16)
 }
 
 struct Damage {
@@ -163,6 +170,8 @@ struct Assembly {
     ignored: usize,
     /// The lines whose text column does not show their bytes.
     differing: Vec<usize>,
+    /// The number of lines whose text column has every character in the right place.
+    exact: usize,
     /// Netty's heading for the dumps so far.
     direction: Option<&'static str>,
 }
@@ -181,14 +190,17 @@ impl Assembly {
             repeated: 0,
             ignored: 0,
             differing: Vec::new(),
+            exact: 0,
             direction: None,
         }
     }
 
-    fn read(mut self, lines: &[(usize, Line<'_>)]) -> Result<Self, Damage> {
-        for (number, line) in lines {
+    fn read(mut self, text: &str) -> Result<Self, Damage> {
+        let mut last = 0;
+        for (number, line) in lines(text) {
+            last = number;
             let added = match line {
-                Line::Row(row) => self.row(row, *number),
+                Line::Row(row) => self.row(&row, number),
                 Line::End(offset) => self.end(offset),
                 Line::Text(text) => self.text(text),
                 Line::Damaged => Err("expected an offset and bytes".to_owned()),
@@ -197,12 +209,17 @@ impl Assembly {
                     Ok(())
                 }
             };
-            added.map_err(|cause| Damage { line: *number, cause })?;
+            added.map_err(|cause| Damage { line: number, cause })?;
         }
-        match lines.last().filter(|_| self.is_repeating) {
-            Some(&(line, _)) => Err(Damage { line, cause: "no offset follows the repeat mark".to_owned() }),
-            None => Ok(self),
+        if self.is_repeating {
+            return Err(Damage { line: last, cause: "no offset follows the repeat mark".to_owned() });
         }
+        Ok(self)
+    }
+
+    /// How well the text column supports this reading.
+    fn score(&self) -> (Reverse<usize>, usize) {
+        (Reverse(self.differing.len()), self.exact)
     }
 
     fn row(&mut self, row: &Row<'_>, number: usize) -> Result<(), String> {
@@ -213,14 +230,14 @@ impl Assembly {
             Some(_) if offset == 0 && !self.is_repeating => self.result.splits.push(self.result.bytes.len()),
             Some(_) => self.advance_to(offset)?,
         }
-        let (bytes, text) = row
-            .bytes(self.result.form != Form::Dump, self.has_text)
-            .ok_or("it has something other than bytes and their text")?;
+        let (bytes, text) =
+            row.bytes(self.result.form, self.has_text).ok_or("it has something other than bytes and their text")?;
         // The text column of a row of spaces is blank.
         if text != TextColumn::Absent || bytes.iter().any(|&byte| byte != b' ') {
             self.has_text.get_or_insert(text != TextColumn::Absent);
         }
         self.differing.extend((text == TextColumn::Differs).then_some(number));
+        self.exact += usize::from(text == TextColumn::Exact);
         self.result.bytes.extend(&bytes);
         self.next = Some(offset.saturating_add(bytes.len() as u64));
         (self.last_row, self.width) = (bytes, row.width());

@@ -127,15 +127,17 @@ impl Item<'_> {
     }
 }
 
-/// Splits a list. A separator such as `:` must be the only one, which keeps offsets and timestamps from being data.
-fn items(list: &str) -> Option<Vec<Item<'_>>> {
-    words(list).map(item).collect::<Option<_>>().or_else(|| {
-        [":", "-", ".", "_", "%", "0x"].into_iter().find_map(|separator| {
-            let lines = list.lines().map(str::trim).map(|line| line.strip_prefix(separator).unwrap_or(line));
-            let items = lines.flat_map(|line| line.split_terminator(separator)).map(item);
-            items.map(|it| it.filter(|it| it.digits.len() <= 2)).collect()
-        })
-    })
+/// The separators that a list may have instead of white space and commas.
+const SEPARATORS: [&str; 6] = [":", "-", ".", "_", "%", "0x"];
+
+/// Splits a list at one of the [`SEPARATORS`], or into words. Allowing only one keeps offsets and timestamps from being data.
+///
+/// An item is many times larger than its text, so callers iterate again instead of collecting.
+fn split<'a>(list: &'a str, separator: Option<&'a str>) -> Box<dyn Iterator<Item = Option<Item<'a>>> + 'a> {
+    let Some(separator) = separator else { return Box::new(words(list).map(item)) };
+    let lines = list.lines().map(str::trim).map(move |line| line.strip_prefix(separator).unwrap_or(line));
+    let words = lines.flat_map(move |line| line.split_terminator(separator));
+    Box::new(words.map(|word| item(word).filter(|it| it.digits.len() <= 2)))
 }
 
 fn readings(list: &str, has_brackets: bool) -> Vec<Candidate> {
@@ -143,22 +145,25 @@ fn readings(list: &str, has_brackets: bool) -> Vec<Candidate> {
     let cut = list.split_once("...").or_else(|| list.split_once('…'));
     let cut = cut.filter(|(_, after)| words(after).next().is_none() || words(after).nth(1) == Some("more"));
     let list = cut.map_or(list, |(list, _)| list);
-    let Some(items) = items(list).filter(|items| !items.is_empty()) else { return Vec::new() };
-    let unmarked = || items.iter().filter(|it| !it.is_marked);
-    let all = |radix| items.iter().map(|it| it.byte(radix)).collect::<Option<Vec<_>>>();
+    let is_list =
+        |separator: &_| split(list, *separator).next().is_some() && split(list, *separator).all(|it| it.is_some());
+    let Some(separator) = [None].into_iter().chain(SEPARATORS.map(Some)).find(is_list) else { return Vec::new() };
+    let items = || split(list, separator).flatten();
+    let unmarked = || items().filter(|it| !it.is_marked);
+    let all = |radix| items().map(|it| it.byte(radix)).collect::<Option<Vec<_>>>();
     let has_width = |width| unmarked().all(|it| it.digits.len() == width);
-    let is_padded = unmarked().any(|it| it.is_padded());
-    let is_code = has_brackets || list.contains(',') || items.iter().any(|it| it.is_marked);
-    let has_numbers = unmarked().next().is_some() && (has_brackets || items.len() > 1);
+    let is_padded = unmarked().any(Item::is_padded);
+    let is_code = has_brackets || list.contains(',') || items().any(|it| it.is_marked);
+    let has_numbers = unmarked().next().is_some() && (has_brackets || items().nth(1).is_some());
 
-    let hex = if items.iter().all(|it| it.digits.len() % 2 == 0 && !it.is_negative) {
-        hex::decode(items.iter().map(|it| it.digits).collect::<String>()).ok()
+    let hex = if items().all(|it| it.digits.len() % 2 == 0 && !it.is_negative) {
+        hex::decode(items().map(|it| it.digits).collect::<String>()).ok()
     } else {
         // Among `00` and `01`, a single digit is a typo.
         all(16).filter(|_| (!is_padded || has_width(2)) && unmarked().all(|it| !it.is_negative))
     };
-    let decimal = all(10).filter(|_| has_numbers && (!is_padded || has_width(3)));
-    let octal = all(8).filter(|_| has_numbers && is_padded && has_width(3));
+    let decimal = if has_numbers && (!is_padded || has_width(3)) { all(10) } else { None };
+    let octal = if has_numbers && is_padded && has_width(3) { all(8) } else { None };
     let is_hex_usual = has_width(2) || decimal.is_none();
     [(Form::Decimal, decimal, is_code && !is_padded), (Form::HexList, hex, is_hex_usual), (Form::Octal, octal, false)]
         .into_iter()

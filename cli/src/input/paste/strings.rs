@@ -4,13 +4,16 @@ use super::candidate::{Candidate, Parsed, TRUNCATED};
 use crate::input::reading::Form;
 use crate::input::unicode::plain;
 
+/// The most quoted strings in a text. Each takes memory, even if it is empty.
+const MAX_LITERALS: usize = 100_000;
+
 /// Reads the escaped string within a text.
 pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     let is_forced = matches!(forced, Some(Form::String | Form::RustString | Form::Latin1));
     if !is_forced && is_character_dump(text) {
         return Err("this looks like the output of od -c: use od -t x1, or --from string if spaces are data".to_owned());
     }
-    let all = literals(text);
+    let all = literals(text)?;
     if all.iter().any(Literal::has_bytes) || (is_forced && !text.contains("\\\\")) {
         return readings(&all);
     }
@@ -18,7 +21,7 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     let inner =
         all.iter().filter(|it| it.content.contains("\\\\")).filter_map(|it| unescape(it.content, Form::String).ok());
     let inner = String::from_utf8_lossy(&inner.collect::<Vec<_>>().join(&b","[..])).into_owned();
-    let all = literals(&inner);
+    let all = literals(&inner)?;
     if !all.iter().any(Literal::has_bytes) {
         return Ok(Vec::new());
     }
@@ -79,14 +82,14 @@ impl<'a> Literal<'a> {
     }
 }
 
-fn literals(text: &str) -> Vec<Literal<'_>> {
+fn literals(text: &str) -> Result<Vec<Literal<'_>>, String> {
     if text.trim_start().starts_with('\\') {
-        return vec![Literal {
+        return Ok(vec![Literal {
             before: "",
             quote: '"',
             content: text.trim_start().trim_end_matches('\n'),
             after: Some(""),
-        }];
+        }]);
     }
     let mut found: Vec<Literal<'_>> = Vec::new();
     let mut rest = text;
@@ -104,10 +107,13 @@ fn literals(text: &str) -> Vec<Literal<'_>> {
         if let Some(previous) = found.last_mut() {
             previous.after = Some(before);
         }
+        if found.len() == MAX_LITERALS {
+            return Err(format!("the text has more than the limit of {MAX_LITERALS} quoted strings"));
+        }
         found.push(Literal { before, quote, content, after });
         rest = after.unwrap_or_default();
     }
-    found
+    Ok(found)
 }
 
 /// Whether a character is an opening quote, and not the apostrophe in `can't`.

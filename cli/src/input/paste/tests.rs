@@ -113,6 +113,29 @@ fn both_readings_are_named_and_can_be_chosen() {
 }
 
 #[test]
+fn the_text_column_tells_the_modes_of_xxd_apart() {
+    for (cells, form) in [
+        ("0001 2d1b", Form::Dump),
+        ("0100 1b2d", Form::Words),
+        ("1b2d0100", Form::Words),
+        ("00000000 00000001 00101101 00011011", Form::Bits),
+        ("00000000000000010010110100011011", Form::Bits),
+    ] {
+        let pasted = read(&format!("00000000: {cells}  ..-."), Form::Text).unwrap();
+        assert_eq!((pasted.form, &pasted.bytes[..], pasted.notes.len()), (form, &b"\0\x01-\x1b"[..], 1), "{cells}");
+    }
+}
+
+#[test]
+fn a_byte_order_that_xxd_does_not_reveal_is_named() {
+    for text in ["00000000: 0000 1b00  ....", "00000000: 1b000000000000000000000000000000  ................"] {
+        let pasted = read(text, Form::Text).unwrap();
+        assert!(pasted.form == Form::Dump && pasted.notes.concat().contains("--from words"), "{pasted:?}");
+        assert_eq!(read(text, Form::Words).unwrap().bytes.last(), Some(&27));
+    }
+}
+
+#[test]
 fn words_without_offsets_lose_their_padding() {
     let bytes = b"\0\x0fconsumer-orders";
     for text in [

@@ -1,6 +1,7 @@
 //! Splits a line of a dump into its offset, its cells and its text column.
 
 use crate::input::paste::digits::is_hex;
+use crate::input::reading::Form;
 
 /// The most cells in a row: the limit of `xxd -c`.
 const MAX_CELLS: usize = 256;
@@ -24,6 +25,9 @@ pub(super) struct Row<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TextColumn {
     Absent,
+    /// It shows each byte in its place, with a dot if it is not printable.
+    Exact,
+    /// It has the right letters and digits in the right order.
     Matches,
     Differs,
 }
@@ -89,13 +93,22 @@ impl<'a> Row<'a> {
         !self.is_marked && matches!(self.offset.len(), 6 | 7)
     }
 
+    /// Whether it has the offset of xxd.
+    pub(super) fn is_from_xxd(&self) -> bool {
+        self.is_marked && self.offset.len() == 8
+    }
+
+    pub(super) fn is_at_zero(&self) -> bool {
+        self.offset.bytes().all(|digit| digit == b'0')
+    }
+
     /// Returns the bytes, or `None` if something other than a text column follows them. `has_text` says whether the
     /// previous row has such a column.
-    pub(super) fn bytes(&self, is_little_endian: bool, has_text: Option<bool>) -> Option<(Vec<u8>, TextColumn)> {
+    pub(super) fn bytes(&self, form: Form, has_text: Option<bool>) -> Option<(Vec<u8>, TextColumn)> {
         let (mut bytes, mut letters, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         for (cell, after) in &self.cells {
-            let Some(mut cell) = self.decode(cell) else { break };
-            if is_little_endian {
+            let Some(mut cell) = self.decode(cell, form) else { break };
+            if matches!(form, Form::Words | Form::Od) {
                 cell.reverse();
             }
             // Tools differ in how they show other characters, and Markdown drops some.
@@ -112,9 +125,12 @@ impl<'a> Row<'a> {
             may_be_text && !text.is_empty() && fits_column(text, len) && shown.eq(letters.iter().copied().take(count))
         });
         match spelled {
-            Some(&(len, ..)) => {
+            Some(&(len, _, text)) => {
                 bytes.truncate(len);
-                Some((bytes, TextColumn::Matches))
+                let shown: Vec<_> =
+                    bytes.iter().map(|&byte| if matches!(byte, b' '..=b'~') { byte } else { b'.' }).collect();
+                let is_exact = shown.trim_ascii() == text.trim().as_bytes();
+                Some((bytes, if is_exact { TextColumn::Exact } else { TextColumn::Matches }))
             }
             None if last.is_empty() => Some((bytes, TextColumn::Absent)),
             None => {
@@ -124,8 +140,11 @@ impl<'a> Row<'a> {
         }
     }
 
-    fn decode(&self, cell: &str) -> Option<Vec<u8>> {
+    fn decode(&self, cell: &str, form: Form) -> Option<Vec<u8>> {
         match cell.len() {
+            len if form == Form::Bits => {
+                (0..len).step_by(8).map(|at| u8::from_str_radix(cell.get(at..at + 8)?, 2).ok()).collect()
+            }
             3 if self.is_from_od() => Some(vec![u8::from_str_radix(cell, 8).ok()?]),
             6 if self.is_from_od() => Some(u16::from_str_radix(cell, 8).ok()?.to_be_bytes().to_vec()),
             _ => hex::decode(cell).ok(),
