@@ -2,7 +2,7 @@
 
 use super::entry::{ClientId, Context, What};
 use super::judge::{MAX_OF_AN_ID, Requests, answered_version, correlation_id};
-use crate::inspect::secrets::is_plain_token;
+use crate::inspect::secrets::is_sasl_token;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
@@ -65,7 +65,7 @@ impl Exchange {
     /// Takes the content of a frame from the client. `at` is its offset in the stream.
     pub(super) fn request(&mut self, content: &[u8], at: usize, time: Option<u64>) -> What {
         // If the handshake was not captured, the start of a password must not be shown as a correlation ID.
-        if self.request_kind() != FrameKind::Raw && is_plain_token(content) {
+        if self.request_kind() != FrameKind::Raw && is_sasl_token(content) {
             return What::Token;
         }
         let mut sent = self.framing.request(content);
@@ -153,7 +153,7 @@ impl Exchange {
         let oldest = self.oldest();
         let at = self.offsets(id).next();
         let Some(Pending { request, context, .. }) = at.and_then(|at| self.remove(at)) else {
-            return What::Unmatched { id };
+            return if is_sasl_token(content) { What::Token } else { What::Unmatched { id } };
         };
         // This is the body only for ApiVersions, whose header is the correlation ID alone.
         let rest = content.get(size_of_val(&id)..).unwrap_or_default();

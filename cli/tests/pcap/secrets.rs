@@ -72,3 +72,25 @@ fn a_token_without_its_handshake_is_not_read_as_a_header() {
         }
     }
 }
+
+/// The output must not depend on the secret, whichever field its bytes might be mistaken for.
+#[test]
+fn tokens_of_other_mechanisms_are_masked_without_their_handshake() {
+    let kerberos = b"\x60\x82\x02\0\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
+    for start in [&b"n,,n="[..], b"y,a=", b"r=", b"c=", b"v=", b"n,,\x01", b"{\"", kerberos] {
+        let outputs = [b"hunter2hunter2", b"swordfish12345"].map(|secret| {
+            let token = frame(&[start, secret]);
+            let (stream, from_broker) = ([authenticate(), token.clone()].concat(), Temporary::new(&token));
+            let capture = pcap(&Recording::of(&[(0, &stream), (1, &token)]).segments(40_000, 1, 1448));
+            let outputs = [
+                kafka_view(&["explain", "-"], &token),
+                kafka_view(&["conversation", "-vv", "-", from_broker.path()], &stream),
+                show(&["-vv"], &capture),
+                show(&["--json", "--redact"], &capture),
+            ];
+            assert_eq!(outputs[2].text().matches("without a Kafka header").count(), 2, "{}", outputs[2].text());
+            outputs.map(|output| output.text().to_owned() + &output.stderr)
+        });
+        assert_eq!(outputs[0], outputs[1]);
+    }
+}

@@ -71,8 +71,23 @@ fn has_plain_token(bytes: &[u8]) -> bool {
     parts().skip(1).zip(parts().skip(2)).any(|(user, password)| is_text(user) && is_text(password))
 }
 
+/// Whether the content of a frame is a raw SASL token from either side, or the beginning of one.
+pub(crate) fn is_sasl_token(content: &[u8]) -> bool {
+    const KERBEROS_OID: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
+    // OAUTHBEARER separates its fields with 0x01.
+    let is_text = || content.iter().all(|&byte| byte == 1 || !byte.is_ascii_control());
+    let is_other = match content {
+        // The GS2 header of SCRAM and OAUTHBEARER, an attribute of SCRAM, or the JSON of an OAUTHBEARER error.
+        [b'n' | b'y', b',', ..] | [b'a'..=b'z', b'=', ..] | [b'{', b'"', ..] => is_text(),
+        // GSSAPI begins with an ASN.1 tag, a length and the mechanism.
+        [0x60, rest @ ..] => rest.windows(KERBEROS_OID.len()).take(8).any(|bytes| bytes == KERBEROS_OID),
+        _ => false,
+    };
+    is_other || is_plain_token(content)
+}
+
 /// Whether the content of a frame is a token of SASL/PLAIN, or its beginning. As a request, it would have a version above 31.
-pub(crate) fn is_plain_token(content: &[u8]) -> bool {
+fn is_plain_token(content: &[u8]) -> bool {
     let mut parts = content.splitn(3, |&byte| byte == 0);
     let is_text = |part: &[u8]| !part.is_empty() && is_printable(part);
     // The authorization ID comes first, and is usually empty.

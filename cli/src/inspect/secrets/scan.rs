@@ -95,7 +95,7 @@ impl<'a> Found<'a> {
             is_cut = frame_content(self.bytes(span.clone()), what).is_none();
             span.start = span.end.min(span.start + frame::PREFIX);
         }
-        if starts_with != StartsWith::Body && rules::is_plain_token(self.bytes(span.clone())) {
+        if starts_with != StartsWith::Body && rules::is_sasl_token(self.bytes(span.clone())) {
             self.ends_early = false;
             return self.add(span);
         }
