@@ -55,8 +55,8 @@ pub(crate) fn run(
         None => ProgressBar::hidden(),
     };
     let census = {
-        let in_the_way = if text.width.is_some() { bar.clone() } else { ProgressBar::hidden() };
-        let mut out = BufWriter::with_capacity(BUFFER, AboveBar::new(&mut *text.out, in_the_way));
+        let shared_bar = if text.width.is_some() { bar.clone() } else { ProgressBar::hidden() };
+        let mut out = BufWriter::with_capacity(BUFFER, AboveBar::new(&mut *text.out, shared_bar));
         let mut text = Text { out: &mut out, colour: text.colour, width: text.width };
         read(&mut packets, &mut traffic, &must_end, &bar, &mut text, notes)?
     };
@@ -72,13 +72,15 @@ pub(crate) fn run(
         traffic.print_summary(text)?;
         if !args.detail.json {
             census.notes().iter().try_for_each(|note| text.note(note))?;
+        } else if let Some(note) = census.fragment_note() {
+            writeln!(notes, "kafka-view: note: {note}")?;
         }
         text.out.flush()?;
         traffic.report_secrets(notes)?;
         traffic.report_unnamed(notes)?;
     } else if errors.is_empty() {
         let name = if paths.len() > 1 { "the capture" } else { input::name(&args.input) };
-        errors.push(format!("no Kafka messages in {name}: {}", census.why_nothing()));
+        errors.push(format!("no Kafka messages in {name}: {}", census.why_no_messages()));
     }
     errors.extend(traffic.into_errors());
     Error::result_of(errors)

@@ -1,13 +1,14 @@
 //! Reads the TCP connections in a capture.
 //!
-//! Files become packets (`compressed`, `pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `segment`), and
-//! segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`).
+//! Files become packets (`compressed`, `pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `fragments`,
+//! `segment`), and segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`).
 
 mod census;
 mod compressed;
 mod file;
 mod flow;
 mod flows;
+mod fragments;
 mod nat;
 mod packets;
 mod pipe;

@@ -8,8 +8,8 @@ use kafka_view::schema::{MessageKind, skip};
 use kafka_view::{ApiKey, DecodeError};
 use std::cell::Cell;
 
-/// The longest message that is believed. Kafka refuses requests above 100 MiB by default, and no response comes near
-/// this size, so a larger length means that the bytes are no message.
+/// The longest plausible message. Kafka refuses requests above 100 MiB by default, and no response comes near
+/// this size, so a larger length means that the bytes are not a message.
 pub const MAX_LENGTH: usize = 1 << 30;
 
 /// Brokers refuse larger requests by default (`socket.request.max.bytes`), and responses are rarely larger.

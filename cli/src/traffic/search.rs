@@ -21,7 +21,7 @@ const MIN_EFFORT: usize = 1 << 20;
 /// Maximum number of incomplete messages to keep track of.
 const MAX_CANDIDATES: usize = 16;
 
-/// The longest message to wait for if nothing in its header speaks for it: twice the default `max.request.size`.
+/// The longest message to wait for if its header is not convincing: twice the default `max.request.size`.
 const MAX_DOUBTFUL: usize = 2 << 20;
 
 /// The longest client ID that counts as evidence.
@@ -356,7 +356,7 @@ impl Header {
         self.preamble.api_key == ApiKey::API_VERSIONS && !self.is_known()
     }
 
-    /// Whether API and version speak for a request.
+    /// Whether the API and version suggest a request.
     fn is_usual(&self) -> bool {
         (self.is_known() && !self.is_zeros()) || self.is_newer_client()
     }

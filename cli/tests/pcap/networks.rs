@@ -51,6 +51,60 @@ fn truncated_tunnel_headers_are_ignored() {
     }
 }
 
+/// Splits an IP packet into fragments with `size` bytes of payload.
+fn fragments(packet: &[u8], id: usize, size: usize) -> Vec<Vec<u8>> {
+    let is_v6 = packet[0] >> 4 == 6;
+    let (ip, payload) = packet.split_at(if is_v6 { 40 } else { 20 });
+    let word = |value: usize| u16::try_from(value).unwrap().to_be_bytes();
+    let fragment = |(at, part): (usize, &[u8])| {
+        let more = usize::from(at + part.len() < payload.len());
+        if is_v6 {
+            let extension = [[ip[6], 0], word(at | more), [0, 0], word(id)].concat();
+            [&ip[..4], &word(8 + part.len()), &[44], &ip[7..], &extension, part].concat()
+        } else {
+            [&ip[..2], &word(20 + part.len()), &word(id), &word((at / 8) | (more << 13)), &ip[8..], part].concat()
+        }
+    };
+    (0..).step_by(size).zip(payload.chunks(size)).map(fragment).collect()
+}
+
+#[test]
+fn fragments_change_nothing() {
+    type Split = fn(&[u8], usize) -> Vec<Vec<u8>>;
+    let ways: [(bool, Split); 5] = [
+        (false, |packet, id| fragments(packet, id, 8)),
+        (true, |packet, id| fragments(packet, id, 16)),
+        // Reversed, and captured twice.
+        (false, |packet, id| fragments(packet, id, 16).into_iter().rev().flat_map(|it| [it.clone(), it]).collect()),
+        // The sender reuses the ID.
+        (false, |packet, _| fragments(packet, 7, 24)),
+        // Inside and outside a tunnel.
+        (false, |packet, id| {
+            let inner = fragments(packet, id, 16).into_iter().zip(100 * id..);
+            inner.flat_map(|(inner, id)| fragments(&Tunnel::ALL[0].wrap(&inner), id, 24)).collect()
+        }),
+    ];
+    for (way, (is_v6, split)) in ways.into_iter().enumerate() {
+        let whole: Vec<_> = connection(40_000, 1).iter().map(|it| (it.time, it.packet(Link::Raw, is_v6))).collect();
+        let mut parts = Vec::new();
+        for (id, (time, packet)) in whole.iter().enumerate() {
+            parts.extend(split(packet, id).into_iter().map(|part| (*time, part)));
+        }
+        let [whole, parts] = [whole, parts].map(|packets| show(&[], &pcapng(Link::Raw, &packets)));
+        assert_eq!((parts.status, parts.text()), (0, whole.text()), "way {way}");
+    }
+}
+
+#[test]
+fn fragments_of_an_incomplete_packet_are_named() {
+    let mut packets = tunneled(40_000, &[]);
+    let (_, request) = packets.iter_mut().filter(|(_, packet)| packet.len() > 40).nth(2).unwrap();
+    *request = fragments(request, 1, 24).remove(0);
+    let (file, note) = (pcapng(Link::Raw, &packets), "1 IP fragment with 24 bytes could not be reassembled");
+    assert!(show(&[], &file).text().contains(note) && show(&["--json"], &file).stderr.contains(note));
+    assert_eq!(summary(&file)["lost"], heartbeat(2)[0].len());
+}
+
 /// Source, destination or both are translated, and the capture may begin between the copies of a packet.
 #[test]
 fn translated_packets_count_once() {

@@ -1,5 +1,6 @@
 //! Counts what a capture contains besides messages, to explain why messages are missing.
 
+use super::fragments::Tally;
 use super::tunnel::MAX_DEPTH;
 use crate::traffic::account::Account;
 use crate::value::count;
@@ -24,7 +25,8 @@ pub struct Census {
     /// The number of truncated packets, and the size of the longest.
     pub truncated: usize,
     pub snap_length: usize,
-    pub fragments: usize,
+    /// The IP fragments that could not be reassembled.
+    pub fragments: Tally,
     /// The number of packets in too many tunnels.
     pub too_deep: usize,
     pub unknown_link: Option<i32>,
@@ -48,7 +50,7 @@ impl Census {
     }
 
     /// Why the capture has no Kafka messages.
-    pub fn why_nothing(&self) -> String {
+    pub fn why_no_messages(&self) -> String {
         let flaws = self.flaws();
         match *self {
             Census { connections: 0, unknown_link: Some(link), .. } => {
@@ -77,7 +79,19 @@ impl Census {
         (self.too_deep > 0).then(|| format!("cannot read {packets} in more than {MAX_DEPTH} nested tunnels"))
     }
 
-    /// What is wrong with the way in which the capture was made.
+    /// Names the fragments that could not be reassembled. Their connection is unknown, so the other counts may miss them.
+    pub fn fragment_note(&self) -> Option<String> {
+        let Tally { fragments, bytes } = self.fragments;
+        (fragments > 0).then(|| {
+            format!(
+                "{} with {} could not be reassembled (filter by `host`, because `port` matches only the first fragment)",
+                count(fragments, "IP fragment", "IP fragments"),
+                count(bytes, "byte", "bytes")
+            )
+        })
+    }
+
+    /// Mistakes in how the capture was taken.
     fn flaws(&self) -> Vec<String> {
         let mut flaws = Vec::new();
         if self.truncated > 0 {
@@ -91,9 +105,7 @@ impl Census {
                 count(self.one_way, "connection", "connections")
             ));
         }
-        if self.fragments > 0 {
-            flaws.push(format!("{} not reassembled", count(self.fragments, "IP fragment was", "IP fragments were")));
-        }
+        flaws.extend(self.fragment_note());
         flaws
     }
 }

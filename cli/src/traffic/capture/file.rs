@@ -9,8 +9,8 @@ use std::ops::Range;
 /// The number of bytes to read at a time.
 const CHUNK: usize = 1 << 17;
 
-/// The largest packet to accept. Packets that a network card puts together have up to 64 KB, or 512 KB at most.
-const LARGEST: usize = 64 << 20;
+/// The largest packet to accept. Segmentation offload produces up to 64 KB, or 512 KB with BIG TCP.
+const MAX_PACKET: usize = 64 << 20;
 
 /// A packet.
 #[derive(Debug)]
@@ -69,8 +69,10 @@ impl<'r> CaptureFile<'r> {
                     self.count += 1;
                     return Ok(Next::Packet(packet));
                 }
-                Err(nom::Err::Incomplete(nom::Needed::Size(more))) if more.get() > LARGEST => return Err(self.damage()),
-                Err(nom::Err::Incomplete(_)) if bytes.len() < LARGEST => {}
+                Err(nom::Err::Incomplete(nom::Needed::Size(more))) if more.get() > MAX_PACKET => {
+                    return Err(self.damage());
+                }
+                Err(nom::Err::Incomplete(_)) if bytes.len() < MAX_PACKET => {}
                 Err(_) => return Err(self.damage()),
             }
             match self.refill() {
@@ -186,7 +188,7 @@ impl Parser {
 #[derive(Clone, Copy)]
 struct Interface {
     link: Linktype,
-    /// The unit of its timestamps: how many are a second.
+    /// The number of timestamp ticks per second.
     per_second: u64,
     /// Seconds to add to its timestamps.
     offset: i64,

@@ -3,6 +3,7 @@
 use super::census::Census;
 use super::file::Packet;
 use super::flow::{Context, Flow};
+use super::fragments::Fragments;
 use super::nat::Recent;
 use super::segment::{Content, Path, Segment};
 use crate::traffic::observation::Observe;
@@ -25,6 +26,7 @@ pub struct Flows {
     /// For each direction of a connection that a NAT has translated, the addresses under which it was seen first.
     originals: LruCache<Path, Path>,
     recent: Recent,
+    fragments: Fragments,
     brokers: HashSet<SocketAddr>,
     /// The number of bytes in memory.
     held: usize,
@@ -38,6 +40,7 @@ impl Flows {
             closed: VecDeque::new(),
             originals: LruCache::unbounded(),
             recent: Recent::default(),
+            fragments: Fragments::new(),
             brokers: HashSet::new(),
             held: 0,
             census: Census::default(),
@@ -52,10 +55,18 @@ impl Flows {
             self.census.truncated += 1;
             self.census.snap_length = self.census.snap_length.max(packet.data.len());
         }
+        self.add_content(packet, content, observe)
+    }
+
+    fn add_content(&mut self, packet: &Packet, content: Content<'_>, observe: &mut Observe<'_>) -> io::Result<()> {
         match content {
             Content::Tcp(segment) => return self.add_segment(segment, observe),
             Content::Other => {}
-            Content::Fragment => self.census.fragments += 1,
+            Content::Fragment(fragment, depth) => {
+                if let Some(ip) = self.fragments.add(&fragment, packet.time) {
+                    return self.add_content(packet, Content::of_reassembled(packet, &ip, depth), observe);
+                }
+            }
             Content::TooDeep => self.census.too_deep += 1,
             Content::UnknownLink => self.census.unknown_link = Some(packet.link.0),
         }
@@ -67,7 +78,7 @@ impl Flows {
         while let Some((&oldest, _)) = self.flows.peek_lru() {
             self.forget(oldest, observe)?;
         }
-        Ok(self.census)
+        Ok(Census { fragments: self.fragments.unused(), ..self.census })
     }
 
     fn add_segment(&mut self, mut segment: Segment<'_>, observe: &mut Observe<'_>) -> io::Result<()> {

@@ -15,8 +15,8 @@ use std::rc::Rc;
 
 /// The number of packets, and of their bytes, that are held to sort them. A capture from several network queues or
 /// interfaces is slightly out of order.
-const SORTED: usize = 1024;
-const SORTED_BYTES: usize = 4 << 20;
+const REORDER_PACKETS: usize = 1024;
+const REORDER_BYTES: usize = 4 << 20;
 
 /// The packets of a capture.
 #[derive(Default)]
@@ -105,8 +105,8 @@ impl<'r> Packets<'r> {
 
     /// Whether the first packet has waited long enough for earlier ones. In a live capture, that is one whole pause.
     fn is_first_due(&self) -> bool {
-        self.held.len() >= SORTED
-            || self.held_bytes >= SORTED_BYTES
+        self.held.len() >= REORDER_PACKETS
+            || self.held_bytes >= REORDER_BYTES
             || self.held.front().is_some_and(|&(_, arrival)| self.pauses >= arrival + 2)
     }
 

@@ -7,13 +7,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The time to wait for input before the caller gets a turn.
-const PATIENCE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The size and the number of chunks to read ahead.
 const CHUNK: usize = 1 << 16;
 const MAX_CHUNKS: usize = 8;
 
-/// The decompressed content of a pipe. Reading fails with `WouldBlock` each time the waits add up to `PATIENCE`.
+/// The decompressed content of a pipe. Reading fails with `WouldBlock` each time the waits add up to `POLL_INTERVAL`.
 pub struct Pipe {
     chunks: Receiver<io::Result<Vec<u8>>>,
     chunk: Cursor<Vec<u8>>,
@@ -38,7 +38,7 @@ impl Read for Pipe {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.chunk.position() == self.chunk.get_ref().len() as u64 {
             let start = Instant::now();
-            match self.chunks.recv_timeout(PATIENCE.saturating_sub(self.waited)) {
+            match self.chunks.recv_timeout(POLL_INTERVAL.saturating_sub(self.waited)) {
                 Ok(chunk) => (self.chunk, self.waited) = (Cursor::new(chunk?), self.waited + start.elapsed()),
                 Err(RecvTimeoutError::Disconnected) => return Ok(0),
                 Err(RecvTimeoutError::Timeout) => {

@@ -1,6 +1,7 @@
 //! Finds the TCP segment in a packet.
 
 use super::file::Packet;
+use super::fragments::Fragment;
 use super::tunnel;
 use etherparse::{EtherType, LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use pcap_parser::Linktype;
@@ -83,8 +84,8 @@ pub enum Content<'a> {
     Tcp(Segment<'a>),
     /// Any other protocol.
     Other,
-    /// A part of an IP packet.
-    Fragment,
+    /// A part of an IP packet, inside this many tunnels.
+    Fragment(Fragment<'a>, usize),
     /// Too many nested tunnels.
     TooDeep,
     /// A link type that is not supported.
@@ -102,7 +103,7 @@ impl<'a> Content<'a> {
             let kind = data.get(at..).and_then(|rest| rest.first_chunk()).map_or(0, |kind| u16::from_be_bytes(*kind));
             Some(LaxSlicedPacket::from_ether_type(EtherType(kind), after(size)))
         };
-        let mut sliced = match packet.link {
+        let sliced = match packet.link {
             Linktype::ETHERNET => LaxSlicedPacket::from_ethernet(data).ok(),
             Linktype::NULL | Linktype::LOOP => LaxSlicedPacket::from_ip(after(LOOPBACK)).ok(),
             Linktype::LINUX_SLL => cooked(14, 16),
@@ -111,10 +112,19 @@ impl<'a> Content<'a> {
             Linktype::RAW | Linktype::IPV4 | Linktype::IPV6 | Linktype(12 | 14) => LaxSlicedPacket::from_ip(data).ok(),
             _ => return Content::UnknownLink,
         };
-        for depth in 0..=tunnel::MAX_DEPTH {
+        Self::innermost(packet, sliced, 0)
+    }
+
+    /// The content of a reassembled IP packet. Its last fragment was in `packet`, inside `depth` tunnels.
+    pub fn of_reassembled(packet: &Packet, ip: &'a [u8], depth: usize) -> Self {
+        Self::innermost(packet, LaxSlicedPacket::from_ip(ip).ok(), depth)
+    }
+
+    fn innermost(packet: &Packet, mut sliced: Option<LaxSlicedPacket<'a>>, depth: usize) -> Self {
+        for depth in depth..=tunnel::MAX_DEPTH {
             let Some(layer) = &sliced else { break };
-            if layer.ip_payload().is_some_and(|payload| payload.fragmented) {
-                return Content::Fragment;
+            if let Some(fragment) = layer.net.as_ref().and_then(Fragment::of) {
+                return Content::Fragment(fragment, depth);
             }
             if let Some(segment) = segment(packet, layer, depth > 0) {
                 return Content::Tcp(segment);
