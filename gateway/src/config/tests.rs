@@ -140,7 +140,7 @@ fn doubtful_values_are_refused_with_the_cause() {
         ("login = { mechanism = 'OAUTHBEARER' }", "", "needs token_file"),
         ("login = { mechanism = 'OAUTHBEARER', token_file = 't', extensions.auth = 'x' }", "", "other than \"auth\""),
     ] {
-        let error = with(upstream, listener).expect_err(expected).to_string();
+        let error = with(upstream, listener).unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

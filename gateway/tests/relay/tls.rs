@@ -92,9 +92,7 @@ fn no_record_on_the_wire_exceeds_the_maximum_size() {
     roots.add(identity.cert.der().clone()).unwrap();
     let assignment: Vec<u8> = (0..=250).cycle().take(100_000).collect();
     let mut body = Vec::new();
-    SyncGroupResponse { assignment: assignment.as_slice().into(), ..Default::default() }
-        .append_to(3, &mut body)
-        .unwrap();
+    SyncGroupResponse { assignment: &assignment, ..Default::default() }.append_to(3, &mut body).unwrap();
 
     for (setting, expected) in [
         ("", [16_413, 16_406]),
