@@ -57,9 +57,6 @@ impl Dialer {
         exchange: impl Future<Output = Result<T, Cause>>,
     ) -> Result<T, Error> {
         let result = timeout(self.timeout, exchange).await.unwrap_or(Err(Cause::TimedOut(self.timeout.as_secs())));
-        result.map_err(|cause| match cause {
-            Cause::Closed if self.tls.is_none() => Cause::ClosedPlaintext.at(self.config.mapped(address)),
-            cause => cause.at(self.config.mapped(address)),
-        })
+        result.map_err(|cause| cause.at(self.config.mapped(address)))
     }
 }

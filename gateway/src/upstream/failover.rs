@@ -90,6 +90,11 @@ impl Failover {
         self.latencies = [previous, Some(latency)];
     }
 
+    /// Whether any probe has succeeded.
+    pub fn has_ever_answered(&self) -> bool {
+        self.latencies.iter().any(Option::is_some)
+    }
+
     /// The head start of an attempt. It grows with the latency, so that a slow link carries no needless handshakes.
     pub fn stagger(&self) -> Duration {
         let latency = self.latencies.into_iter().flatten().min().unwrap_or_default();

@@ -10,6 +10,7 @@ use crate::config::Address;
 use crate::sync::lock;
 use crate::transport::connection::Connection;
 use crate::transport::sockets::Sockets;
+use futures_util::TryFutureExt;
 use std::sync::Arc;
 
 /// A cluster, as one configuration reaches it.
@@ -110,6 +111,11 @@ impl Upstream {
         address: &Address,
         attempt: impl Future<Output = Result<T, Cause>>,
     ) -> Result<T, Error> {
+        let may_expect_tls = self.dialer.config.tls.is_none() && !lock(&self.cluster.failover).has_ever_answered();
+        let attempt = attempt.map_err(|cause| match cause {
+            Cause::Closed if may_expect_tls => Cause::ClosedPlaintext,
+            cause => cause,
+        });
         let result = self.dialer.limit(address, attempt).await;
         result.inspect_err(|error| lock(&self.cluster.failover).failed(address, error.clone()))
     }

@@ -13,10 +13,13 @@ fn health_follows_an_outage() {
         let node = Node::start();
         node.state().secret = secret;
         let gateway = Gateway::start(&node.address, "[limits]\nconnect_seconds = 100");
-        for (fault, status) in [(None, 200), (Some(fault), 503), (None, 200)] {
+        // On a busy machine, a single probe could make the link look slow.
+        eventually(|| gateway.page("/health").0 == 200 && node.state().connections > 1);
+        for (fault, status) in [(Some(fault), 503), (None, 200)] {
             node.state().fault = fault;
             eventually(|| gateway.page("/health").0 == status);
         }
+        assert_eq!(gateway.count("[upstream.tls]"), 0);
         assert!(node.state().violations <= secret.map_or(0, |_| 3));
     };
     std::thread::scope(|scope| {

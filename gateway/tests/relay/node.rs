@@ -30,7 +30,8 @@ pub struct State {
     pub tls: Option<Arc<ServerConfig>>,
     /// The SNI of the latest TLS connection.
     pub server_name: Option<String>,
-    /// The requests that Kafka would log as a failed authentication.
+    pub connections: usize,
+    /// The requests that it has hung up on, because they lack a login or are unsupported.
     pub violations: usize,
 }
 
@@ -69,6 +70,7 @@ impl Node {
 
 fn serve(mut stream: impl Read + Write, state: &Mutex<State>) {
     let (mut login, mut is_first) = (None, true);
+    state.lock().unwrap().connections += 1;
     while let Some(request) = read_frame(&mut stream) {
         let mut state = state.lock().unwrap();
         match state.fault {

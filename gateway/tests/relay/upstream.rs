@@ -144,3 +144,21 @@ fn the_token_file_is_read_for_each_login() {
     file("token", "second");
     eventually(|| is_served(&gateway));
 }
+
+#[test]
+fn an_open_connection_renews_its_login_with_a_reloaded_password() {
+    let node = Node::start();
+    node.state().secret = Some("first");
+    node.state().session_lifetime_ms = 1000;
+    let path = file("password", "first");
+    let login = format!("[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_file = '{path}'");
+    let gateway = Gateway::start(&node.address, &login);
+    let mut client = gateway.client();
+    let before = ports(&mut client);
+
+    node.state().secret = Some("second");
+    file("password", "second");
+    gateway.reload(&node.address, &login);
+    std::thread::sleep(std::time::Duration::from_millis(1100));
+    assert_eq!(ports(&mut client), before);
+}
