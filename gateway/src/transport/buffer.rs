@@ -80,6 +80,7 @@ impl Buffer {
                 read
             });
             self.len = read.await.map_err(|error| Failure::io(self.peer, error))?;
+            take_turns(self.len).await;
         }
         Ok(self.len > 0)
     }
@@ -151,7 +152,10 @@ impl Buffer {
             let space = self.memory.get_mut(self.len..end).unwrap_or_default();
             match transfer(self.peer, self.patience, self.share.as_ref(), reader.read(space)).await? {
                 0 => return Err(Failure::Cut(self.peer)),
-                n => self.len += n,
+                n => {
+                    self.len += n;
+                    take_turns(n).await;
+                }
             }
         }
         Ok(())
@@ -377,6 +381,16 @@ impl Buffer {
     }
 }
 
+/// Charges received bytes to the task's budget, so that a busy connection yields to others after about 64 KB.
+///
+/// tokio allows 128 operations per turn, whatever their size, which could be megabytes to parse.
+async fn take_turns(received: usize) {
+    const BYTES_PER_OPERATION: usize = 512;
+    for _ in 0..received / BYTES_PER_OPERATION {
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -401,6 +415,15 @@ mod tests {
         assert_eq!(buffer.bytes(), [8]);
         buffer.consume(1);
         assert!(!buffer.next(&mut server).await.unwrap());
+    }
+
+    #[tokio::test]
+    async fn a_peer_that_never_pauses_lets_others_run() {
+        let (mut peer, other) = (tokio::io::repeat(7), tokio::spawn(async {}));
+        let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(600));
+        buffer.begin(&mut peer, 200_000, SHORT).await.unwrap();
+        buffer.skip(&mut peer).await.unwrap();
+        assert!(other.is_finished());
     }
 
     /// For example, a broker may not say whose the topics in a message are.
