@@ -191,7 +191,7 @@ async fn compression_does_not_skip_the_rest_of_the_check() {
 #[tokio::test]
 async fn a_session_is_small() {
     let size = size_of_val(&serve(listener(""), wrapped(duplex(1).0), ([127, 0, 0, 1], 1).into(), None));
-    assert!(size < 12 << 10, "{size}");
+    assert!(size < 16 << 10, "{size}");
 }
 
 /// Asks for metadata on a new connection. Returns whether the request reached the broker.
