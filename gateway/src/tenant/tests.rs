@@ -134,7 +134,7 @@ impl Site {
         let Some(mut listing) = Listing::new(&self.client, body.api, body.version, &held)? else { return Ok(None) };
         let (mut chunks, mut most) = (body.bytes.chunks(chunk), 0);
         loop {
-            held.extend(chunks.next().expect("the filter waits for bytes after the frame"));
+            held.extend(chunks.next().unwrap());
             most = most.max(held.len());
             let (dropped, is_done) = listing.filter(&mut held)?;
             held.drain(dropped);
