@@ -125,7 +125,7 @@ fn a_cluster_can_have_more_topics_than_memory() {
 
     // Without the topics of others, the length is known only at the end.
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    for (count, is_relayed) in [(3000, true), (30_000, false)] {
+    for (count, is_relayed) in [(3000, true), (60_000, false)] {
         let topics = ["a.t", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
         let topics: Vec<_> = topics.iter().cycle().take(count).copied().collect();
         let partitions = vec![MetadataResponsePartition::default(); 3];
@@ -199,6 +199,8 @@ fn refusing_takes_little_memory() {
     let acls = CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() };
     let mut clients: Vec<_> = (0..30).map(|_| gateway.client()).collect();
     for client in &mut clients {
+        // The clients take turns, so each may wait for most of the work.
+        client.stream.set_read_timeout(Some(Duration::from_secs(300))).unwrap();
         client.send(&HeartbeatRequest::default(), 4);
         (0..20).for_each(|_| _ = client.send(&acls, 3));
     }

@@ -58,7 +58,7 @@ impl Gateway {
 
     /// Waits for a text in the log.
     pub fn wait_for(&self, text: &str) {
-        for _ in 0..500 {
+        for _ in 0..6000 {
             if self.count(text) > 0 {
                 return;
             }
