@@ -6,6 +6,7 @@ use super::pool::State;
 use super::sequencer::Clock;
 use super::state::{BATCHES_PER_REQUEST, Producer};
 use crate::cluster::{Lane, Ticket};
+use crate::config::IS_HOST;
 use crate::connection::{Payload, Splice};
 use crate::machine::{Machine, Socket};
 use crate::time::Time;
@@ -67,7 +68,7 @@ impl Producer<'_> {
         let connection =
             self.cluster.connection(socket).filter(|connection| connection.in_flight() < self.config.max_in_flight)?;
         // Version 8 adds error messages, each of which has to fit into the window.
-        let preferred = if self.config.client.request_buffer_len >= WINDOW_FOR_MESSAGES { 8 } else { 7 };
+        let preferred = if IS_HOST && self.config.client.request_buffer_len >= WINDOW_FOR_MESSAGES { 8 } else { 7 };
         let newest = (*connection.versions(ApiKey::PRODUCE).start()).max(preferred).min(12);
         let version = self.cluster.version(socket, ApiKey::PRODUCE, 3..=newest)?;
         let mut selection = Selection::new();

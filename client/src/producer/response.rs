@@ -1,12 +1,13 @@
-//! Reads Produce responses of any size. They can have an error for each record.
+//! Reads Produce responses. From version 8, they can have an error for each record, and so any size.
 
 use super::pool::State;
-use super::state::{Answer, Producer, Response};
+use super::state::{Answer, BATCHES_PER_REQUEST, Producer, Response};
 use crate::cluster::Ticket;
+use crate::config::IS_HOST;
 use crate::connection::Status;
 use crate::error::{Error, Invalid};
 use kafka_view::events::Next;
-use kafka_view::messages::produce::ProduceResponseEvent as Event;
+use kafka_view::messages::produce::{ProduceRequest, ProduceResponseEvent as Event};
 use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
 
 const API: ApiKey = ApiKey::PRODUCE;
@@ -16,14 +17,49 @@ impl Producer<'_> {
     #[inline(never)]
     pub(super) fn receive(&mut self) {
         for socket in 0..self.responses.len() {
-            while self.read_event(socket).is_some() {}
+            while self.read_response(socket).is_some() {}
         }
     }
 
-    fn read_event(&mut self, socket: usize) -> Option<()> {
+    fn read_response(&mut self, socket: usize) -> Option<()> {
+        let connection = self.cluster.connection(socket)?;
+        let ticket = Ticket { socket, id: connection.oldest_of(API)? };
+        match connection.status(ticket.id) {
+            // Reading in chunks takes too much flash for a microcontroller.
+            Status::Arriving { version: version @ 8.., len } if IS_HOST => self.read_event(ticket, version, len),
+            _ => self.read_whole(ticket),
+        }
+    }
+
+    fn read_whole(&mut self, ticket: Ticket) -> Option<()> {
+        let (connection, topics) = self.cluster.connection_and_topics(ticket.socket)?;
+        let response = match connection.response::<ProduceRequest<'_>>(ticket.id) {
+            Ok(response) => response?,
+            Err(error) => return self.fail(ticket, error),
+        };
+        let mut answers = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+        for topic in response.responses {
+            let topic_slot = topics.find(topic.name.as_bytes());
+            for result in topic.partition_responses {
+                // There is room for all that were sent.
+                let _ = answers.push(Answer {
+                    slot: topic_slot.and_then(|topic| topics.find_partition(topic, result.index)),
+                    code: result.error_code,
+                    base_offset: result.base_offset,
+                    has_create_time: result.log_append_time_ms == -1,
+                });
+            }
+        }
+        connection.throttle(response.throttle_time_ms);
+        connection.finish(ticket.id);
+        for answer in &answers {
+            self.apply(ticket, answer);
+        }
+        Some(())
+    }
+
+    fn read_event(&mut self, ticket @ Ticket { socket, id }: Ticket, version: i16, len: usize) -> Option<()> {
         let (connection, topics) = self.cluster.connection_and_topics(socket)?;
-        let id = connection.oldest_of(API)?;
-        let Status::Arriving { version, len } = connection.status(id) else { return None };
         let response = match self.responses.get_mut(socket)? {
             Some(response) if response.id == id => response,
             other => {
@@ -55,7 +91,7 @@ impl Producer<'_> {
                             .error_message
                             .extend_from_slice(message.get(..self.error_message.capacity()).unwrap_or(message));
                     }
-                    self.apply(Ticket { socket, id }, &answer);
+                    self.apply(ticket, &answer);
                 }
             }
             // A batch that the response leaves out is lost from here on.
@@ -64,11 +100,16 @@ impl Producer<'_> {
             Ok(_) => {}
             Err(error) => {
                 let error = Error::reading(API, error);
-                connection.fail(error);
-                self.cluster.report(error);
+                return self.fail(ticket, error);
             }
         }
         Some(())
+    }
+
+    fn fail(&mut self, ticket: Ticket, error: Error) -> Option<()> {
+        self.cluster.fail(ticket.socket, error);
+        self.cluster.report(error);
+        None
     }
 
     fn apply(&mut self, ticket: Ticket, answer: &Answer) -> Option<()> {

@@ -45,7 +45,7 @@ pub fn config(world: &mut World) -> Config<'static> {
     config.request_timeout_ms = rng.choose(&[2000, 2000, 5000, 30_000]);
     config.metadata_max_age_ms = rng.choose(&[4000, 300_000, 300_000]);
     config.max_idle_ms = rng.choose(&[6000, 180_000]);
-    config.request_buffer_len = rng.choose(&[384, 512, 2048]);
+    config.request_buffer_len = rng.choose(&[384, 512, 4096]);
     config
 }
 
