@@ -52,22 +52,24 @@ impl Cluster<'_> {
         let version = self.version(socket, API, 4..=13)?;
         let mut topics = [MetadataRequestTopic::default(); TOPICS_PER_REQUEST];
         let (mut count, mut len) = (0, REQUEST_OVERHEAD + self.config.client_id.len());
-        while let (Some(entry), Some(topic)) = (topics.get_mut(count), self.topics.get(self.refresh.next_topic + count))
-        {
-            let name = topic.name();
-            len += TOPIC_OVERHEAD + name.len();
-            if count > 0 && len > self.config.request_buffer_len {
-                break;
+        let mut slot = self.refresh.next_topic;
+        while let (Some(entry), Some(topic)) = (topics.get_mut(count), self.topics.get(slot)) {
+            if !topic.is_retired {
+                len += TOPIC_OVERHEAD + topic.name().len();
+                if count > 0 && len > self.config.request_buffer_len {
+                    break;
+                }
+                entry.name = Some(topic.name().into());
+                count += 1;
             }
-            entry.name = Some(name.into());
-            count += 1;
+            slot += 1;
         }
         let request = MetadataRequest {
             allow_auto_topic_creation: self.config.create_topics,
             ..MetadataRequest::new(topics.get(..count)?)
         };
         let sent = self.slots.get_mut(socket)?.connection.send(&request, version, 0);
-        Some((self.ticket(socket, sent)?, self.refresh.next_topic + count))
+        Some((self.ticket(socket, sent)?, slot))
     }
 
     /// Reads what has arrived. Returns whether that was all.

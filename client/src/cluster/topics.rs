@@ -13,7 +13,7 @@ pub(crate) struct Topic {
     pub partition_count: usize,
     /// What the latest metadata said against the topic.
     pub error: Option<Error>,
-    /// Whether the client has stopped using it, so that it need not exist.
+    /// Whether the client has stopped using it. Metadata requests leave it out, since they could create it.
     pub is_retired: bool,
     /// Whether each of its partitions gets a slot.
     pub has_all_partitions: bool,

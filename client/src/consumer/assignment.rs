@@ -131,6 +131,9 @@ impl Consumer<'_> {
         let topic = topics.get_mut(slot)?;
         topic.is_retired = !is_used;
         topic.has_all_partitions &= is_whole;
+        if topic.is_retired {
+            (topic.id, topic.partition_count) = (Uuid::ZERO, 0);
+        }
         Some(())
     }
 

@@ -318,8 +318,7 @@ fn metadata_does_not_bring_back_what_is_unassigned() {
         app.consumer.unassign_all("t");
         assert_eq!((app.consumer.partitions().count(), app.errors.len()), (0, 1));
         app.consumer.assign_all("t", Start::Earliest).unwrap();
-        app.catch_up();
-        assert_eq!(app.consumer.partitions().count(), 3);
+        app.run_until("its partitions are back", |app| app.consumer.partitions().count() == 3);
     });
 }
 
@@ -337,5 +336,23 @@ fn one_offset_is_committed_without_moving_the_position() {
             assert_eq!(app.position(0), Some(3));
         }
         assert!(app.world.cluster.partitions.iter().map(|it| &it.commits[..]).eq([&[(1, -1), (3, 0)][..], &[]]));
+    });
+}
+
+#[test]
+fn an_unassigned_topic_is_forgotten() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.writer.write(app.world, 0, 3);
+        app.assign(0, Start::Latest);
+        app.catch_up();
+        app.unassign(0);
+        app.consumer.assign_all("missing", Start::Earliest).unwrap(); // causes refreshes
+        app.run_for(5000);
+        app.consumer.unassign_all("missing");
+        app.run_for(5000);
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        app.assign(0, Start::Offset(2));
+        app.catch_up();
+        assert_eq!((&app.received[..], &app.errors[..]), (&[(0, 2)][..], &[][..]));
     });
 }
