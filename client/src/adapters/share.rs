@@ -79,7 +79,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The session has ended, the broker refuses, or the batch is unreadable.
+    /// The lock has expired, the session has ended, the broker refuses, or the batch is unreadable.
     pub async fn read_in_pieces(&mut self, receipt: Receipt, sink: impl FnMut(Piece<'_>)) -> Result<(), ConsumeError> {
         let ShareConsumer { machine, network, handler, failure } = self;
         let mut reader = PieceReader::new(machine, receipt, sink);
@@ -193,11 +193,13 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
             return false;
         }
         let is_served = self.network.now().uptime() < self.machine.fetcher.cluster.now() + SERVICE_INTERVAL_MS;
-        if !is_served && self.machine.is_ready() {
+        let mut is_ready = self.machine.is_ready();
+        if is_ready && !is_served {
             // One round is not enough: acknowledgements leave only after the previous results have been taken.
             self.run(0, |_| false).await;
+            is_ready = self.machine.is_ready();
         }
-        self.machine.is_ready() || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+        is_ready || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
     }
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {

@@ -31,7 +31,7 @@ impl Pace {
     }
 
     pub fn hand_over(&mut self, now: u64) {
-        (self.handed_over, self.busy_since) = (self.handed_over.saturating_add(1), Some(now));
+        (self.handed_over, self.job_ms, self.busy_since) = (self.handed_over.saturating_add(1), 0, Some(now));
     }
 
     /// How much of its lock the next record needs. The first always gets its chance, since the application can renew it.

@@ -1,6 +1,6 @@
 //! Streams an acquired record that is larger than the record buffer. A program that does not use this links none of it.
 
-use super::state::{Receipt, SESSION_LOST, ShareConsumer};
+use super::state::{EXPIRED, Receipt, SESSION_LOST, ShareConsumer};
 use crate::cluster::{Lane, Ticket};
 use crate::connection::Status;
 use crate::error::{Error, Invalid};
@@ -94,7 +94,13 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
     #[inline(never)]
     fn send(&mut self) -> Option<Ticket> {
         let (state, cluster) = (self.consumer.partitions.get(self.receipt.slot)?, &mut self.consumer.fetcher.cluster);
-        let (node, _) = self.consumer.sessions.get(state.socket?)?.peer?;
+        let session = self.consumer.sessions.get(state.socket?)?;
+        // This also ends the retries for a batch that a quota never admits.
+        if cluster.is_due(session.held_until) {
+            self.result = Some(Err(Failure::Client(EXPIRED)));
+            return None;
+        }
+        let (node, _) = session.peer?;
         let socket = cluster.socket_to(node, Lane::Data)?;
         let version = cluster.version(socket, API, BY_ID..=BY_ID)?;
         let Receipt { partition, first_offset: fetch_offset, .. } = self.receipt;

@@ -1,15 +1,10 @@
 //! Matches the buffered records with the acquired offsets, and hands them over.
 
-use super::state::{ACK_RANGES, AcquiredRange, Receipt, ShareConsumer};
-use crate::error::Error;
+use super::state::{ACK_RANGES, AcquiredRange, EXPIRED, Receipt, ShareConsumer};
 use crate::fetched::{ConsumeError, Problem, Unreadable};
 use core::ops::Deref;
 use kafka_view::records::Record;
 use kafka_view::share::AcknowledgeType;
-use kafka_view::{ApiKey, ErrorCode};
-
-/// What the broker says about a record whose lock has expired.
-const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
 
 /// A record that this member has acquired. It dereferences to the [`Record`], and borrows from the consumer.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -177,7 +172,8 @@ impl ShareConsumer<'_> {
         if next > first {
             self.pass_gap(slot, next)
         } else if let Some((cause, last)) = cursor.progress.failure.filter(|(_, last)| *last >= first) {
-            self.fail(slot, cause, last)
+            // Like any record, it waits for the end of the current job, when its lock is checked again.
+            if self.wants_records { self.fail(slot, cause, last) } else { None }
         } else if cursor.problem.take().is_some() || !is_at_leader {
             self.release(slot) // the records have left this broker
         } else {
@@ -249,6 +245,7 @@ impl ShareConsumer<'_> {
             receipt.first_offset,
         );
         (self.fetcher.error, self.next_unreadable) = (Some(error), Some(receipt));
+        self.wants_records = false; // or this round would acquire more, whose locks would run during the job
         None
     }
 

@@ -21,6 +21,9 @@ pub(super) const ACK_RANGES: usize = if IS_HOST { 16 } else { 8 };
 /// The result of an acknowledgement whose session has ended. The broker delivers the record again.
 pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::SHARE_SESSION_NOT_FOUND);
 
+/// What the broker says about a record whose lock has expired.
+pub(super) const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
+
 /// A sans-IO member of a share group. Drive it as a [`Machine`](crate::Machine).
 ///
 /// After each advance, [`poll`](Self::poll) for records, [`acknowledge`](Self::acknowledge) them, and take all results

@@ -1,10 +1,12 @@
 //! A share worker reads records that are larger than its memory.
 
-use super::{TOPIC, wire::Wire};
-use client_simulation::model::{Entry, Fault, Topic};
+use super::TOPIC;
+use super::wire::{Wire, pass};
+use client_simulation::model::{Entry, Fault, LOCK_MS, Topic};
 use client_simulation::{World, writer};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
 use kafka_view_client::blocking::ShareConsumer;
 use kafka_view_client::share::{ConsumeError, Memory, Piece, RecordPart, ShareConfig};
 use std::{cell::RefCell, time::Duration};
@@ -94,4 +96,43 @@ fn a_failed_attempt_is_an_error_and_the_record_comes_again() {
 #[test]
 fn a_quota_only_delays_the_pieces() {
     assert_eq!(read(Codec::None, &[5000], Fault::Throttle(300)), (0, 1));
+}
+
+/// Runs a case on a batch of `count` records, none of which fits.
+fn with_large_records(count: usize, case: impl FnOnce(&RefCell<World>, &mut ShareConsumer<'_, Wire<'_>>)) {
+    let entry = |id| Entry { offset: id as i64, value: writer::value(id, 5000), ..Default::default() };
+    let mut world = World::new(0, 1);
+    world.cluster.create(Topic::new(TOPIC, 1));
+    world.cluster.partitions[0].log.append(writer::batch(Default::default(), &Vec::from_iter((0..count).map(entry))));
+    world.cluster.partitions[0].log.replicate();
+    let (world, config) = (RefCell::new(world), ShareConfig::new("broker-0", "group", &[TOPIC]));
+    let mut memory = Memory::<_, 1>::new(vec![0; config.memory_len(1, 256)]);
+    case(&world, &mut ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap());
+}
+
+#[test]
+fn a_quota_that_never_admits_the_batch_ends_with_the_lock() {
+    with_large_records(1, |world, consumer| {
+        consumer.recv().unwrap_err();
+        let receipt = consumer.unreadable().unwrap();
+        world.borrow_mut().cluster.faults.script(ApiKey::FETCH, [Fault::Throttle(LOCK_MS as i32 / 4); 10]);
+        let expired = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
+        assert_eq!(consumer.read_in_pieces(receipt, |_| ()), Err(expired.into()));
+    });
+}
+
+#[test]
+fn a_slow_worker_gets_a_large_record_only_if_its_lock_will_last() {
+    with_large_records(4, |world, consumer| {
+        let mut offsets = Vec::new();
+        while let Err(ConsumeError::Unreadable { first_offset, .. }) = consumer.recv_timeout(Duration::from_secs(20)) {
+            let receipt = consumer.unreadable().unwrap();
+            consumer.read_in_pieces(receipt, |_| ()).unwrap();
+            consumer.run_for(Duration::from_millis(100)).unwrap(); // the consumer comes across the next record
+            pass(world, LOCK_MS * 6 / 10);
+            consumer.accept(receipt).unwrap();
+            offsets.push(first_offset);
+        }
+        assert_eq!((offsets, consumer.close()), (vec![0, 1, 2, 3], Ok(())));
+    });
 }

@@ -54,3 +54,21 @@ fn a_job_that_is_shorter_than_a_lock_is_done_once_and_in_time() {
         assert_eq!((done, consumer.close()), (30 * brokers, Ok(())), "{brokers} brokers, {percent} %");
     }
 }
+
+#[test]
+fn an_earlier_pause_costs_a_fast_worker_no_delivery() {
+    let (mut world, mut writer) = (World::new(0, 1), Writer::new(Codec::None));
+    world.cluster.create(Topic::new(TOPIC, 1));
+    let (world, config) = (RefCell::new(world), ShareConfig::new("broker-0", "group", &[TOPIC]));
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut consumer = ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap();
+    for _ in 0..2 {
+        writer.write(&mut world.borrow_mut(), 0, 10);
+        for _ in 0..10 {
+            let receipt = consumer.recv_timeout(Duration::from_secs(20)).unwrap().unwrap().receipt;
+            assert_eq!(receipt.delivery_count(), 1);
+            consumer.accept(receipt).unwrap();
+        }
+        consumer.run_for(Duration::from_millis(LOCK_MS)).unwrap();
+    }
+}

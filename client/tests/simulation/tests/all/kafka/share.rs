@@ -10,7 +10,8 @@ use kafka_view::messages::share_group_describe::ShareGroupDescribeRequest;
 use kafka_view_client::adapters::StdNetwork;
 use kafka_view_client::blocking::{Cluster, ShareConsumer};
 use kafka_view_client::cluster::{self, Target};
-use kafka_view_client::share::{Memory, ShareConfig};
+use kafka_view_client::producer::Record;
+use kafka_view_client::share::{ConsumeError, Memory, RecordPart, ShareConfig, Unreadable};
 use std::time::Duration;
 
 /// Creates a topic, and a group of the same name that reads its committed records from the start.
@@ -131,4 +132,40 @@ fn a_successor_gets_the_rest_of_a_transactional_topic() {
     }
     accepted.sort_unstable();
     assert_eq!(accepted, Vec::from_iter(0..100));
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn large_records_from_three_leaders_are_read_in_pieces() {
+    let topic = create_with_group("pieces");
+    let sent = Vec::from_iter((0..12).map(|id| vec![id; [10, 2000, 100_000][usize::from(id % 3)]]));
+    let mut producer = producer(tcp(), config(Plain), |config| config.linger_ms = 60_000);
+    for (id, value) in (0..).zip(&sent) {
+        producer.send_record(&Record::new(topic, value).partition(id / 4)).unwrap();
+    }
+    producer.flush().unwrap();
+    let (mut member, mut received) = (join::<2>(Plain, topic, 300), vec![Vec::new(); sent.len()]);
+    for value in &mut received {
+        let receipt = match member.recv_timeout(Duration::from_millis(PATIENCE_MS)) {
+            Ok(Some(record)) => {
+                value.extend_from_slice(record.value.unwrap());
+                record.receipt
+            }
+            Err(ConsumeError::Unreadable { cause: Unreadable::TooLarge { .. }, .. }) => {
+                let receipt = member.unreadable().unwrap();
+                let result = member.read_in_pieces(receipt, |piece| {
+                    assert_eq!(piece.part, RecordPart::Value);
+                    value.extend_from_slice(piece.bytes);
+                });
+                result.unwrap();
+                receipt
+            }
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(receipt.delivery_count(), 1);
+        member.accept(receipt).unwrap();
+    }
+    member.close().unwrap();
+    received.sort_unstable();
+    assert!(received == sent);
 }
