@@ -2,6 +2,7 @@
 
 mod address;
 mod forms;
+pub mod limits;
 mod secret;
 #[cfg(test)]
 mod tests;
@@ -11,10 +12,11 @@ mod validate;
 mod warnings;
 
 pub use address::{Address, Advertised, Bootstrap, socket_address};
+pub use limits::Limits;
 pub use secret::SecretError;
 #[cfg(any(test, feature = "hostile"))]
 pub use types::Compression;
-pub use types::{Config, Limits, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
+pub use types::{Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 
 use std::path::{Path, PathBuf};
 use text::{FileError, Text};

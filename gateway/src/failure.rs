@@ -1,11 +1,9 @@
 //! Why a connection ended before its time, and which side caused it.
 
-use crate::policy::refuse;
-use crate::upstream;
 use kafka_view::in_flight::CorrelationError;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::rewrite::RewriteError;
-use kafka_view::{ApiKey, DecodeError, EncodeError, ErrorCode};
+use kafka_view::{ApiKey, DecodeError, EncodeError, ErrorCode, ReadError};
 use std::{fmt, io};
 
 /// Where to look for the cause of a failure.
@@ -35,6 +33,9 @@ pub struct SessionError {
     pub failure: Failure,
 }
 
+/// The error of a higher layer, which is only reported.
+type Source = Box<dyn std::error::Error + Send + Sync>;
+
 /// Why a frame could not be relayed.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
@@ -51,9 +52,9 @@ pub enum Failure {
     #[error("the broker closed the connection without answering any request")]
     Unanswered,
     #[error("the cluster cannot be reached: {0}")]
-    Unreachable(Box<upstream::Error>),
+    Unreachable(Source),
     #[error("re-authentication failed: {0}")]
-    Reauthentication(Box<upstream::Error>),
+    Reauthentication(Source),
 
     #[error("other connections use all the memory for large messages: raise limits.memory")]
     Memory,
@@ -71,7 +72,7 @@ pub enum Failure {
     #[error(transparent)]
     Correlation(#[from] CorrelationError),
     #[error(transparent)]
-    Refusal(#[from] refuse::Error),
+    Refusal(#[from] RefusalError),
     #[error("not a valid Kafka message: {0}")]
     Decode(#[from] DecodeError),
     #[error("a message could not be changed: {0}")]
@@ -107,6 +108,21 @@ pub enum Violation {
     RefusedOneWay(ErrorCode),
 }
 
+/// Why a request cannot be answered with an error.
+#[derive(Debug, thiserror::Error)]
+pub enum RefusalError {
+    #[error("the gateway does not know this version of {0}")]
+    Unknown(ApiKey),
+    #[error("a request is too large to refuse it: it has more than 20,000 parts, or many long names")]
+    TooLarge,
+    #[error("not a valid Kafka message: {0}")]
+    Decode(#[from] DecodeError),
+    #[error("a request cannot be refused: {0}")]
+    Read(#[from] ReadError),
+    #[error("a refusal cannot be written: {0}")]
+    Encode(#[from] EncodeError),
+}
+
 impl Failure {
     /// A failed read or write on the connection to `peer`.
     pub fn io(peer: Side, error: io::Error) -> Self {
@@ -132,7 +148,7 @@ impl Failure {
         let side = match self {
             Cut(side) | Stalled(side) | Slow(side) | Io(side, _) => side,
             Unanswered | Unreachable(_) | Reauthentication(_) => Side::Cluster,
-            Memory | Quota | Buffer(_) | Answer(_) | Message(_) | Refusal(refuse::Error::TooLarge) => Side::Gateway,
+            Memory | Quota | Buffer(_) | Answer(_) | Message(_) | Refusal(RefusalError::TooLarge) => Side::Gateway,
             Probe | Protocol(_) | Correlation(_) | Decode(_) | Rewrite(_) | Refusal(_) => sender,
         };
         SessionError { side, failure: self }

@@ -1,10 +1,10 @@
 //! One exchange between a client and a broker that send any bytes, with checks of what passes.
 
+use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::config::{Address, Compression, Config, ListenerTls};
-use crate::server::listener::Listener;
+use crate::listener::Listener;
 use crate::session::{Broker, Session};
 use crate::transport::connection::{split, wrapped};
-use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeader, RequestHeaderView, ResponseHeader, ResponseHeaderView};

@@ -13,6 +13,7 @@ mod fields;
 #[allow(clippy::expect_used, clippy::indexing_slicing, reason = "it is a test")]
 pub mod hostile;
 mod install;
+mod listener;
 mod policy;
 mod server;
 mod session;

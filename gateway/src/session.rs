@@ -12,7 +12,6 @@
 
 mod admit;
 mod broker;
-pub mod principal;
 mod requests;
 mod responses;
 mod route;
@@ -25,7 +24,7 @@ pub use broker::Broker;
 pub use state::Session;
 
 use crate::failure::{Failure, SessionError, Side};
-use crate::server::listener::Listener;
+use crate::listener::Listener;
 use crate::transport::connection::{Connection, Input, split};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};

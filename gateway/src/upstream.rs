@@ -11,6 +11,7 @@ mod health;
 mod link;
 mod login;
 mod nodes;
+pub mod principal;
 mod probe;
 mod race;
 mod router;

@@ -23,14 +23,25 @@ fn modules_do_not_import_each_other() {
     }
 }
 
-/// Two folders can import each other although no two of their files do.
 #[test]
 fn the_folders_of_the_command_import_only_lower_ones() {
     let layers = ["value", "error", "names", "input", "inspect", "output", "traffic", "commands", "args"];
+    assert_layers("cli/src", &layers);
+}
+
+#[test]
+fn the_folders_of_the_gateway_import_only_lower_ones() {
+    let base = ["sync", "fields", "failure", "config", "telemetry", "transport"];
+    let relay = ["policy", "tenant", "upstream", "listener", "transform", "session", "server"];
+    assert_layers("gateway/src", &[&["vectors"][..], &base, &relay, &["install", "args", "hostile"]].concat());
+}
+
+/// Two folders can import each other although no two of their files do.
+fn assert_layers(root: &str, layers: &[&str]) {
     let level = |module: &str| {
         layers.iter().position(|layer| *layer == module).unwrap_or_else(|| panic!("{module:?} is in no layer"))
     };
-    for (module, imports) in Sources::read("cli/src").imports(&layers) {
+    for (module, imports) in Sources::read(root).imports(layers) {
         // The crate's root only re-exports, and `pub(crate)` is not an import.
         for import in imports.iter().filter(|import| !import.is_empty()) {
             assert!(level(import) < level(&module), "{module} imports {import}");

@@ -2,7 +2,7 @@
 
 use super::address::{Address, Advertised, Bootstrap, socket_address};
 use super::forms;
-use crate::transport::memory;
+use super::limits::Limits;
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use serde::de::Error;
@@ -10,7 +10,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::time::Duration;
 
 /// All settings. `example.toml` explains them.
 #[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
@@ -59,7 +58,7 @@ impl Config {
     /// What each listener may use of the memory for large messages, in each direction. If there are others, it is about half.
     pub fn memory_per_listener(&self) -> usize {
         let all = self.limits.memory / 2;
-        let least = memory::share(usize::MAX, self.limits.buffer);
+        let least = self.limits.max_share();
         if self.listeners.len() > 1 { least.max(all / 2) } else { all }
     }
 }
@@ -270,60 +269,6 @@ pub struct ListenerTls {
     /// Maximum size of the TLS records that clients receive, in bytes on the wire.
     #[serde(default, deserialize_with = "forms::size::<usize, _, _>")]
     pub max_record_size: Option<usize>,
-}
-
-/// The defaults suit a machine with 64 MB.
-#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
-pub struct Limits {
-    #[serde(deserialize_with = "forms::number::<usize, _, _>")]
-    pub connections: usize,
-    /// Maximum size of a message that has to be seen whole, in bytes.
-    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
-    pub buffer: usize,
-    /// The memory that all connections share for messages that have to be seen whole, in bytes.
-    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
-    pub memory: usize,
-    /// Maximum size of a message, in bytes.
-    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
-    pub message: usize,
-    /// The seconds to connect to the cluster and log in, and those for a client's TLS handshake and for the start of its first request.
-    #[serde(deserialize_with = "forms::seconds")]
-    pub connect_seconds: u64,
-    /// The seconds after which a peer that takes no bytes, or stops within a message, is disconnected.
-    #[serde(deserialize_with = "forms::seconds")]
-    pub stall_seconds: u64,
-    /// The seconds that requests in flight have when the gateway ends.
-    #[serde(deserialize_with = "forms::seconds")]
-    pub shutdown_seconds: u64,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Limits {
-            connections: 200,
-            buffer: 2 << 20,
-            memory: 24 << 20,
-            message: 100 << 20,
-            connect_seconds: 10,
-            stall_seconds: 600,
-            shutdown_seconds: 10,
-        }
-    }
-}
-
-impl Limits {
-    pub fn connect(&self) -> Duration {
-        Duration::from_secs(self.connect_seconds)
-    }
-
-    pub fn stall(&self) -> Duration {
-        Duration::from_secs(self.stall_seconds)
-    }
-
-    pub fn shutdown(&self) -> Duration {
-        Duration::from_secs(self.shutdown_seconds)
-    }
 }
 
 fn default_threads() -> usize {

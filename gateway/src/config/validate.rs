@@ -1,8 +1,8 @@
 //! The rules that the types do not express.
 
 use super::address::is_host;
-use super::types::{Config, Limits, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
-use crate::transport::memory;
+use super::limits::{DEFAULT_BUFFER_LEN, Limits};
+use super::types::{Config, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
 use tokio_rustls::rustls::pki_types::ServerName;
@@ -11,7 +11,7 @@ const MAX_THREADS: usize = 256;
 const MAX_PREFIX_LEN: usize = 100;
 
 /// Minimum of the limits for the size of messages. Every message has this much memory.
-const MIN_SIZE: u64 = memory::DEFAULT_BUFFER_LEN as u64;
+const MIN_SIZE: u64 = DEFAULT_BUFFER_LEN as u64;
 
 /// The smallest size that a TLS client can ask for with `max_fragment_length`.
 const MIN_RECORD_SIZE: u64 = 512;
@@ -94,7 +94,7 @@ fn check_limits(limits: &Limits) -> Result<(), Invalid> {
     at_least(1, "limits.connect_seconds", limits.connect_seconds)?;
     at_least(1, "limits.stall_seconds", limits.stall_seconds)?;
     // Half of the memory is for requests, and half for responses. Each half has to hold one message of the largest size.
-    let least = memory::share(usize::MAX, limits.buffer).saturating_mul(2);
+    let least = limits.max_share().saturating_mul(2);
     require(limits.memory >= least, Invalid::Memory(least))
 }
 

@@ -4,32 +4,18 @@ mod irregular;
 mod mirror;
 mod produce;
 
+pub use crate::failure::RefusalError as Error;
 pub use produce::ProduceRefusal;
 
 use kafka_view::frame::PREFIX;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeader};
 use kafka_view::schema::{MessageKind, Tree, Walk};
-use kafka_view::{ApiKey, Decode, DecodeError, Encode, EncodeError, ErrorCode, ReadError};
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode};
 use mirror::Mirror;
 
 /// Maximum number of array elements to answer one by one. Other connections of the thread wait meanwhile.
 const MAX_PARTS: usize = 20_000;
-
-/// Why a request cannot be answered with an error.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    #[error("the gateway does not know this version of {0}")]
-    Unknown(ApiKey),
-    #[error("a request is too large to refuse it: it has more than 20,000 parts, or many long names")]
-    TooLarge,
-    #[error("not a valid Kafka message: {0}")]
-    Decode(#[from] DecodeError),
-    #[error("a request cannot be refused: {0}")]
-    Read(#[from] ReadError),
-    #[error("a refusal cannot be written: {0}")]
-    Encode(#[from] EncodeError),
-}
 
 /// Returns the length of the smallest frame that refuses a request, and writes it if it fits into `out`.
 ///

@@ -1,7 +1,7 @@
 //! Takes a new connection through the connection limits and the handshake to its session.
 
 use super::handshake::{self, handshake};
-use super::listener::Listener;
+use crate::listener::Listener;
 use crate::session;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,12 +1,10 @@
 //! Opens a configuration, in the place of the previous one.
 
 use super::error::Error;
-use super::listener::{Listener, Shared};
 use super::prepared::Prepared;
-use super::state::ProcessState;
 use crate::config::{Address, Config};
+use crate::listener::{Listener, ProcessState, Shared};
 use crate::sync::{lock, spawn_vital};
-use crate::transport::memory;
 use crate::upstream::discover;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -47,7 +45,7 @@ impl Gateway {
     /// Switches to another configuration, or keeps this one. Open connections stay.
     pub fn reload(&mut self, config: Config) -> Result<(), Error> {
         let process = self.shared.process.clone();
-        if memory::share(usize::MAX, config.limits.buffer) > process.requests.bytes {
+        if config.limits.max_share() > process.requests.bytes {
             return Err(Error::BufferTooLarge);
         }
         let new = Self::open(Prepared::new(config)?, process, Some(self)).inspect_err(|_| self.close_other_ports())?;

@@ -1,6 +1,6 @@
 //! What comes before a client's first request: the PROXY header, TLS and SNI.
 
-use super::listener::Listener;
+use crate::listener::Listener;
 use crate::sync::lock;
 use crate::transport::connection::{Connection, plain, set_up, wrapped};
 use crate::transport::{proxy, tls};

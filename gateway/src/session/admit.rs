@@ -1,7 +1,6 @@
 //! Admit: decides whether a request may pass, and accounts for its response.
 
 use super::broker::Broker;
-use super::principal::Principal;
 use super::state::{Context, Matched, Pending, Session};
 use crate::failure::{Failure, Side, Violation};
 use crate::policy::guard::Denied;
@@ -10,6 +9,7 @@ use crate::policy::{self, Values, check::Check};
 use crate::sync::lock;
 use crate::tenant::{Listing, Lookup, Step};
 use crate::transport::frame::Frame;
+use crate::upstream::principal::Principal;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};

@@ -1,12 +1,12 @@
 //! A session's connection to its broker, which opens with the first request that needs it.
 
-use super::principal::Principal;
 use super::state::Session;
 use crate::failure::{Failure, Side};
 use crate::sync::lock;
 use crate::transport::connection::{Connection, split, unsplit};
 use crate::transport::writer::Writer;
 use crate::upstream::Link;
+use crate::upstream::principal::Principal;
 use std::sync::Arc;
 use tokio::time::Instant;
 

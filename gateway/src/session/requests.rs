@@ -3,12 +3,13 @@
 use super::admit::Admission;
 use super::broker::Broker;
 use super::state::{Context, IN_FLIGHT, Session};
+use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side};
 use crate::sync::lock;
 use crate::transport::buffer::Buffer;
 use crate::transport::connection::Input;
 use crate::transport::frame::{Frame, Frames};
-use crate::transport::memory::{DEFAULT_BUFFER_LEN, progress};
+use crate::transport::memory::progress;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::header::RequestHeaderView;

@@ -1,14 +1,14 @@
 //! What the two directions of a session share.
 
-use super::principal::{Credentials, Principal};
 use crate::failure::{Failure, Side};
+use crate::listener::Listener;
 use crate::policy::quota::Pause;
-use crate::server::listener::Listener;
 use crate::sync::{Loan, lock};
 use crate::telemetry::metrics::Traffic;
 use crate::tenant::{self, Exchange, Lookup};
 use crate::transport::connection::{Input, Output};
 use crate::transport::writer::Writer;
+use crate::upstream::principal::{Credentials, Principal};
 use crate::upstream::{Link, cache};
 use kafka_view::ApiKey;
 use kafka_view::in_flight::{InFlight, Sent};

@@ -4,13 +4,13 @@
 
 use super::admit::Admitted;
 use super::state::{Context, Matched, Session};
+use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side};
 use crate::fields::{self, field};
 use crate::policy;
 use crate::tenant::{Exchange, RequestEditor, ResponseEditor};
 use crate::transform::{addresses, auto_create, compress};
 use crate::transport::frame::Frame;
-use crate::transport::memory::DEFAULT_BUFFER_LEN;
 use crate::transport::writer::Writer;
 use crate::upstream::cache::LateErrors;
 use kafka_view::ApiKey;

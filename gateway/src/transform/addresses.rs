@@ -2,7 +2,7 @@
 
 use crate::config::Address;
 use crate::failure::Failure;
-use crate::server::listener::Listener;
+use crate::listener::Listener;
 use crate::tenant::ResponseEditor;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::header::ResponseHeaderView;

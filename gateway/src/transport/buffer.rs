@@ -1,9 +1,10 @@
 //! The bytes that were received and not sent on: a fixed amount of memory, whatever the size of the messages.
 
+use crate::config::limits::{DEFAULT_BUFFER_LEN, share};
 use crate::failure::{Failure, Side};
 use crate::sync::heavy;
 use crate::transport::connection::Input;
-use crate::transport::memory::{DEFAULT_BUFFER_LEN, Pool, Share, progress, share, transfer};
+use crate::transport::memory::{Pool, Share, progress, transfer};
 use crate::transport::spare::{self, SHORT};
 use crate::transport::writer::Writer;
 use kafka_view::Window;

@@ -9,9 +9,6 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
-/// Memory for a message that streams. Larger messages that have to be seen whole take a share of the pool.
-pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
-
 /// Bytes per permit. A semaphore counts to 2^29 on small machines.
 const UNIT: usize = 1 << 10;
 
@@ -20,12 +17,6 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// How long a connection may keep memory that others wait for. It is less than `PATIENCE`, so that they get it.
 const MAX_HOLD: Duration = Duration::from_secs(20);
-
-/// The memory for a message of this length that has to be seen whole, with room for longer names.
-pub const fn share(message: usize, limit: usize) -> usize {
-    let message = if message > limit { limit } else { message };
-    (if message < 2 * DEFAULT_BUFFER_LEN { 2 * DEFAULT_BUFFER_LEN } else { message }).saturating_mul(5) / 2
-}
 
 /// Memory for messages in one direction, or the part of it that a listener may use.
 ///

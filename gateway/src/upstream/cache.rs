@@ -6,8 +6,8 @@ mod tests;
 
 pub use changes::{Changes, LateErrors};
 
+use super::principal::{Credentials, Principal};
 use crate::fields::{self, field};
-use crate::session::principal::{Credentials, Principal};
 use crate::sync::lock;
 use kafka_view::ApiKey;
 use kafka_view::frame::{self, PREFIX};

@@ -1,4 +1,4 @@
-//! What outlives configurations.
+//! State that all listeners share for the life of the process.
 
 use crate::config::Limits;
 use crate::telemetry::metrics::AllMetrics;

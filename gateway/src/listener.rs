@@ -1,7 +1,11 @@
 //! What the connections of a listener share, and what of it outlives a reload.
 
-use super::endpoint::Endpoint;
-use super::state::ProcessState;
+mod endpoint;
+mod ports;
+mod process;
+
+pub use process::ProcessState;
+
 use crate::config::{self, Address, Config, Limits};
 use crate::policy::quota::Quota;
 use crate::sync::lock;
@@ -10,6 +14,7 @@ use crate::tenant::Tenant;
 use crate::transport::memory::Pool;
 use crate::upstream::cache::Cache;
 use crate::upstream::{Dialer, Upstream};
+use endpoint::Endpoint;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio_rustls::TlsAcceptor;
@@ -23,14 +28,14 @@ pub struct Listener {
     /// Memory for large requests and large responses.
     pub memory: [Arc<Pool>; 2],
     pub metrics: Arc<Metrics>,
-    pub(super) tls: Option<TlsAcceptor>,
-    pub(super) endpoint: Arc<Mutex<Endpoint>>,
+    pub tls: Option<TlsAcceptor>,
+    pub endpoint: Arc<Mutex<Endpoint>>,
     quotas: Arc<Mutex<Option<Arc<[Quota; 2]>>>>,
 }
 
 impl Listener {
     /// Creates a listener without ports. It shares state with the `others`, which include those that it replaces.
-    pub(super) fn new(
+    pub fn new(
         shared: Arc<Shared>,
         config: config::Listener,
         tls: Option<TlsAcceptor>,
@@ -97,12 +102,7 @@ pub struct Shared {
 }
 
 impl Shared {
-    pub(super) fn new(
-        config: &Config,
-        dialer: Dialer,
-        process: Arc<ProcessState>,
-        previous: Option<&Self>,
-    ) -> Arc<Self> {
+    pub fn new(config: &Config, dialer: Dialer, process: Arc<ProcessState>, previous: Option<&Self>) -> Arc<Self> {
         let upstream = Upstream::new(dialer, process.sockets.clone(), previous.map(|shared| &shared.upstream));
         Arc::new(Shared { upstream, limits: config.limits.clone(), process, memory: config.memory_per_listener() })
     }

@@ -1,0 +1,73 @@
+//! `[limits]`, and the memory that a message takes under them.
+
+use super::forms;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// Memory for a message that streams. Larger messages that have to be seen whole take a share of the pool.
+pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
+
+/// The defaults suit a machine with 64 MB.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
+pub struct Limits {
+    #[serde(deserialize_with = "forms::number::<usize, _, _>")]
+    pub connections: usize,
+    /// Maximum size of a message that has to be seen whole, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub buffer: usize,
+    /// The memory that all connections share for messages that have to be seen whole, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub memory: usize,
+    /// Maximum size of a message, in bytes.
+    #[serde(deserialize_with = "forms::size::<usize, _, _>")]
+    pub message: usize,
+    /// The seconds to connect to the cluster and log in, and those for a client's TLS handshake and for the start of its first request.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub connect_seconds: u64,
+    /// The seconds after which a peer that takes no bytes, or stops within a message, is disconnected.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub stall_seconds: u64,
+    /// The seconds that requests in flight have when the gateway ends.
+    #[serde(deserialize_with = "forms::seconds")]
+    pub shutdown_seconds: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Limits {
+            connections: 200,
+            buffer: 2 << 20,
+            memory: 24 << 20,
+            message: 100 << 20,
+            connect_seconds: 10,
+            stall_seconds: 600,
+            shutdown_seconds: 10,
+        }
+    }
+}
+
+impl Limits {
+    /// The share of the pool that the largest buffered message takes.
+    pub fn max_share(&self) -> usize {
+        share(self.buffer, self.buffer)
+    }
+
+    pub fn connect(&self) -> Duration {
+        Duration::from_secs(self.connect_seconds)
+    }
+
+    pub fn stall(&self) -> Duration {
+        Duration::from_secs(self.stall_seconds)
+    }
+
+    pub fn shutdown(&self) -> Duration {
+        Duration::from_secs(self.shutdown_seconds)
+    }
+}
+
+/// The memory for a message of this length that has to be seen whole, with room for longer names.
+pub const fn share(message: usize, limit: usize) -> usize {
+    let message = if message > limit { limit } else { message };
+    (if message < 2 * DEFAULT_BUFFER_LEN { 2 * DEFAULT_BUFFER_LEN } else { message }).saturating_mul(5) / 2
+}
