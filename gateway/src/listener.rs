@@ -1,5 +1,6 @@
 //! What the connections of a listener share, and what of it outlives a reload.
 
+mod budget;
 mod endpoint;
 mod ports;
 mod process;
@@ -11,11 +12,11 @@ use crate::policy::quota::Quota;
 use crate::sync::lock;
 use crate::telemetry::metrics::Metrics;
 use crate::tenant::Tenant;
-use crate::transport::memory::Pool;
 use crate::upstream::cache::Cache;
 use crate::upstream::{Dialer, Upstream};
+use budget::Budget;
 use endpoint::Endpoint;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio_rustls::TlsAcceptor;
 
@@ -25,18 +26,17 @@ pub struct Listener {
     pub config: config::Listener,
     pub tenant: Option<Arc<Tenant>>,
     pub cache: Option<Cache>,
-    /// Memory for large requests and large responses.
-    pub memory: [Arc<Pool>; 2],
     pub metrics: Arc<Metrics>,
     pub tls: Option<TlsAcceptor>,
     pub endpoint: Arc<Mutex<Endpoint>>,
-    quotas: Arc<Mutex<Option<Arc<[Quota; 2]>>>>,
+    budget: Arc<Mutex<Budget>>,
 }
 
 impl Listener {
     /// Creates a listener without ports. It shares state with the `others`, which include those that it replaces.
     pub fn new(
         shared: Arc<Shared>,
+        whole: &Config,
         config: config::Listener,
         tls: Option<TlsAcceptor>,
         others: &[Arc<Listener>],
@@ -44,14 +44,14 @@ impl Listener {
         let process = &shared.process;
         let previous = others.iter().find(|other| other.config.listen == config.listen);
         let endpoint = previous.map_or_else(|| Arc::new(Endpoint::new(&config).into()), |old| old.endpoint.clone());
-        let memory = match previous {
-            Some(old) if old.shared.memory == shared.memory => old.memory.clone(),
-            _ => [&process.requests, &process.responses].map(|pool| pool.part(shared.memory)),
+        let budget = Budget::new(whole, &config, process);
+        let budget = match previous {
+            Some(old) => {
+                lock(&old.budget).update(budget);
+                old.budget.clone()
+            }
+            None => Arc::new(budget.into()),
         };
-        let quotas = previous.map(|old| old.quotas.clone()).unwrap_or_default();
-        if previous.and_then(|old| old.config.bytes_per_second) != config.bytes_per_second {
-            *lock(&quotas) = config.bytes_per_second.map(|bytes| Arc::new([Quota::new(bytes), Quota::new(bytes)]));
-        }
         let mut same_cluster = others.iter().filter(|other| other.shared.upstream.shares_cluster(&shared.upstream));
         let tenant = match same_cluster.find(|other| other.config.prefix == config.prefix) {
             Some(other) => other.tenant.clone(),
@@ -61,7 +61,7 @@ impl Listener {
             .cache_seconds
             .map(|seconds| Cache::new(Duration::from_secs(seconds), shared.process.changes.clone()));
         let metrics = process.metrics.of(config.listen);
-        Arc::new(Listener { shared, config, tenant, cache, memory, metrics, tls, endpoint, quotas })
+        Arc::new(Listener { shared, config, tenant, cache, metrics, tls, endpoint, budget })
     }
 
     /// The first listener of a configuration, without TLS. It never opens a port.
@@ -69,18 +69,33 @@ impl Listener {
     #[expect(clippy::expect_used, reason = "it is for tests")]
     pub fn detached(config: &Config) -> Arc<Self> {
         let dialer = Dialer::new(&config.upstream, &config.limits).expect("the secrets can be read");
-        let shared = Shared::new(config, dialer, Arc::new(ProcessState::new(&config.limits)), None);
-        Self::new(shared, config.listeners.first().expect("there is a listener").clone(), None, &[])
+        let shared = Shared::new(dialer, Arc::new(ProcessState::new(&config.limits)), None);
+        Self::new(shared, config, config.listeners.first().expect("there is a listener").clone(), None, &[])
     }
 
-    /// The newest configuration's limits on what clients send and receive.
+    /// Locks the newest configuration's budget.
+    pub fn budget(&self) -> MutexGuard<'_, Budget> {
+        lock(&self.budget)
+    }
+
+    /// The newest configuration's `[limits]`.
+    pub fn limits(&self) -> Limits {
+        self.budget().limits
+    }
+
+    /// The newest configuration's quotas for what clients send and receive.
     pub fn quotas(&self) -> Option<Arc<[Quota; 2]>> {
-        lock(&self.quotas).clone()
+        self.budget().quotas.clone()
     }
 
     /// The advertised host of a node, or of the cluster.
     pub fn host(&self, node: Option<i32>) -> String {
         lock(&self.endpoint).host(node)
+    }
+
+    /// The advertised bootstrap port.
+    pub fn bootstrap_port(&self) -> u16 {
+        lock(&self.endpoint).bootstrap_port()
     }
 
     /// Learns of a node, and returns its advertised port, which is open by then.
@@ -95,32 +110,30 @@ impl Listener {
 /// What the listeners of a configuration share.
 pub struct Shared {
     pub upstream: Upstream,
-    pub limits: Limits,
     pub process: Arc<ProcessState>,
-    /// What each listener may use of the memory for large messages, in each direction.
-    memory: usize,
 }
 
 impl Shared {
-    pub fn new(config: &Config, dialer: Dialer, process: Arc<ProcessState>, previous: Option<&Self>) -> Arc<Self> {
+    pub fn new(dialer: Dialer, process: Arc<ProcessState>, previous: Option<&Self>) -> Arc<Self> {
         let upstream = Upstream::new(dialer, process.sockets.clone(), previous.map(|shared| &shared.upstream));
-        Arc::new(Shared { upstream, limits: config.limits.clone(), process, memory: config.memory_per_listener() })
+        Arc::new(Shared { upstream, process })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::failure::Side;
 
     fn config(broker: &str, listener: &str) -> Config {
         let text = format!("[upstream]\nbootstrap = ['{broker}']\n[[listener]]\nlisten = '127.0.0.1:9000'\n{listener}");
         Config::parse(&text).unwrap()
     }
 
-    fn reload(old: &Arc<Listener>, mut config: Config) -> Arc<Listener> {
+    fn reload(old: &Arc<Listener>, config: Config) -> Arc<Listener> {
         let dialer = Dialer::new(&config.upstream, &config.limits).unwrap();
-        let shared = Shared::new(&config, dialer, old.shared.process.clone(), Some(&old.shared));
-        Listener::new(shared, config.listeners.remove(0), None, std::slice::from_ref(old))
+        let shared = Shared::new(dialer, old.shared.process.clone(), Some(&old.shared));
+        Listener::new(shared, &config, config.listeners[0].clone(), None, std::slice::from_ref(old))
     }
 
     #[test]
@@ -128,10 +141,19 @@ mod tests {
         let first = Listener::detached(&config("a:1", ""));
         let second = reload(&first, config("a:1", "bytes_per_second = 1000"));
         let quotas = first.quotas().unwrap();
+        let memory = first.budget().pool(Side::Client).clone();
         let third = reload(&second, config("a:1", "bytes_per_second = 1000"));
-        assert!(Arc::ptr_eq(&quotas, &third.quotas().unwrap()) && Arc::ptr_eq(&first.memory[0], &third.memory[0]));
+        assert!(Arc::ptr_eq(&quotas, &third.quotas().unwrap()));
+        assert!(Arc::ptr_eq(&memory, third.budget().pool(Side::Client)));
         reload(&third, config("a:1", ""));
         assert!(second.quotas().is_none());
+    }
+
+    #[test]
+    fn old_connections_leave_memory_to_a_new_listener() {
+        let old = Listener::detached(&config("a:1", ""));
+        reload(&old, config("a:1", "[[listener]]\nlisten = 19000"));
+        assert_eq!(old.budget().pool(Side::Client).bytes, old.shared.process.requests.bytes / 2);
     }
 
     #[test]

@@ -60,7 +60,7 @@ pub async fn serve(listener: Arc<Listener>, client: Connection, address: SocketA
 impl Session<'_> {
     /// Relays until one side ends the connection.
     pub async fn run(&self, from_client: Input, broker: &mut Broker<'_>) -> Result<(), SessionError> {
-        let (limits, changes) = (&self.listener.shared.limits, &self.listener.shared.process.changes);
+        let changes = &self.listener.shared.process.changes;
         let mut responses = pin!(async { self.responses().await.map_err(|error| error.in_frame_from(Side::Cluster)) });
         let result = tokio::select! {
             result = self.requests(from_client, broker) => result.map_err(|error| error.in_frame_from(Side::Client)),
@@ -80,10 +80,10 @@ impl Session<'_> {
                 changes.note();
                 return result;
             }
-            Err(error) if !error.failure.is_about_connection() => limits.stall(),
+            Err(error) if !error.failure.is_about_connection() => self.listener.limits().stall(),
             Err(_) if !broker.has_unconfirmed_records => return result,
             // The client may be gone. Only responses that pass keep its place.
-            _ => limits.connect(),
+            _ => self.listener.limits().connect(),
         };
         result.and(self.while_responses_pass(patience, Box::pin(self.finish(broker, responses))).await)
     }

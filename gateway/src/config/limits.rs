@@ -8,7 +8,7 @@ use std::time::Duration;
 pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
 
 /// The defaults suit a machine with 64 MB.
-#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
 pub struct Limits {
     #[serde(deserialize_with = "forms::number::<usize, _, _>")]

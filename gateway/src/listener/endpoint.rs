@@ -54,10 +54,15 @@ impl Endpoint {
         }
     }
 
+    /// The advertised port that leads to any node.
+    pub fn bootstrap_port(&self) -> u16 {
+        self.config.advertised_port()
+    }
+
     /// The advertised port of a node, which opens if it is new.
     pub fn port(&mut self, node: i32) -> u16 {
         self.assign(node);
-        self.config.advertised_port().saturating_add(self.ports.offset(node).unwrap_or_default())
+        self.bootstrap_port().saturating_add(self.ports.offset(node).unwrap_or_default())
     }
 
     /// The addresses that it listens at, each with its node.

@@ -50,8 +50,8 @@ impl Slot {
     /// Only the main loop takes slots, so the counts cannot grow after the check.
     fn take(listener: &Arc<Listener>) -> Result<Self, Refusal> {
         let (all, own) = (&listener.shared.process.connections, &listener.metrics.connections);
-        if *all.borrow() >= listener.shared.limits.connections {
-            return Err(Refusal::Process(listener.shared.limits.connections));
+        if *all.borrow() >= listener.limits().connections {
+            return Err(Refusal::Process(listener.limits().connections));
         }
         let open = usize::try_from(own.get()).unwrap_or_default();
         if let Some(most) = listener.config.connections.filter(|most| open >= *most) {

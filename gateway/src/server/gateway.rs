@@ -13,7 +13,7 @@ use tracing::{info, warn};
 
 /// The configuration that new connections get.
 pub struct Gateway {
-    config: Config,
+    pub config: Config,
     pub shared: Arc<Shared>,
     listeners: Vec<Arc<Listener>>,
     discovery: JoinHandle<()>,
@@ -25,11 +25,11 @@ impl Gateway {
         let Prepared { config, dialer, acceptors } = prepared;
         config.listeners.iter().try_for_each(|listener| process.sockets.open(listener.listen))?;
 
-        let shared = Shared::new(&config, dialer, process, previous.map(|gateway| &*gateway.shared));
+        let shared = Shared::new(dialer, process, previous.map(|gateway| &*gateway.shared));
         let mut all = previous.map(|gateway| gateway.listeners.clone()).unwrap_or_default();
         let old = all.len();
         for (listener, tls) in config.listeners.iter().zip(acceptors) {
-            all.push(Listener::new(shared.clone(), listener.clone(), tls, &all));
+            all.push(Listener::new(shared.clone(), &config, listener.clone(), tls, &all));
         }
         let listeners = all.split_off(old);
         let is_removed = |old: &&Arc<Listener>| config.listeners.iter().all(|new| new.listen != old.config.listen);
@@ -43,14 +43,14 @@ impl Gateway {
     }
 
     /// Switches to another configuration, or keeps this one. Open connections stay.
-    pub fn reload(&mut self, config: Config) -> Result<(), Error> {
+    pub fn reload(&mut self, mut config: Config) -> Result<(), Error> {
+        let needs_restart = keep_startup_settings(&mut config, &self.config);
         let process = self.shared.process.clone();
         if config.limits.max_share() > process.requests.bytes {
             return Err(Error::BufferTooLarge);
         }
         let new = Self::open(Prepared::new(config)?, process, Some(self)).inspect_err(|_| self.close_other_ports())?;
-        let fixed = |config: &Config| (config.threads, config.metrics, config.limits.memory);
-        if fixed(&new.config) != fixed(&self.config) {
+        if needs_restart {
             warn!("threads, metrics and limits.memory change at the next start");
         }
         new.close_other_ports();
@@ -91,6 +91,14 @@ impl Drop for Gateway {
     fn drop(&mut self) {
         self.discovery.abort();
     }
+}
+
+/// Reverts the settings that a reload cannot change. Returns whether any differed.
+fn keep_startup_settings(new: &mut Config, running: &Config) -> bool {
+    let settings = |config: &Config| (config.threads, config.metrics, config.limits.memory);
+    let differs = settings(new) != settings(running);
+    (new.threads, new.metrics, new.limits.memory) = settings(running);
+    differs
 }
 
 /// Passes what discovery finds to the listeners.

@@ -32,7 +32,7 @@ pub async fn handshake(
     client: &mut SocketAddr,
 ) -> Result<(Connection, Option<i32>), Error> {
     let start = Instant::now();
-    let left = || listener.shared.limits.connect().saturating_sub(start.elapsed());
+    let left = || listener.limits().connect().saturating_sub(start.elapsed());
     let first = peek(&stream, left()).await?;
     if listener.config.proxy_protocol {
         let header = timeout(left(), proxy::read_header(&mut stream)).await;

@@ -53,7 +53,7 @@ pub async fn run(prepared: Prepared, path: Option<&Path>) -> Result<(), Error> {
     upstream.send_replace(None);
     tokio::select! {
         () = drain(gateway, &process) => {}
-        // The user is in a hurry.
+        // A second signal skips the grace period.
         _ = terminate.recv() => {}
         _ = interrupt.recv() => {}
     }
@@ -68,7 +68,7 @@ fn reload(gateway: &mut Gateway, path: &Path) {
 }
 
 async fn drain(gateway: Gateway, process: &ProcessState) {
-    let patience = gateway.shared.limits.shutdown();
+    let patience = gateway.config.limits.shutdown();
     gateway.close();
     info!("ending: requests in flight may finish");
     process.stop.send_replace(true);

@@ -95,7 +95,7 @@ impl Session<'_> {
         if !policy::is_restricted(config) {
             return Ok(Admitted { request, rest: None });
         }
-        if policy::needs_whole(config, api, len <= self.listener.shared.limits.buffer) {
+        if policy::needs_whole(config, api, len <= self.listener.limits().buffer) {
             frame.receive_all().await?;
         }
         let mut check = Check::new(frame.content(), len, Values::new(config, api))?;

@@ -29,7 +29,7 @@ impl<'s> Broker<'s> {
     pub fn attach(&mut self, connection: Connection, link: Arc<Link>) {
         let (session, (from, to)) = (self.session, split(connection));
         session.from_broker.lend((from, link.clone()));
-        self.open = Some((Writer::new(to, Side::Cluster, session.listener.shared.limits.stall(), session.sent), link));
+        self.open = Some((Writer::new(to, Side::Cluster, session.listener.limits().stall(), session.sent), link));
     }
 
     pub fn is_connected(&self) -> bool {
@@ -50,7 +50,9 @@ impl<'s> Broker<'s> {
             // Boxed, so that a session does not keep the memory of a handshake for its lifetime.
             Box::pin(self.log_in()).await?;
         }
-        self.open.as_mut().map(|(to, _)| to).ok_or(Failure::Cut(Side::Cluster))
+        let (to, _) = self.open.as_mut().ok_or(Failure::Cut(Side::Cluster))?;
+        to.patience = self.session.listener.limits().stall();
+        Ok(to)
     }
 
     async fn log_in(&mut self) -> Result<(), Failure> {

@@ -6,7 +6,6 @@ use super::state::{Context, IN_FLIGHT, Session};
 use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side};
 use crate::sync::lock;
-use crate::transport::buffer::Buffer;
 use crate::transport::connection::Input;
 use crate::transport::frame::{Frame, Frames};
 use crate::transport::memory::progress;
@@ -38,9 +37,7 @@ impl Session<'_> {
 
     /// Relays requests until the client closes the connection, its node moves, or the gateway stops.
     pub(super) async fn requests(&self, from: Input, broker: &mut Broker<'_>) -> Result<(), Failure> {
-        let (limits, [memory, _]) = (&self.listener.shared.limits, &self.listener.memory);
-        let buffer = Buffer::new(Side::Client, limits.buffer, memory.clone(), limits.stall());
-        let mut client = Frames::new(from, buffer, limits.message);
+        let mut client = self.frames(Side::Client, from);
         let mut stopped = pin!(self.listener.shared.process.stopped());
         loop {
             tokio::select! {
@@ -63,7 +60,6 @@ impl Session<'_> {
 
     /// Waits until the next request may be read. `false` if none will come.
     async fn wait_for_request(&self, client: &mut Frames, has_broker: bool) -> Result<bool, Failure> {
-        let limits = &self.listener.shared.limits;
         if self.requests.load(Ordering::Relaxed) == 0 {
             let first = async {
                 match client.wait().await? {
@@ -71,12 +67,12 @@ impl Session<'_> {
                     false => Err(Failure::Probe),
                 }
             };
-            return timeout(limits.connect(), first).await.unwrap_or(Err(Failure::Probe));
+            return timeout(self.listener.limits().connect(), first).await.unwrap_or(Err(Failure::Probe));
         }
         let has_more = match has_broker {
             true => client.wait().await?,
             // There is no broker that would close an idle connection.
-            false => timeout(limits.stall(), client.wait()).await.unwrap_or(Ok(false))?,
+            false => timeout(self.listener.limits().stall(), client.wait()).await.unwrap_or(Ok(false))?,
         };
         if has_more {
             // The gateway may ask something itself before it sends the request on.
@@ -88,6 +84,7 @@ impl Session<'_> {
 
     /// Receives enough of the next frame to tell what it is, and whether it gets a response.
     async fn receive<'f>(&self, client: &'f mut Frames) -> Result<Incoming<'f>, Failure> {
+        self.refresh_limits(client);
         let kind = lock(&self.in_flight).request_kind();
         let mut frame = client.next(kind, START).await?;
         if kind == FrameKind::Raw && !starts_request(frame.content()) {
@@ -103,8 +100,7 @@ impl Session<'_> {
     ///
     /// The client retries requests that get no response. It takes those with acks=0 for delivered, so they are still relayed.
     async fn dismiss(&self, client: &mut Frames, broker: &mut Broker<'_>) -> Result<(), Failure> {
-        let limits = &self.listener.shared.limits;
-        progress(Side::Cluster, limits.stall(), None, self.in_flight_at_most(0)).await?;
+        progress(Side::Cluster, self.listener.limits().stall(), None, self.in_flight_at_most(0)).await?;
         self.hang_up().await;
         let drain = async {
             while timeout(LINGER, client.wait()).await.unwrap_or(Ok(false))? {
@@ -118,7 +114,7 @@ impl Session<'_> {
             }
             Ok(())
         };
-        timeout(limits.shutdown(), drain).await.unwrap_or(Ok(()))
+        timeout(self.listener.limits().shutdown(), drain).await.unwrap_or(Ok(()))
     }
 }
 

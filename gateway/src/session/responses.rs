@@ -3,8 +3,7 @@
 use super::state::Session;
 use crate::failure::{Failure, Side};
 use crate::sync::lock;
-use crate::transport::buffer::Buffer;
-use crate::transport::frame::{Frame, Frames};
+use crate::transport::frame::Frame;
 use std::pin::pin;
 
 /// Enough bytes of a response with records to see its first errors.
@@ -13,7 +12,7 @@ const START: usize = 16 << 10;
 impl Session<'_> {
     /// Takes one response through the phases.
     async fn response(&self, mut frame: Frame<'_>) -> Result<(), Failure> {
-        let mut to = self.to_client.lock().await;
+        let mut to = self.client_writer().await;
         let Some(mut response) = self.route_response(&mut frame, &mut to).await? else { return Ok(()) };
         self.admit_response(&mut frame, &mut response).await?;
         self.transform_response(frame, response, &mut to).await
@@ -21,12 +20,10 @@ impl Session<'_> {
 
     /// Relays responses until the broker closes the connection.
     pub(super) async fn responses(&self) -> Result<(), Failure> {
-        let (limits, [_, memory]) = (&self.listener.shared.limits, &self.listener.memory);
         let mut has_answered = false;
         loop {
             let (from, link) = self.from_broker.borrow().await;
-            let buffer = Buffer::new(Side::Cluster, limits.buffer, memory.clone(), limits.stall());
-            let mut broker = Frames::new(from, buffer, limits.message);
+            let mut broker = self.frames(Side::Cluster, from);
             let mut recalled = pin!(self.from_broker.recalled());
             loop {
                 tokio::select! {
@@ -40,6 +37,7 @@ impl Session<'_> {
                     },
                     () = &mut recalled => break,
                 }
+                self.refresh_limits(&mut broker);
                 let kind = lock(&self.in_flight).response_kind();
                 let frame = broker.next(kind, START).await?;
                 link.answered();

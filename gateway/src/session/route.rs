@@ -44,7 +44,7 @@ impl Session<'_> {
         frame.buffer().keep_for_answer(answer.len());
         frame.wait(Side::Cluster, self.in_flight_at_most(0)).await?;
         self.admit_answer(&mut answer, request, &context, error);
-        frame.wait(Side::Client, async { self.to_client.lock().await.write(&answer).await }).await?
+        frame.wait(Side::Client, async { self.client_writer().await.write(&answer).await }).await?
     }
 
     /// Looks for the response in the cache.

@@ -7,6 +7,7 @@ use crate::sync::{Loan, lock};
 use crate::telemetry::metrics::Traffic;
 use crate::tenant::{self, Exchange, Lookup};
 use crate::transport::connection::{Input, Output};
+use crate::transport::frame::Frames;
 use crate::transport::writer::Writer;
 use crate::upstream::principal::{Credentials, Principal};
 use crate::upstream::{Link, cache};
@@ -24,7 +25,7 @@ pub struct Session<'l> {
     pub listener: &'l Arc<Listener>,
     pub node: Option<i32>,
     /// Locked from the moment when a response leaves `in_flight` until the client has it, so that no other comes between.
-    pub to_client: tokio::sync::Mutex<Writer<'l>>,
+    to_client: tokio::sync::Mutex<Writer<'l>>,
     /// Whether to go on when the client is gone, because records that it sent with acks=0 may still be on their way.
     pub outlives_client: Arc<AtomicBool>,
     /// The requests' direction opens the broker connection, and lends this half to the other direction.
@@ -92,7 +93,7 @@ impl Context {
 impl<'l> Session<'l> {
     pub fn new(listener: &'l Arc<Listener>, node: Option<i32>, to_client: Output, traffic: &'l [Traffic; 2]) -> Self {
         let ([sent, received], outlives_client) = (traffic, Arc::new(AtomicBool::new(true)));
-        let to_client = Writer::new(to_client, Side::Client, listener.shared.limits.stall(), received);
+        let to_client = Writer::new(to_client, Side::Client, listener.limits().stall(), received);
         Session {
             listener,
             node,
@@ -110,6 +111,25 @@ impl<'l> Session<'l> {
         }
     }
 
+    /// The frames that `peer` sends.
+    pub fn frames(&self, peer: Side, from: Input) -> Frames {
+        let budget = self.listener.budget();
+        Frames::new(peer, from, &budget.limits, budget.pool(peer))
+    }
+
+    /// Applies a reload to the next frame.
+    pub fn refresh_limits(&self, frames: &mut Frames) {
+        let budget = self.listener.budget();
+        frames.set_limits(&budget.limits, budget.pool(frames.peer()));
+    }
+
+    /// Waits for the turn to write to the client.
+    pub async fn client_writer(&self) -> tokio::sync::MutexGuard<'_, Writer<'l>> {
+        let mut to = self.to_client.lock().await;
+        to.patience = self.listener.limits().stall();
+        to
+    }
+
     /// Remembers a request until its response comes.
     pub fn register(&self, content: &[u8], pending: Pending) -> Result<Sent, Failure> {
         Ok(lock(&self.in_flight).request_with(content, pending)?)
@@ -124,6 +144,6 @@ impl<'l> Session<'l> {
 
     /// Tells the client that no more responses will come. It can still send.
     pub async fn hang_up(&self) {
-        self.to_client.lock().await.close().await;
+        self.client_writer().await.close().await;
     }
 }

@@ -67,7 +67,7 @@ impl Session<'_> {
         let burst = self.listener.quotas().as_deref().map(|[_, received]| received.burst());
         // A response with names or masked IDs between its records is buffered whole. Its first batch may exceed the limit.
         let has_names = request.api_key == ApiKey::FETCH && request.api_version <= MAX_FETCH_WITH_NAMES;
-        let buffer = i64::try_from(self.listener.shared.limits.buffer / 2).ok();
+        let buffer = i64::try_from(self.listener.limits().buffer / 2).ok();
         burst.into_iter().chain(buffer.filter(|_| (has_names && self.tenant.is_some()) || exchange.has_masks())).min()
     }
 

@@ -29,7 +29,7 @@ fn advertise(listener: &Arc<Listener>, field: &mut Field<'_, '_>) {
     let Some(address) = field.address() else { return };
     let port = match address.broker_id {
         Some(node) => listener.node(node, Some(Address { host: address.host.to_string(), port: address.port })),
-        None => listener.config.advertised_port(),
+        None => listener.bootstrap_port(),
     };
     field.replace_address(&listener.host(address.broker_id), port);
 }

@@ -49,6 +49,14 @@ impl Buffer {
         Buffer { peer, memory, len: 0, limit, out, message: 0, pool, share: None, patience }
     }
 
+    /// Changes the arguments of `new` between two messages.
+    pub fn set_limits(&mut self, limit: usize, pool: &Arc<Pool>, patience: Duration) {
+        (self.limit, self.patience) = (limit, patience);
+        if !Arc::ptr_eq(&self.pool, pool) {
+            self.pool = pool.clone();
+        }
+    }
+
     /// The length of the first message.
     pub fn message_len(&self) -> usize {
         self.message

@@ -2,12 +2,15 @@
 
 use super::buffer::Buffer;
 use super::connection::Input;
+use super::memory::Pool;
 use super::writer::Writer;
+use crate::config::Limits;
 use crate::failure::{Failure, Side, Violation};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::rewrite::{ChunkedRewrite, Field, Rewriter};
 use kafka_view::{DecodeError, DecodeErrorKind, Window};
 use std::ops::Range;
+use std::sync::Arc;
 
 /// The frames that a peer sends.
 pub struct Frames {
@@ -18,8 +21,19 @@ pub struct Frames {
 }
 
 impl Frames {
-    pub fn new(from: Input, buffer: Buffer, limit: usize) -> Self {
-        Frames { from, buffer, limit }
+    pub fn new(peer: Side, from: Input, limits: &Limits, pool: &Arc<Pool>) -> Self {
+        Frames { from, buffer: Buffer::new(peer, limits.buffer, pool.clone(), limits.stall()), limit: limits.message }
+    }
+
+    /// The sender.
+    pub fn peer(&self) -> Side {
+        self.buffer.peer
+    }
+
+    /// Changes the limits for the following frames.
+    pub fn set_limits(&mut self, limits: &Limits, pool: &Arc<Pool>) {
+        self.limit = limits.message;
+        self.buffer.set_limits(limits.buffer, pool, limits.stall());
     }
 
     /// Waits for the first byte of a frame. `false` at the end of the connection. Canceling it loses nothing.

@@ -14,7 +14,8 @@ use tokio::io::AsyncWriteExt;
 pub struct Writer<'c> {
     to: Output,
     peer: Side,
-    patience: Duration,
+    /// How long the peer may take no bytes.
+    pub patience: Duration,
     traffic: &'c Traffic,
     outlives_peer: Option<Arc<AtomicBool>>,
 }

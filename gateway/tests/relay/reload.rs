@@ -6,9 +6,8 @@ use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
-use std::io::Read;
+use std::io::{Read, Write};
 use std::process::Command;
-use std::time::Duration;
 
 #[test]
 fn a_new_configuration_needs_free_addresses() {
@@ -42,15 +41,8 @@ fn a_new_configuration_keeps_connections() {
     std::fs::write(&gateway.config, support::configuration(&broker.address, gateway.port, new)).unwrap();
     gateway.signal("HUP");
     gateway.wait_for("the old configuration stays: limits.buffer");
-    let new = support::configuration(&broker.address, gateway.port, "prefix = \"a.\"\nread_only = true");
-    std::fs::write(&gateway.config, new).unwrap();
-    gateway.signal("HUP");
-    let mut tries = 0;
-    while count(&mut gateway.client()) != 1 {
-        tries += 1;
-        assert!(tries < 100);
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    gateway.reload(&broker.address, "prefix = 'a.'\nread_only = true");
+    assert_eq!(count(&mut gateway.client()), 1);
     assert_eq!(count(&mut old), 2);
 }
 
@@ -99,5 +91,44 @@ fn a_removed_listener_closes_its_ports_and_keeps_its_connections() {
     assert_eq!(ports(&mut old).len(), 2);
     for port in [port, port + 2, port + 3] {
         assert!(std::net::TcpStream::connect(("127.0.0.1", port)).is_err());
+    }
+}
+
+#[test]
+fn new_limits_apply_to_open_connections() {
+    let broker = Broker::start();
+    let settings = |limits: &str| format!("read_only = true\n[limits]\n{limits}");
+    let gateway = Gateway::start(&broker.address, &settings("buffer = 32768\nmessage = 32768"));
+    let mut clients = [(); 4].map(|()| gateway.client());
+    clients.iter_mut().for_each(|client| client.call(&all_topics(), 12, |_| ()));
+    let [first, second, reader, stalled] = &mut clients;
+    // A read-only listener buffers Metadata requests whole.
+    let large = [support::content_of(&all_topics(), 12), vec![0; 50_000]].concat();
+
+    for (client, key) in [(first, "buffer"), (second, "message")] {
+        gateway.reload(&broker.address, &settings(""));
+        assert!(client.survives(&large));
+        gateway.reload(&broker.address, &settings(&format!("{key} = 40000")));
+        assert!(!client.survives(&large));
+        gateway.wait_for(&format!("limits.{key}"));
+    }
+
+    gateway.reload(&broker.address, &settings("stall_seconds = 1"));
+    stalled.stream.write_all(&[0]).unwrap();
+    gateway.wait_for("limits.stall_seconds");
+
+    gateway.reload(&broker.address, &settings(""));
+    *broker.body.lock().unwrap() = Some(vec![0; 50_000]);
+    reader.send(&HeartbeatRequest::default(), 4);
+    assert!(reader.receive().len() > 50_000);
+}
+
+#[test]
+fn each_reload_warns_while_a_restart_is_due() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    for (memory, warnings) in [(48, 1), (48, 1), (24, 0)] {
+        gateway.reload(&broker.address, &format!("[limits]\nmemory = '{memory}MiB'"));
+        assert_eq!(gateway.count("change at the next start"), warnings);
     }
 }
