@@ -17,7 +17,7 @@ const MAX_STAGGER: Duration = Duration::from_secs(2);
 /// The addresses that one connection tries. The next connection starts with those that were left out.
 const MAX_ATTEMPTS: usize = 8;
 
-/// What has become of earlier attempts.
+/// The results of earlier attempts.
 #[derive(Default)]
 pub struct Failover {
     suspects: HashMap<Address, Suspect>,
@@ -38,7 +38,7 @@ struct Failure {
 }
 
 impl Failover {
-    /// The best addresses: those in good standing in their given order, then the longest-standing suspects.
+    /// The best addresses: the healthy ones in their given order, then the suspects, oldest first.
     pub fn rank<'a>(&self, addresses: impl Iterator<Item = &'a Address>) -> Vec<Address> {
         let mut addresses: Vec<_> = addresses.collect();
         addresses.sort_by_cached_key(|address| self.suspects.get(address).map(|suspect| suspect.since));
@@ -74,7 +74,7 @@ impl Failover {
         self.suspect(address);
     }
 
-    /// Restores the standing of an address. Accepting a connection is not enough: a load balancer does that for a dead broker.
+    /// Marks an address as healthy. Accepting a connection is not enough: a load balancer does that for a dead broker.
     pub fn answered(&mut self, address: &Address) {
         self.suspects.remove(address);
     }
@@ -97,13 +97,12 @@ impl Failover {
 
     /// The head start of an attempt. It grows with the latency, so that a slow link carries no needless handshakes.
     pub fn stagger(&self) -> Duration {
-        let latency = self.latencies.into_iter().flatten().min().unwrap_or_default();
-        (latency * 2).clamp(MIN_STAGGER, MAX_STAGGER)
+        (self.latency() * 2).clamp(MIN_STAGGER, MAX_STAGGER)
     }
 
-    /// Whether seconds without an answer are normal on this link.
-    pub fn is_slow(&self) -> bool {
-        self.stagger() == MAX_STAGGER
+    /// How long it normally takes to connect, log in and get an answer. It is zero before the first answer.
+    pub fn latency(&self) -> Duration {
+        self.latencies.into_iter().flatten().min().unwrap_or_default()
     }
 
     fn failure(&self, address: &Address) -> Option<&Failure> {
@@ -169,7 +168,7 @@ mod tests {
         let mut failover = Failover::default();
         for (latency, stagger) in [(5, 250), (3000, 250), (600, 1200), (3000, 1200), (3000, 2000)] {
             failover.measured(Duration::from_millis(latency));
-            assert_eq!((failover.stagger().as_millis(), failover.is_slow()), (stagger, stagger == 2000));
+            assert_eq!(failover.stagger().as_millis(), stagger);
         }
     }
 }

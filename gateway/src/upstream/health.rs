@@ -13,7 +13,10 @@ use tokio::time::{Instant, timeout};
 const MAX_AGE: Duration = Duration::from_secs(2);
 
 /// How long a check waits for a probe. With `MAX_AGE`, it bounds how late a change shows.
-const PATIENCE: Duration = Duration::from_millis(2500);
+const MAX_WAIT: Duration = Duration::from_millis(2500);
+
+/// A probe is overdue after this many times its normal duration. That leaves time to pass over a dead broker.
+const OVERDUE_FACTOR: u32 = 4;
 
 #[derive(Default)]
 pub struct Health {
@@ -25,22 +28,31 @@ pub struct Health {
 struct Evidence {
     result: Result<(), Error>,
     at: Instant,
+    /// When a check first asked for newer evidence.
+    asked_at: Option<Instant>,
 }
 
 impl Health {
-    /// The current state. On a slow link, a late probe proves nothing, and the previous state stands until it ends.
-    pub async fn check(&self, is_slow_link: bool) -> Result<(), Error> {
-        if let Some(result) = self.recent() {
-            return result;
-        }
+    /// The current state, on a link where a probe normally takes `latency`.
+    ///
+    /// If a probe may take longer than one check can wait, the previous state holds until the probe is overdue.
+    pub async fn check(&self, latency: Duration) -> Result<(), Error> {
+        let asked_at = match &mut *lock(&self.latest) {
+            Some(evidence) if evidence.at.elapsed() < MAX_AGE => return evidence.result.clone(),
+            Some(evidence) => *evidence.asked_at.get_or_insert_with(Instant::now),
+            None => Instant::now(),
+        };
+        let overdue_at = asked_at + MAX_WAIT.max(latency * OVERDUE_FACTOR);
         self.is_wanted.send_replace(true);
-        let _ = timeout(PATIENCE, self.is_wanted.subscribe().wait_for(|is_wanted| !is_wanted)).await;
-        self.recent().unwrap_or_else(|| {
-            let previous = lock(&self.latest).as_ref().map(|evidence| evidence.result.clone());
-            let result = previous.filter(|result| is_slow_link || result.is_err()).unwrap_or(Err(Error::Silent));
-            self.report(result.clone());
-            result
-        })
+        let wait = overdue_at.saturating_duration_since(Instant::now()).min(MAX_WAIT);
+        let _ = timeout(wait, self.is_wanted.subscribe().wait_for(|is_wanted| !is_wanted)).await;
+        let error = match &*lock(&self.latest) {
+            Some(evidence) if evidence.at >= asked_at || Instant::now() < overdue_at => return evidence.result.clone(),
+            Some(Evidence { result: Err(error), .. }) => error.clone(),
+            _ => Error::Silent,
+        };
+        self.report(Err(error.clone()));
+        Err(error)
     }
 
     /// Waits until a check needs a probe.
@@ -51,7 +63,7 @@ impl Health {
 
     /// Records the result of a probe, or the first response on a new connection.
     pub fn report(&self, result: Result<(), Error>) {
-        *lock(&self.latest) = Some(Evidence { result, at: Instant::now() });
+        *lock(&self.latest) = Some(Evidence { result, at: Instant::now(), asked_at: None });
         self.is_wanted.send_if_modified(std::mem::take);
     }
 
@@ -59,18 +71,16 @@ impl Health {
     pub fn confirm(&self) {
         let mut latest = lock(&self.latest);
         if !matches!(*latest, Some(Evidence { result: Err(Error::Broker(..)), .. })) {
-            *latest = Some(Evidence { result: Ok(()), at: Instant::now() });
+            let previous = latest.replace(Evidence { result: Ok(()), at: Instant::now(), asked_at: None });
+            if previous.is_some_and(|evidence| evidence.asked_at.is_some()) {
+                self.is_wanted.send_replace(false);
+            }
         }
     }
 
     /// Whether the latest evidence, of any age, is a failure.
     pub fn is_down(&self) -> bool {
         lock(&self.latest).as_ref().is_some_and(|evidence| evidence.result.is_err())
-    }
-
-    fn recent(&self) -> Option<Result<(), Error>> {
-        let latest = lock(&self.latest);
-        latest.as_ref().filter(|evidence| evidence.at.elapsed() < MAX_AGE).map(|evidence| evidence.result.clone())
     }
 }
 
@@ -90,7 +100,7 @@ mod tests {
         for _ in 0..10 {
             health.confirm();
             assert!(timeout(MAX_AGE / 2, health.wanted()).await.is_err());
-            assert!(timeout(Duration::ZERO, health.check(false)).await.unwrap().is_ok());
+            assert!(timeout(Duration::ZERO, health.check(Duration::ZERO)).await.unwrap().is_ok());
         }
     }
 
@@ -103,23 +113,32 @@ mod tests {
                 health.report(result.clone());
             };
             let start = Instant::now();
-            let (first, second, ()) = tokio::join!(health.check(false), health.check(false), probe);
+            let (first, second, ()) = tokio::join!(health.check(Duration::ZERO), health.check(Duration::ZERO), probe);
             assert_eq!(([first.is_ok(), second.is_ok()], Instant::now()), ([result.is_ok(); 2], start));
             sleep(MAX_AGE).await;
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn silence_shows_within_five_seconds_unless_the_link_is_slow() {
-        for is_slow_link in [false, true] {
+    async fn silence_shows_within_five_seconds_or_in_proportion_to_a_slow_link() {
+        for (latency_ms, expected_ms) in [(0, 4500), (600, 4500), (1000, 6000), (3000, 14_000)] {
             let (health, start) = (Health::default(), Instant::now());
             health.confirm();
             sleep(MAX_AGE).await;
-            assert_eq!(health.check(is_slow_link).await.is_ok(), is_slow_link);
-            assert!(start.elapsed() < Duration::from_secs(5));
+            while timeout(MAX_WAIT, health.check(Duration::from_millis(latency_ms))).await.unwrap().is_ok() {}
+            assert_eq!(start.elapsed().as_millis(), expected_ms);
             health.confirm();
             assert!(!health.is_down());
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_response_to_a_client_answers_a_waiting_check() {
+        let (health, start) = (Health::default(), Instant::now());
+        health.confirm();
+        sleep(MAX_AGE).await;
+        let (result, ()) = tokio::join!(health.check(Duration::ZERO), async { health.confirm() });
+        assert_eq!((result.is_ok(), start.elapsed()), (true, MAX_AGE));
     }
 
     #[test]

@@ -8,11 +8,8 @@ use crate::sync::lock;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The head start of a probe before a waiting health check gets another.
-const HEDGE_DELAY: Duration = Duration::from_secs(1);
-
-/// When that other probe starts over. TCP's own retransmissions back off too far to notice the end of an outage in time.
-const HEDGE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The head start of a probe on a fast link, before a waiting health check causes a second one.
+const MIN_HEDGE_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Question {
@@ -34,24 +31,30 @@ pub async fn probe(
     addresses: Vec<Address>,
     previous: Option<Reply>,
 ) -> Result<Reply, Error> {
+    let reused = previous.as_ref().map(|reply| reply.address.clone());
     let probe = async {
         match ask_again(upstream, previous).await {
             Some(reply) => Ok(reply),
             None => ask(upstream, question, addresses).await,
         }
     };
-    let is_slow_link = lock(&upstream.cluster.failover).is_slow();
     tokio::select! {
         result = probe => result,
-        result = hedge(upstream), if !is_slow_link => result,
+        result = hedge(upstream, reused) => result,
     }
 }
 
-async fn hedge(upstream: &Upstream) -> Result<Reply, Error> {
-    sleep(HEDGE_DELAY).await;
+/// Sends further probes while a health check waits for a late one. `reused` is the only address that the late one tries.
+async fn hedge(upstream: &Upstream, reused: Option<Address>) -> Result<Reply, Error> {
+    let delay = MIN_HEDGE_DELAY.max(lock(&upstream.cluster.failover).latency() * 2);
+    sleep(delay).await;
+    if let Some(address) = reused {
+        lock(&upstream.cluster.failover).demote(&address);
+    }
     loop {
         upstream.cluster.health.wanted().await;
-        if let Ok(result) = timeout(HEDGE_TIMEOUT, ask(upstream, Question::Versions, upstream.candidates(None))).await {
+        // Starts over, because TCP's retransmissions back off too far to notice the end of an outage in time.
+        if let Ok(result) = timeout(delay * 2, ask(upstream, Question::Versions, upstream.candidates(None))).await {
             return result;
         }
     }

@@ -27,7 +27,7 @@ impl Upstream {
         let previous = previous.filter(|previous| previous.is_same_cluster(&dialer));
         let cluster = previous.map(|previous| previous.cluster.clone()).unwrap_or_default();
         lock(&cluster.login).clone_from(&dialer.login);
-        // The new settings may be the cure.
+        // The new settings may fix what failed, so clients retry at once.
         lock(&cluster.failover).resume();
         Upstream { dialer: Arc::new(dialer), cluster, sockets }
     }
@@ -59,8 +59,8 @@ impl Upstream {
 
     /// Whether a new client would be served. It may wait for a probe.
     pub async fn health(&self) -> Result<(), Error> {
-        let is_slow_link = lock(&self.cluster.failover).is_slow();
-        self.cluster.health.check(is_slow_link).await
+        let latency = lock(&self.cluster.failover).latency();
+        self.cluster.health.check(latency).await
     }
 
     /// Whether the last attempt to reach the cluster, or this node, has failed.
