@@ -1,6 +1,6 @@
 //! The command line.
 
-use crate::config::{self, Advertised, Bootstrap, Config};
+use crate::config::{self, Bootstrap, Config};
 use crate::install::Install;
 use clap::Parser;
 use std::net::SocketAddr;
@@ -22,7 +22,7 @@ pub struct Args {
     listen: SocketAddr,
     /// Where clients reach the gateway, if that is not the address in --listen
     #[arg(long, value_name = "HOST[:PORT]", conflicts_with = "config")]
-    advertise: Option<Advertised>,
+    advertise: Option<String>,
     /// A TOML file with all settings, instead of the others
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
@@ -40,8 +40,10 @@ impl Args {
         if let Some(path) = &self.config {
             return Config::read(path);
         }
+        // Not parsed by clap, because a bad value has to exit with status 1, as it does in a file.
+        let advertise = self.advertise.as_deref().map(str::parse).transpose().map_err(config::Error::Advertise)?;
         let upstream = config::Upstream::at(&self.upstream);
-        let config = Config { upstream, ..Config::simple(Vec::new(), self.listen, self.advertise.clone()) };
+        let config = Config { upstream, ..Config::simple(Vec::new(), self.listen, advertise) };
         config.check()?;
         Ok(config)
     }

@@ -33,6 +33,8 @@ pub enum Error {
     Syntax { line: usize, error: Box<toml::de::Error>, hint: &'static str },
     #[error(transparent)]
     Invalid(#[from] Invalid),
+    #[error("--advertise: {0}")]
+    Advertise(address::AddressError),
     #[error("the settings cannot be written as TOML: {0}")]
     Print(#[from] toml::ser::Error),
 }

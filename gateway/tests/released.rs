@@ -89,6 +89,8 @@ fn flags_and_exit_statuses() {
     for flag in ["--help", "-h"] {
         assert!(check(flag, 0).contains("[default: 127.0.0.1:9092]"));
     }
+    assert!(check("--upstream a.test:9092", 0).starts_with("The configuration is valid.\n"));
+    check("--upstream a.test:9092 --advertise not/a/host", 1);
     check("--config missing.toml", 1);
     check("--no-such-flag", 2);
 }
@@ -111,6 +113,7 @@ fn configuration_keys_and_values() {
         ("password_file = \"released.password\"", "password_env = \"PASSWORD\""),
         ("PLAIN", "SCRAM-SHA-256"),
         ("PLAIN", "SCRAM-SHA-512"),
+        ("user = \"gateway\"", "user = \"\""),
         ("gzip", "lz4"),
         ("gzip", "zstd"),
         // The least memory for this size of buffer.

@@ -170,3 +170,9 @@ fn a_wildcard_in_advertise_causes_a_warning() {
         assert!(matches!(warnings(host)[..], [warnings::Warning::AdvertisesWildcard(..)]));
     }
 }
+
+#[test]
+fn an_empty_user_causes_a_warning() {
+    let config = with("login = { mechanism = 'PLAIN', user = '', password_file = 'absent' }", "").unwrap();
+    assert!(config.warnings(1024).contains(&warnings::Warning::EmptyUser));
+}

@@ -130,8 +130,7 @@ pub struct UpstreamTls {
 pub struct Login {
     pub mechanism: Mechanism,
     /// OAUTHBEARER needs none.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub user: String,
+    pub user: Option<String>,
     /// Where the password is: secrets are never in the configuration itself.
     pub password_file: Option<PathBuf>,
     pub password_env: Option<String>,

@@ -103,7 +103,7 @@ fn check_login(login: &Login) -> Result<(), Invalid> {
     if login.mechanism != Mechanism::OAuthBearer {
         require(login.token_file.is_none(), Invalid::LoginExcludes("token_file"))?;
         require(login.extensions.is_empty(), Invalid::LoginExcludes("extensions"))?;
-        require(!login.user.is_empty(), Invalid::LoginNeeds("user"))?;
+        require(login.user.is_some(), Invalid::LoginNeeds("user"))?;
         return require(has_file != has_variable, Invalid::LoginNeeds("either password_file or password_env"));
     }
     require(login.token_file.is_some(), Invalid::LoginNeeds("token_file"))?;

@@ -19,6 +19,8 @@ pub enum Warning {
     UnencryptedPassword,
     #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
     UnencryptedToken,
+    #[error("upstream.login.user is empty, which Kafka refuses")]
+    EmptyUser,
     #[error("the password for the cluster is empty")]
     EmptyPassword,
     #[error("the password for the cluster starts or ends with whitespace, or has several lines: all of it is used")]
@@ -43,6 +45,9 @@ impl Config {
                 (Mechanism::Plain, None) => warnings.push(Warning::UnencryptedPassword),
                 (Mechanism::OAuthBearer, None) => warnings.push(Warning::UnencryptedToken),
                 _ => {}
+            }
+            if login.mechanism != Mechanism::OAuthBearer && login.user.as_deref() == Some("") {
+                warnings.push(Warning::EmptyUser);
             }
             warnings.extend(password_warning(login));
         }

@@ -60,7 +60,7 @@ impl Login {
     }
 
     async fn authenticate(self: Arc<Self>, connection: Connection, round: Round) -> Result<Ready, Cause> {
-        let (user, secret) = (self.config.user.as_str(), self.secret());
+        let (user, secret) = (self.config.user.as_deref().unwrap_or_default(), self.secret());
         let extensions = self.config.extensions.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let bearer = Bearer { token: &secret, extensions: extensions.collect() };
         let sasl = match self.config.mechanism {
@@ -108,7 +108,7 @@ impl Login {
                 let message = client.machine().rejection_message().map_or(error.to_string(), |text| text.to_string());
                 match self.config.mechanism {
                     Mechanism::OAuthBearer => Cause::TokenRejected { message },
-                    _ => Cause::PasswordRejected { user: self.config.user.clone(), message },
+                    _ => Cause::PasswordRejected { user: self.config.user.clone().unwrap_or_default(), message },
                 }
             }
             _ => client::cause(client, error),
