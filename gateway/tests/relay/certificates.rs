@@ -2,6 +2,9 @@
 
 use super::tls::provider;
 use crate::support::{Broker, Gateway, Scratch, as_editors_save};
+use base64::prelude::*;
+use pkcs8::PrivateKeyInfo;
+use pkcs8::pkcs5::pbes2;
 use std::net::TcpListener;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
@@ -25,6 +28,20 @@ impl Site {
             openssl req $NEW_KEY -keyout broker.key -subj /O=site/CN=localhost -out csr
             issue $NAME && mv broker.pem good.pem");
         site
+    }
+
+    /// A folder with a self-signed `good.pem`, which is also `ca.pem`, and its encrypted `key`.
+    fn without_openssl() -> Self {
+        let identity = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        let scheme = pbes2::Parameters::pbkdf2_sha256_aes256cbc(1, &[1; 8], &[2; 16]).unwrap();
+        let key = PrivateKeyInfo::try_from(identity.signing_key.serialized_der()).unwrap();
+        let key = BASE64_STANDARD.encode(key.encrypt_with_params(scheme, "changeit").unwrap().as_bytes());
+        let (folder, label) = (Scratch::new(), "ENCRYPTED PRIVATE KEY");
+        folder.write("key", format!("-----BEGIN {label}-----\n{key}\n-----END {label}-----\n"));
+        folder.write("password", "changeit\n");
+        folder.write("good.pem", identity.cert.pem());
+        folder.write("ca.pem", identity.cert.pem());
+        Site(folder)
     }
 
     fn sh(&self, script: &str) {
@@ -76,18 +93,23 @@ impl Site {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
-fn encrypted_keys_need_their_password() {
+#[ignore = "needs openssl"]
+fn keys_that_openssl_encrypts_can_be_read() {
     let site = Site::new();
-    site.0.write("wrong", "hunter2");
     for scheme in ["", "-v2 aes-128-cbc -v2prf hmacWithSHA512", "-v2 des3 -v2prf hmacWithSHA1", "-scrypt -scrypt_N 16"]
     {
         site.sh(&format!("openssl pkcs8 -topk8 {scheme} -in broker.key -out key -passout file:password"));
         assert_eq!(site.load("good.pem", "key", PASSWORD), Ok(String::new()), "{scheme}");
-        assert!(site.load("good.pem", "key", "").unwrap_err().contains("encrypted: set key_password_file"));
-        let error = site.load("good.pem", "key", "key_password_file = 'wrong'").unwrap_err();
-        assert!(error.contains("does not decrypt") && !error.contains("hunter2"), "{error}");
     }
+}
+
+#[test]
+fn encrypted_keys_need_their_password() {
+    let site = Site::without_openssl();
+    site.0.write("wrong", "hunter2");
+    assert!(site.load("good.pem", "key", "").unwrap_err().contains("encrypted: set key_password_file"));
+    let error = site.load("good.pem", "key", "key_password_file = 'wrong'").unwrap_err();
+    assert!(error.contains("does not decrypt") && !error.contains("hunter2"), "{error}");
     site.load("good.pem", "key", "key_password_env = 'PASSWORD'").unwrap();
     site.0.write("password", "changeit \r\n");
     site.load("good.pem", "key", PASSWORD).unwrap();
@@ -96,10 +118,8 @@ fn encrypted_keys_need_their_password() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
 fn files_work_however_they_were_saved() {
-    let site = Site::new();
-    site.sh("openssl pkcs8 -topk8 -iter 1 -in broker.key -out key -passout file:password");
+    let site = Site::without_openssl();
     let [certificate, key] = ["good.pem", "key"].map(|name| std::fs::read_to_string(site.0.path(name)).unwrap());
     for (password, both) in
         as_editors_save("changeit\n").into_iter().zip(as_editors_save(&format!("{key}{certificate}")))
@@ -119,7 +139,7 @@ fn files_work_however_they_were_saved() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
+#[ignore = "needs openssl"]
 fn the_suggested_commands_convert_other_formats() {
     const FILE: &str = "it's a file";
     const STORE: (&str, &str) = ("pkcs12 -export -in good.pem -inkey broker.key -passout file:password", "PKCS#12");
@@ -148,7 +168,7 @@ fn the_suggested_commands_convert_other_formats() {
 }
 
 #[test]
-#[ignore = "needs keytool"]
+#[ignore = "needs keytool and openssl"]
 fn the_suggested_commands_convert_a_java_keystore() {
     let site = Site::new();
     site.sh("keytool -genkeypair -keyalg EC -dname CN=gateway -storetype jks -keystore jks -storepass changeit -keypass changeit");
@@ -162,7 +182,7 @@ fn the_suggested_commands_convert_a_java_keystore() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
+#[ignore = "needs openssl"]
 fn errors_name_the_file_and_the_cause() {
     let site = Site::new();
     site.sh("head -n 3 good.pem > cut; sed 3d good.pem > holed; tr '\\n' ' ' < broker.key > line; : > empty
@@ -185,7 +205,7 @@ fn errors_name_the_file_and_the_cause() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
+#[ignore = "needs openssl"]
 fn the_suggested_commands_repair_the_gateways_certificate() {
     let site = Site::new();
     for (make, cause, starts) in
@@ -211,7 +231,7 @@ fn an_expired_certificate_causes_a_warning() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
+#[ignore = "needs openssl"]
 fn the_suggested_commands_repair_the_brokers_certificate() {
     let site = Site::new();
     let self_signed = "openssl req -x509 -key broker.key -subj /CN=localhost -addext $NAME -out broker.pem";
@@ -232,7 +252,7 @@ fn the_suggested_commands_repair_the_brokers_certificate() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
+#[ignore = "needs openssl"]
 fn a_good_certificate_can_be_the_wrong_one() {
     let site = Site::new();
     site.sh("for name in ca other; do openssl req -x509 $NEW_KEY -keyout key -subj /CN=$name -out new-$name.pem; done");
@@ -250,10 +270,8 @@ fn a_good_certificate_can_be_the_wrong_one() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs OpenSSL 3")]
 fn mtls_works_with_encrypted_keys_and_both_sides_report_a_missing_certificate() {
-    let (site, broker) = (Site::new(), Broker::start());
-    site.sh("openssl pkcs8 -topk8 -in broker.key -out key -passout file:password");
+    let (site, broker) = (Site::without_openssl(), Broker::start());
     let [ca, certificate, key, password] = ["ca.pem", "good.pem", "key", "password"].map(|name| site.0.path(name));
     let identity = format!("certificate = {certificate:?}\nkey = {key:?}\nkey_password_file = {password:?}");
     let far = Gateway::start(&broker.address, &format!("[listener.tls]\nclient_ca = {ca:?}\n{identity}"));

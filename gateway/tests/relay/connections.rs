@@ -1,43 +1,39 @@
 //! How connections start and end, and how the gateway shuts down.
 
+use super::node::eventually;
 use crate::support::{Broker, Gateway};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use std::io::{Read, Write};
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
 #[test]
 fn requests_in_flight_finish_before_the_end() {
     let broker = Broker::start();
-    let mut gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1");
+    let mut gateway = Gateway::start(&broker.address, "[limits]\nconnect_seconds = 1\nshutdown_seconds = 60");
     let (mut client, mut idle, _silent) = (gateway.client(), gateway.client(), gateway.client());
     idle.call(&HeartbeatRequest::default(), 4, |_| ());
     broker.delay.store(2500, Ordering::Relaxed);
     client.send(&HeartbeatRequest::default(), 4);
-    std::thread::sleep(Duration::from_millis(100));
+    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 2);
     gateway.signal("TERM");
-    let start = Instant::now();
     assert_eq!(client.receive()[..4], [0, 0, 0, 1]);
-    assert!(gateway.process.wait().unwrap().success());
     // Clients without a request do not hold up the end.
-    assert!(start.elapsed() < Duration::from_secs(5));
+    eventually(|| gateway.process.try_wait().unwrap().is_some_and(|status| status.success()));
 }
 
 #[test]
 fn a_second_signal_ends_the_gateway_at_once() {
     let broker = Broker::start();
-    let mut gateway = Gateway::start(&broker.address, "");
+    let mut gateway = Gateway::start(&broker.address, "[limits]\nshutdown_seconds = 60");
     let mut client = gateway.client();
-    broker.delay.store(20_000, Ordering::Relaxed);
+    broker.delay.store(60_000, Ordering::Relaxed);
     client.send(&HeartbeatRequest::default(), 4);
-    std::thread::sleep(Duration::from_millis(200));
-    let start = Instant::now();
+    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
     gateway.signal("TERM");
     gateway.wait_for("requests in flight may finish");
     gateway.signal("TERM");
-    assert!(gateway.process.wait().unwrap().success());
-    assert!(start.elapsed() < Duration::from_secs(5));
+    eventually(|| gateway.process.try_wait().unwrap().is_some_and(|status| status.success()));
 }
 
 #[test]
@@ -60,15 +56,10 @@ fn clients_that_have_left_hold_no_place() {
     let mut client = gateway.client();
     broker.delay.store(60_000, Ordering::Relaxed);
     client.send(&HeartbeatRequest::default(), 4);
-    while broker.requests_to(ApiKey::HEARTBEAT).is_empty() {
-        std::thread::sleep(Duration::from_millis(1));
-    }
+    eventually(|| broker.requests_to(ApiKey::HEARTBEAT).len() == 1);
     drop(client);
-    let start = Instant::now();
-    while !gateway.page("/metrics").1.contains(&format!("connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port)) {
-        assert!(start.elapsed() < Duration::from_secs(10));
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    let none = format!("gateway_connections{{listener=\"127.0.0.1:{}\"}} 0\n", gateway.port);
+    eventually(|| gateway.page("/metrics").1.contains(&none));
 }
 
 /// A client may say that it has no more requests before it has all responses.

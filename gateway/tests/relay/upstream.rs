@@ -1,7 +1,7 @@
 //! Finding the cluster and logging in to it.
 
 use super::node::{Fault, Node, eventually, ports};
-use crate::support::{self, Broker, Gateway, NONE};
+use crate::support::{self, Broker, Gateway, NONE, Scratch};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::MetadataRequest;
@@ -78,13 +78,6 @@ fn is_served(gateway: &Gateway) -> bool {
     support::read_frame(&mut client.stream).is_some()
 }
 
-/// Writes a file, and returns its path.
-fn file(name: &str, content: &str) -> String {
-    let path = format!("{}/upstream-{name}", env!("CARGO_TARGET_TMPDIR"));
-    std::fs::write(&path, content).unwrap();
-    path
-}
-
 #[test]
 fn a_silent_first_address_is_passed_over() {
     let (silent, live) = (Node::start(), Node::start());
@@ -113,14 +106,16 @@ fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
     let tls = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
     let tls = Arc::new(tls.with_no_client_auth().with_single_cert(vec![certificate.cert.der().clone()], key).unwrap());
-    let ca = file("tunnel.pem", &certificate.cert.pem());
+    let files = Scratch::new();
+    files.write("tunnel.pem", certificate.cert.pem());
+    let ca = files.path("tunnel.pem");
     let unreachable = format!("localhost:{}", support::free_ports());
     for (setting, name) in [("", "localhost"), ("server_name = 'kafka.test'", "kafka.test")] {
         let node = Node::start();
         node.state().tls = Some(tls.clone());
         node.state().nodes = vec![(1, unreachable.clone())];
         let mapping = format!("[upstream.addresses]\n'{unreachable}' = '{}'", node.address);
-        let gateway = Gateway::start(&unreachable, &format!("{mapping}\n[upstream.tls]\nca = '{ca}'\n{setting}"));
+        let gateway = Gateway::start(&unreachable, &format!("{mapping}\n[upstream.tls]\nca = {ca:?}\n{setting}"));
         let learned = ports(&mut gateway.client());
         assert_eq!(ports(&mut support::Client::connect(learned[0])), learned);
         assert_eq!(node.state().server_name.as_deref(), Some(name));
@@ -131,17 +126,19 @@ fn a_tunnel_keeps_the_name_of_the_broker_unless_another_is_set() {
 fn the_token_file_is_read_for_each_login() {
     let node = Node::start();
     node.state().secret = Some("auth=Bearer first\x01pool=a\x01");
-    let path = file("token", "first\n");
-    let login = format!("[upstream.login]\nmechanism = 'OAUTHBEARER'\ntoken_file = '{path}'\nextensions.pool = 'a'");
+    let files = Scratch::new();
+    files.write("token", "first\n");
+    let path = files.path("token");
+    let login = format!("[upstream.login]\nmechanism = 'OAUTHBEARER'\ntoken_file = {path:?}\nextensions.pool = 'a'");
     let gateway = Gateway::start(&node.address, &login);
-    file("token", "");
+    files.write("token", "");
     assert!(is_served(&gateway));
     gateway.wait_for("the previous token stays in use");
 
     node.state().secret = Some("auth=Bearer second\x01");
     assert!(!is_served(&gateway));
     eventually(|| gateway.page("/health").1.contains("refuses the token"));
-    file("token", "second");
+    files.write("token", "second");
     eventually(|| is_served(&gateway));
 }
 
@@ -150,14 +147,16 @@ fn an_open_connection_renews_its_login_with_a_reloaded_password() {
     let node = Node::start();
     node.state().secret = Some("first");
     node.state().session_lifetime_ms = 1000;
-    let path = file("password", "first");
-    let login = format!("[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_file = '{path}'");
+    let files = Scratch::new();
+    files.write("password", "first");
+    let path = files.path("password");
+    let login = format!("[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_file = {path:?}");
     let gateway = Gateway::start(&node.address, &login);
     let mut client = gateway.client();
     let before = ports(&mut client);
 
     node.state().secret = Some("second");
-    file("password", "second");
+    files.write("password", "second");
     gateway.reload(&node.address, &login);
     std::thread::sleep(std::time::Duration::from_millis(1100));
     assert_eq!(ports(&mut client), before);
