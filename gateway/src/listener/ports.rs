@@ -43,7 +43,7 @@ impl Ports {
         self.nodes.get(&id).map(|slot| slot.offset).filter(|offset| *offset > 0)
     }
 
-    /// The nodes that have their own ports, with these.
+    /// The ID and offset of each node that has its own port.
     pub fn assigned(&self) -> impl Iterator<Item = (i32, u16)> {
         self.nodes.iter().map(|(id, slot)| (*id, slot.offset)).filter(|(_, offset)| *offset > 0)
     }

@@ -17,7 +17,7 @@ pub struct ProcessState {
     pub requests: Arc<Pool>,
     pub responses: Arc<Pool>,
     pub sockets: Arc<Sockets>,
-    /// Ends cached answers.
+    /// Invalidates cached responses.
     pub changes: Changes,
     /// Becomes true when the gateway ends.
     pub stop: watch::Sender<bool>,

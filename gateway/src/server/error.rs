@@ -20,6 +20,6 @@ pub enum Error {
     Metrics(SocketAddr, io::Error),
     #[error("the gateway cannot handle signals: {0}")]
     Signals(io::Error),
-    #[error("limits.buffer is too large for the limits.memory of the start: restart the gateway")]
+    #[error("limits.buffer is too large for the limits.memory that the gateway started with: restart it")]
     BufferTooLarge,
 }

@@ -111,7 +111,7 @@ impl Schedule {
                 self.routine_at = self.nodes_at.min(now + ROUTINE_INTERVAL);
                 self.refusals += 1;
             }
-            // A probe for a health check has overtaken the question for the nodes.
+            // A hedged probe won, and it asks only for versions. The list of nodes is still due.
             Answer::Versions(_) if self.question(reason) == Question::Nodes => self.routine_at = now,
             Answer::Versions(_) if reason == Reason::Routine => self.routine_at = now + ROUTINE_INTERVAL,
             Answer::Versions(_) => {}

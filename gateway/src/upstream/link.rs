@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 /// How long the first response may take before other clients try another broker first.
 const FIRST_RESPONSE: Duration = Duration::from_secs(2);
 
-/// Accompanies a connection to a broker, and reports how it fares.
+/// Reports a broker connection's responses to failover and health, and renews its login.
 pub struct Link {
     cluster: Arc<Cluster>,
     dialer: Arc<Dialer>,
@@ -27,7 +27,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// The broker comes under suspicion if its first response is late, or if the link is dropped without one.
+    /// The broker is demoted and probed if its first response is late, or if the link is dropped without one.
     pub(super) fn new(
         cluster: Arc<Cluster>,
         dialer: Arc<Dialer>,
@@ -64,7 +64,7 @@ impl Link {
         self.node.is_some_and(|id| lock(&self.cluster.nodes).address(id).is_some_and(|at| *at != self.address))
     }
 
-    /// From when on the next request has to wait for [`reauthenticate`](Self::reauthenticate).
+    /// The time after which the next request has to wait for [`reauthenticate`](Self::reauthenticate).
     pub fn reauthenticate_at(&self) -> Option<Instant> {
         *lock(&self.reauthenticate_at)
     }

@@ -16,7 +16,7 @@ use tracing::warn;
 /// Maximum number of the cluster's mechanisms in an error message.
 const MAX_LISTED: usize = 16;
 
-/// Credentials.
+/// The gateway's own SASL credentials.
 pub struct Login {
     config: config::Login,
     /// The password, or the last token that could be read.
