@@ -62,7 +62,10 @@ impl<'s> Broker<'s> {
             self.attach(connection, link.into());
             return Ok(());
         };
-        let renewed = link.reauthenticate(connection).await;
+        // The handshake queues behind records with acks=0, which a thin link or a broker's quota can hold up for long.
+        let limits = self.session.listener.limits();
+        let limit = if self.has_unconfirmed_records { limits.stall() } else { limits.connect() };
+        let renewed = link.reauthenticate(connection, limit).await;
         self.attach(renewed.map_err(|error| Failure::Reauthentication(error.into()))?, link);
         Ok(())
     }

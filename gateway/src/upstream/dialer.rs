@@ -56,7 +56,17 @@ impl Dialer {
         address: &Address,
         exchange: impl Future<Output = Result<T, Cause>>,
     ) -> Result<T, Error> {
-        let result = timeout(self.timeout, exchange).await.unwrap_or(Err(Cause::TimedOut(self.timeout.as_secs())));
+        self.limit_to(self.timeout, address, exchange).await
+    }
+
+    /// The same with another timeout.
+    pub(super) async fn limit_to<T>(
+        &self,
+        limit: Duration,
+        address: &Address,
+        exchange: impl Future<Output = Result<T, Cause>>,
+    ) -> Result<T, Error> {
+        let result = timeout(limit, exchange).await.unwrap_or(Err(Cause::TimedOut(limit.as_secs())));
         result.map_err(|cause| cause.at(self.config.mapped(address)))
     }
 }

@@ -70,11 +70,11 @@ impl Link {
     }
 
     /// Renews the gateway's login, even an expired one. No request may be in flight.
-    pub async fn reauthenticate(&self, connection: Connection) -> Result<Connection, Error> {
+    pub async fn reauthenticate(&self, connection: Connection, limit: Duration) -> Result<Connection, Error> {
         let Some(login) = &self.dialer.login else { return Ok(connection) };
         let renewal = Box::pin(self.cluster.newest(login).run(connection, Round::Renewal));
-        let ready =
-            self.dialer.limit(&self.address, renewal).await.inspect_err(|_| self.cluster.doubt(&self.address))?;
+        let ready = self.dialer.limit_to(limit, &self.address, renewal).await;
+        let ready = ready.inspect_err(|_| self.cluster.doubt(&self.address))?;
         *lock(&self.reauthenticate_at) = ready.reauthenticate_at;
         Ok(ready.connection)
     }

@@ -28,6 +28,9 @@ fn a_refusal_needs_no_broker_but_a_dead_one_is_noticed() {
 #[test]
 fn an_expired_login_is_renewed_before_the_next_request() {
     const LIFETIME_MS: u16 = 1200;
+    const CONNECT_SECONDS: u64 = 3;
+    /// After the record with this index, the broker reads nothing for a while, as if a quota were used up.
+    const THROTTLED: usize = 3;
     /// A login expires when this changes, so that a slow machine cannot fail the test.
     static PERIOD: AtomicUsize = AtomicUsize::new(0);
     static STORED: AtomicUsize = AtomicUsize::new(0);
@@ -46,7 +49,11 @@ fn an_expired_login_is_renewed_before_the_next_request() {
                 api if api != ApiKey::SASL_HANDSHAKE && login.is_some_and(|at| at != PERIOD.load(SeqCst)) => {
                     return None;
                 }
-                ApiKey::PRODUCE => _ = STORED.fetch_add(1, SeqCst),
+                ApiKey::PRODUCE => {
+                    if STORED.fetch_add(1, SeqCst) == THROTTLED {
+                        thread::sleep(Duration::from_secs(CONNECT_SECONDS + 2));
+                    }
+                }
                 _ => out = answer(&request, port),
             }
             stream.write_all(&out).ok()?;
@@ -56,15 +63,21 @@ fn an_expired_login_is_renewed_before_the_next_request() {
     let address = broker.local_addr().unwrap().to_string();
     thread::spawn(move || broker.incoming().for_each(|stream| _ = thread::spawn(|| serve(stream.unwrap()))));
     let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
-    let gateway = Gateway::start(&address, login);
+    let gateway = Gateway::start(&address, &format!("{login}\n[limits]\nconnect_seconds = {CONNECT_SECONDS}"));
     let mut client = gateway.client();
-    for sent in 1..=3 {
+    for sent in 1..=THROTTLED {
         client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
         assert_eq!(client.call(&HeartbeatRequest::default(), 4, |response| response.error_code), NONE);
         assert_eq!(STORED.load(SeqCst), sent);
         thread::sleep(Duration::from_millis(LIFETIME_MS.into()));
         PERIOD.fetch_add(1, SeqCst);
     }
+    for _ in 0..2 {
+        client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+        thread::sleep(Duration::from_millis(LIFETIME_MS.into()));
+    }
+    client.call(&HeartbeatRequest::default(), 4, |_| ());
+    assert_eq!(STORED.load(SeqCst), THROTTLED + 2);
 }
 
 #[test]
