@@ -121,6 +121,8 @@ impl Session<'_> {
                 return result;
             }
             if self.received.bytes() == received && !*self.listener.shared.process.stop.borrow() {
+                // A broker that hangs sends no error. Its clients time out, and ask for the new leaders.
+                self.listener.shared.process.changes.note();
                 return Ok(());
             }
         }

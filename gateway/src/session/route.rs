@@ -28,7 +28,7 @@ impl Session<'_> {
             Admission::Refused(request, code) => {
                 (request, Box::pin(self.refusal(&mut frame, request, code)).await?, Some(code))
             }
-            Admission::Admitted(admitted) => match self.look_up(&frame, admitted.request) {
+            Admission::Admitted(admitted) => match self.look_up_in_order(&frame, admitted.request).await? {
                 Lookup::Hit(answer) => {
                     self.listener.metrics.saved_bytes.inc_by((frame.len() + answer.len()) as u64);
                     frame.skip().await?;
@@ -47,7 +47,17 @@ impl Session<'_> {
         frame.wait(Side::Client, async { self.client_writer().await.write(&answer).await }).await?
     }
 
-    /// Looks for the response in the cache.
+    /// Looks for the response in the cache. A hit counts only after all earlier responses, because they may clear the cache.
+    async fn look_up_in_order(&self, frame: &Frame<'_>, request: RequestPreamble) -> Result<Lookup, Failure> {
+        if let miss @ Lookup::Miss(_) = self.look_up(frame, request) {
+            return Ok(miss);
+        }
+        frame.wait(Side::Cluster, self.in_flight_at_most(0)).await?;
+        // The last one may still be streaming.
+        drop(self.client_writer().await);
+        Ok(self.look_up(frame, request))
+    }
+
     fn look_up(&self, frame: &Frame<'_>, request: RequestPreamble) -> Lookup {
         let Some(cache) = self.listener.cache.as_ref().filter(|_| frame.is_whole()) else { return Lookup::Miss(None) };
         let key = Key::new(self.node, &lock(&self.principal), request, frame.content());

@@ -5,6 +5,7 @@ use crate::config::Config;
 use crate::failure::Violation;
 use crate::transport::connection::wrapped;
 use kafka_view::frame::{self, PREFIX};
+use kafka_view::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::*;
@@ -238,5 +239,31 @@ async fn an_error_after_many_records_ends_the_cache() {
             assert!(client.receive().await == Some(answer));
             assert_eq!(misses_cache(&listener).await, is_sign);
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_broker_that_never_answers_ends_the_cache() {
+    let listener = listener("cache_seconds = 600");
+    assert!(misses_cache(&listener).await && !misses_cache(&listener).await);
+    let (mut client, _broker, session) = start(&listener);
+    client.send(&produce(1, 1, 10)).await;
+    drop(client);
+    session.await.unwrap().unwrap();
+    assert!(misses_cache(&listener).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cached_answer_is_no_older_than_the_responses_before_it() {
+    let (listener, metadata) = (listener("cache_seconds = 60"), request(&MetadataRequest::default(), 12));
+    let create = [request(&CreateTopicsRequest::default(), 7), response(&CreateTopicsResponse::default(), 7)];
+    assert!(misses_cache(&listener).await);
+    for ([asked, answer], is_change) in [(heartbeat(), false), (create, true)] {
+        let (mut client, mut broker, _) = start(&listener);
+        client.send(&[asked, metadata.clone()].concat()).await;
+        broker.receive().await.unwrap();
+        broker.send(&answer).await;
+        assert_eq!(client.receive().await, Some(answer));
+        assert_eq!((broker.receive().await.is_some(), client.receive().await.is_some()), (is_change, !is_change));
     }
 }
