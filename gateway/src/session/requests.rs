@@ -76,10 +76,21 @@ impl Session<'_> {
         };
         if has_more {
             // The gateway may ask something itself before it sends the request on.
-            self.in_flight_at_most(IN_FLIGHT - 2).await;
+            self.wait_for_responses(IN_FLIGHT - 2, self.listener.limits().stall()).await?;
             self.pause.end().await;
         }
         Ok(has_more)
+    }
+
+    /// Waits until at most `most` requests are in flight. Fails when the client has received nothing for `patience`.
+    async fn wait_for_responses(&self, most: usize, patience: Duration) -> Result<(), Failure> {
+        loop {
+            let received = self.received.bytes();
+            let result = progress(Side::Cluster, patience, None, self.in_flight_at_most(most)).await;
+            if result.is_ok() || self.received.bytes() == received {
+                return result;
+            }
+        }
     }
 
     /// Receives enough of the next frame to tell what it is, and whether it gets a response.
@@ -100,7 +111,7 @@ impl Session<'_> {
     ///
     /// The client retries requests that get no response. It takes those with acks=0 for delivered, so they are still relayed.
     async fn dismiss(&self, client: &mut Frames, broker: &mut Broker<'_>) -> Result<(), Failure> {
-        progress(Side::Cluster, self.listener.limits().stall(), None, self.in_flight_at_most(0)).await?;
+        self.wait_for_responses(0, self.listener.limits().stall()).await?;
         self.hang_up().await;
         let drain = async {
             while timeout(LINGER, client.wait()).await.unwrap_or(Ok(false))? {

@@ -267,3 +267,12 @@ async fn a_cached_answer_is_no_older_than_the_responses_before_it() {
         assert_eq!((broker.receive().await.is_some(), client.receive().await.is_some()), (is_change, !is_change));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_full_pipeline_does_not_wait_forever_for_a_silent_broker() {
+    let (mut client, _broker, session) = start(&listener(""));
+    client.send(&produce(1, 1, 10).repeat(2 * state::IN_FLIGHT)).await;
+    drop(client);
+    let error = timeout(Duration::from_secs(3600), session).await.unwrap().unwrap().unwrap_err();
+    assert!(matches!(error.failure, Failure::Stalled(Side::Cluster)));
+}
