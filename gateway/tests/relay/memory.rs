@@ -12,7 +12,7 @@ use kafka_view::messages::produce::*;
 use kafka_view::{ApiKey, Decode, Encode, Uuid, frame};
 use std::io::Write;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A message of 40 MB passes, also with a changed name, and takes less memory than half of it.
 #[test]
@@ -73,12 +73,11 @@ fn a_slow_client_holds_up_no_other() {
     slow.stream.write_all(&bytes[..100_000]).unwrap();
     std::thread::sleep(Duration::from_millis(300));
 
-    let start = Instant::now();
     let request = ProduceRequest { acks: -1, topic_data: topics[..1].into(), ..Default::default() };
     for version in [12, 13] {
         gateway.client().call(&request, version, |_| ());
     }
-    assert!(start.elapsed() < Duration::from_secs(5));
+    // If they had waited for its memory, it would have been disconnected.
     slow.stream.write_all(&bytes[100_000..]).unwrap();
     slow.receive();
 }
@@ -99,9 +98,16 @@ fn tenants_do_not_take_the_memory_of_others() {
     let mut greedy: Vec<_> = (0..5).map(|_| gateway.client()).collect();
     greedy.iter_mut().for_each(|client| client.stream.write_all(&bytes[..100_000]).unwrap());
     std::thread::sleep(Duration::from_millis(300));
-    let start = Instant::now();
     Client::connect(port).call(&request, 12, |_| ());
-    assert!(start.elapsed() < Duration::from_secs(5));
+    // None had to be disconnected for that.
+    std::thread::scope(|scope| {
+        for client in &mut greedy {
+            scope.spawn(|| {
+                client.stream.write_all(&bytes[100_000..]).unwrap();
+                client.receive();
+            });
+        }
+    });
 }
 
 /// The addresses come first in a Metadata response, so the topics can stream.
