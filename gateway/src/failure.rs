@@ -48,7 +48,7 @@ pub enum Failure {
     #[error("the connection to the {0} failed: {1}")]
     Io(Side, io::Error),
     #[error("the client asked for nothing")]
-    Probe,
+    Silent,
     #[error("the broker closed the connection without answering any request")]
     Unanswered,
     #[error("the cluster cannot be reached: {0}")]
@@ -138,7 +138,7 @@ impl Failure {
         use Failure::*;
         matches!(
             self,
-            Cut(_) | Stalled(_) | Slow(_) | Io(..) | Probe | Unanswered | Unreachable(_) | Reauthentication(_)
+            Cut(_) | Stalled(_) | Slow(_) | Io(..) | Silent | Unanswered | Unreachable(_) | Reauthentication(_)
         )
     }
 
@@ -149,7 +149,7 @@ impl Failure {
             Cut(side) | Stalled(side) | Slow(side) | Io(side, _) => side,
             Unanswered | Unreachable(_) | Reauthentication(_) => Side::Cluster,
             Memory | Quota | Buffer(_) | Answer(_) | Message(_) | Refusal(RefusalError::TooLarge) => Side::Gateway,
-            Probe | Protocol(_) | Correlation(_) | Decode(_) | Rewrite(_) | Refusal(_) => sender,
+            Silent | Protocol(_) | Correlation(_) | Decode(_) | Rewrite(_) | Refusal(_) => sender,
         };
         SessionError { side, failure: self }
     }

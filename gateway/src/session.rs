@@ -8,7 +8,7 @@
 //! | `transform.rs` | compresses it, limits it, and adds a tenant's prefix | replaces addresses, names and versions |
 //! | `route.rs` | answers it locally, or sends it upstream | matches it to its request, which may be the gateway's own |
 //!
-//! The phases only move bytes. The decisions are in `policy/`, `tenant/` and `transform/`, which do no I/O.
+//! The phases move the bytes, and choose what applies. The rules are in `policy/`, `tenant/` and `transform/`, which do no I/O.
 
 mod admit;
 mod broker;
@@ -47,7 +47,7 @@ pub async fn serve(listener: Arc<Listener>, client: Connection, address: SocketA
         Ok(()) | Err(SessionError { failure: Failure::Cut(_), .. }) => {
             info!(listener = %at, client = %address, node, requests, sent, received, "closed")
         }
-        Err(SessionError { failure: Failure::Probe, .. }) => {
+        Err(SessionError { failure: Failure::Silent, .. }) => {
             debug!(listener = %at, client = %address, "closed without a request")
         }
         Err(SessionError { side, failure }) => {

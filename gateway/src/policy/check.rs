@@ -61,8 +61,8 @@ impl<G: Guard> Check<G> {
 
     fn body(schema: &'static Schema, version: i16, body_len: usize, guard: G) -> Self {
         /// Enough for Produce and Fetch.
-        const USUAL_DEPTH: usize = 12;
-        let mut parts = Vec::with_capacity(USUAL_DEPTH);
+        const INITIAL_CAPACITY: usize = 12;
+        let mut parts = Vec::with_capacity(INITIAL_CAPACITY);
         parts.push(Part::Struct(0, 0));
         Check { schema, version, guard, parts, at: 0, end: body_len, body_len }
     }

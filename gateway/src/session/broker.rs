@@ -48,14 +48,14 @@ impl<'s> Broker<'s> {
         let is_due = |link: &Link| link.reauthenticate_at().is_some_and(|time| time <= Instant::now());
         if self.open.as_ref().is_none_or(|(_, link)| is_due(link)) {
             // Boxed, so that a session does not keep the memory of a handshake for its lifetime.
-            Box::pin(self.log_in()).await?;
+            Box::pin(self.connect_or_reauthenticate()).await?;
         }
         let (to, _) = self.open.as_mut().ok_or(Failure::Cut(Side::Cluster))?;
         to.patience = self.session.listener.limits().stall();
         Ok(to)
     }
 
-    async fn log_in(&mut self) -> Result<(), Failure> {
+    async fn connect_or_reauthenticate(&mut self) -> Result<(), Failure> {
         let Some((connection, link)) = self.detach().await else {
             let connected = self.session.listener.shared.upstream.connect(self.session.node).await;
             let (connection, link) = connected.map_err(|error| Failure::Unreachable(error.into()))?;
@@ -72,7 +72,7 @@ impl<'s> Broker<'s> {
 
     /// Drops a misrouted connection, so that the next request reaches the node. A client's own login cannot move along.
     pub async fn follow_node(&mut self) {
-        if self.is_misrouted() && *lock(&self.session.principal) == Principal::Nobody {
+        if self.is_misrouted() && *lock(&self.session.principal) == Principal::Anonymous {
             self.detach().await;
         }
     }

@@ -64,10 +64,10 @@ impl Session<'_> {
             let first = async {
                 match client.wait().await? {
                     true => client.next(FrameKind::Request, START).await.map(|_| true),
-                    false => Err(Failure::Probe),
+                    false => Err(Failure::Silent),
                 }
             };
-            return timeout(self.listener.limits().connect(), first).await.unwrap_or(Err(Failure::Probe));
+            return timeout(self.listener.limits().connect(), first).await.unwrap_or(Err(Failure::Silent));
         }
         let has_more = match has_broker {
             true => client.wait().await?,

@@ -8,7 +8,7 @@ use crate::policy::{self, refuse};
 use crate::sync::lock;
 use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
-use crate::upstream::cache::{Key, Lookup};
+use crate::upstream::cache::{Cached, Key};
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::{Received, Response, Sent, gets_response};
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
@@ -29,12 +29,12 @@ impl Session<'_> {
                 (request, Box::pin(self.refusal(&mut frame, request, code)).await?, Some(code))
             }
             Admission::Admitted(admitted) => match self.look_up_in_order(&frame, admitted.request).await? {
-                Lookup::Hit(answer) => {
+                Cached::Hit(answer) => {
                     self.listener.metrics.saved_bytes.inc_by((frame.len() + answer.len()) as u64);
                     frame.skip().await?;
                     (admitted.request, answer, None)
                 }
-                Lookup::Miss(miss) => {
+                Cached::Miss(miss) => {
                     context.miss = miss;
                     return self.forward(frame, admitted, context, broker).await;
                 }
@@ -48,8 +48,8 @@ impl Session<'_> {
     }
 
     /// Looks for the response in the cache. A hit counts only after all earlier responses, because they may clear the cache.
-    async fn look_up_in_order(&self, frame: &Frame<'_>, request: RequestPreamble) -> Result<Lookup, Failure> {
-        if let miss @ Lookup::Miss(_) = self.look_up(frame, request) {
+    async fn look_up_in_order(&self, frame: &Frame<'_>, request: RequestPreamble) -> Result<Cached, Failure> {
+        if let miss @ Cached::Miss(_) = self.look_up(frame, request) {
             return Ok(miss);
         }
         frame.wait(Side::Cluster, self.in_flight_at_most(0)).await?;
@@ -58,12 +58,12 @@ impl Session<'_> {
         Ok(self.look_up(frame, request))
     }
 
-    fn look_up(&self, frame: &Frame<'_>, request: RequestPreamble) -> Lookup {
-        let Some(cache) = self.listener.cache.as_ref().filter(|_| frame.is_whole()) else { return Lookup::Miss(None) };
+    fn look_up(&self, frame: &Frame<'_>, request: RequestPreamble) -> Cached {
+        let Some(cache) = self.listener.cache.as_ref().filter(|_| frame.is_whole()) else { return Cached::Miss(None) };
         let key = Key::new(self.node, &lock(&self.principal), request, frame.content());
         // An answer would make a dead node look alive.
         let key = key.filter(|_| !self.listener.shared.upstream.is_down(self.node));
-        key.map_or(Lookup::Miss(None), |key| cache.look_up(key, request.correlation_id))
+        key.map_or(Cached::Miss(None), |key| cache.look_up(key, request.correlation_id))
     }
 
     async fn forward(

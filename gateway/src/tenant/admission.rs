@@ -19,7 +19,7 @@ const MAX_LOOKUP: usize = 512;
 const MAX_MASKED: usize = 1024;
 
 /// A request whose names are allowed, and whose topic IDs are being sorted out.
-pub struct Admission<'a, I> {
+pub struct TopicIdCheck<'a, I> {
     client: &'a Client,
     api: ApiKey,
     /// The IDs that have yet to be checked.
@@ -29,9 +29,9 @@ pub struct Admission<'a, I> {
     exchange: Exchange,
 }
 
-/// What an [`Admission`] needs next.
+/// What a [`TopicIdCheck`] needs next.
 pub enum Step {
-    /// The broker's answer to this, passed to [`Admission::record`].
+    /// The broker's answer to this, passed to [`TopicIdCheck::record`].
     LookUp(Lookup),
     /// Nothing: the request may pass.
     Done(Exchange),
@@ -42,7 +42,7 @@ impl Client {
     pub fn admit<'a>(
         &'a self,
         request: &'a Request<'a>,
-    ) -> Result<Admission<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
+    ) -> Result<TopicIdCheck<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
         let inherited = lock(&self.sessions).resume(request)?;
         self.tenant.prefix.guard(request)?;
         configs::guard(request)?;
@@ -53,7 +53,7 @@ impl Client {
             other => other.err().map(Err),
         });
         let ids = Vec::from(inherited.as_slice()).into_iter().map(Ok).chain(named);
-        Ok(Admission {
+        Ok(TopicIdCheck {
             client: self,
             api: request.api,
             ids,
@@ -63,7 +63,7 @@ impl Client {
     }
 }
 
-impl<I: Iterator<Item = Result<Uuid, DecodeError>>> Admission<'_, I> {
+impl<I: Iterator<Item = Result<Uuid, DecodeError>>> TopicIdCheck<'_, I> {
     pub fn step(&mut self) -> Result<Step, Denied> {
         let (masked, mut unconfirmed) = (&self.exchange.masked, IdSet::default());
         while unconfirmed.as_slice().len() < MAX_LOOKUP {

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 const OPTIONAL_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Memory for a changed part of a message that streams: the usual amount, and room for longer names.
-const USUAL_OUT: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
+const DEFAULT_OUT_LEN: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
 
 /// Received bytes. A connection that is idle has no memory here.
 pub struct Buffer {
@@ -180,7 +180,7 @@ impl Buffer {
 
     /// Makes room for changed bytes.
     async fn grow_out(&mut self, needed: usize) -> Result<(), Failure> {
-        if needed > USUAL_OUT {
+        if needed > DEFAULT_OUT_LEN {
             self.take_share().await?;
         }
         if needed > self.room() {
@@ -194,7 +194,7 @@ impl Buffer {
 
     /// The memory for what is made of the first message.
     pub fn room(&self) -> usize {
-        self.share.as_ref().map_or(USUAL_OUT, |share| share.bytes.saturating_sub(self.memory.len()))
+        self.share.as_ref().map_or(DEFAULT_OUT_LEN, |share| share.bytes.saturating_sub(self.memory.len()))
     }
 
     /// Reserves memory for what is remembered of a message that streams, and returns its size.

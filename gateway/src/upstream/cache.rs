@@ -61,7 +61,7 @@ impl Key {
     pub fn new(node: Option<i32>, principal: &Principal, request: RequestPreamble, content: &[u8]) -> Option<Self> {
         let api @ (ApiKey::METADATA | ApiKey::API_VERSIONS) = request.api_key else { return None };
         let user = match principal {
-            Principal::Nobody => None,
+            Principal::Anonymous => None,
             Principal::User(credentials) => Some(*credentials),
             _ => return None,
         };
@@ -70,7 +70,7 @@ impl Key {
     }
 }
 
-pub enum Lookup {
+pub enum Cached {
     /// The answer, as a frame.
     Hit(Vec<u8>),
     /// The cluster has to answer. `None` if its answer is not for the cache.
@@ -89,15 +89,15 @@ impl Cache {
         Cache { time, changes, hasher: RandomState::new(), contents: Mutex::default() }
     }
 
-    pub fn look_up(&self, key: Key, correlation_id: i32) -> Lookup {
+    pub fn look_up(&self, key: Key, correlation_id: i32) -> Cached {
         let contents = self.contents();
         let fresh = contents.answers.get(&key).filter(|(since, _)| since.elapsed() < self.time);
         let answer = fresh.and_then(|(_, frame)| {
             let mut frame = frame.clone();
             *frame.get_mut(PREFIX..)?.first_chunk_mut()? = correlation_id.to_be_bytes();
-            Some(Lookup::Hit(frame))
+            Some(Cached::Hit(frame))
         });
-        answer.unwrap_or_else(|| Lookup::Miss(Some(Box::new(Miss { key, changes: contents.changes }))))
+        answer.unwrap_or_else(|| Cached::Miss(Some(Box::new(Miss { key, changes: contents.changes }))))
     }
 
     /// Remembers an answer without its throttle time, which is meant for one client.

@@ -23,7 +23,7 @@ impl Credentials {
 pub enum Principal {
     /// The client has not logged in.
     #[default]
-    Nobody,
+    Anonymous,
     /// It may be anyone.
     Unknown,
     /// It is about to log in with PLAIN.
@@ -73,7 +73,7 @@ impl Principal {
                 None
             }
             Principal::Claims(user) => Some(user),
-            Principal::Nobody | Principal::Unknown | Principal::User(_) => None,
+            Principal::Anonymous | Principal::Unknown | Principal::User(_) => None,
         }
     }
 }

@@ -7,8 +7,8 @@ const ANSWER: &[u8] = b"\0\0\0\x05\0\0\0\x01x";
 
 fn ask(cache: &Cache, body: u8) -> Result<Vec<u8>, Miss> {
     match cache.look_up(Key { node: None, user: None, api: ApiKey::METADATA, version: 1, body: vec![body] }, 7) {
-        Lookup::Hit(answer) => Ok(answer),
-        Lookup::Miss(miss) => Err(*miss.unwrap()),
+        Cached::Hit(answer) => Ok(answer),
+        Cached::Miss(miss) => Err(*miss.unwrap()),
     }
 }
 
