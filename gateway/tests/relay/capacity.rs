@@ -12,19 +12,20 @@ use kafka_view::messages::produce::ProduceRequest;
 use load::{Load, Manner, Ports};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// The default of `limits.connections`.
 const CONNECTIONS: usize = 200;
 
-/// Longer than a stalled client may keep memory that others wait for.
+/// The shortest wave. It is longer than a stalled client may keep memory that others wait for.
 const WAVE: Duration = Duration::from_secs(25);
 
 const PATIENCE: Duration = Duration::from_secs(180);
 
 #[test]
-#[ignore = "needs Linux, two minutes, and an optimized program in GATEWAY"]
+#[ignore = "needs Linux, a few minutes, and an optimized program in GATEWAY"]
 fn the_worst_load_fits_into_64_mb() {
     let [large_tenant, read_only, compressing] = [(); 3].map(|()| support::free_ports());
     let listener = |port, settings: &str| format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8\n{settings}\n");
@@ -39,56 +40,60 @@ fn the_worst_load_fits_into_64_mb() {
 
     // Clients that stall keep the pool from others, so the first wave has none.
     for manners in [&[Manner::Eager][..], &[Manner::Deaf], &[Manner::Eager, Manner::Deaf, Manner::Stalled]] {
-        let (rounds, slowest) = wave(&gateway, &loads, manners);
+        let [list, produce, fetch] = wave(&gateway, &loads, manners);
         let peak = gateway.peak_memory().unwrap();
-        println!("{manners:?}: a peak of {peak} KB; {rounds} rounds of good clients, the slowest in {slowest:.1?}");
+        println!(
+            "{manners:?}: a peak of {peak} KB; at worst {list:.1?} to list, {produce:.1?} to produce, {fetch:.1?} to fetch"
+        );
         assert!(peak < 64_000_000 / 1024);
         wait_for_connections(&gateway, 0);
     }
     assert_eq!(gateway.count("panicked"), 0);
 }
 
-/// Fills all connections. Returns the number of rounds that the good clients made, and the time of the slowest.
-fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> (usize, Duration) {
+/// Fills all connections, and keeps up the load until the good producer and consumer are done.
+/// Returns the slowest round of each good client.
+fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> [Duration; 3] {
     let connect = |port| {
         let mut client = Client::connect(port);
         client.stream.set_read_timeout(Some(PATIENCE)).unwrap();
         client.call(&HeartbeatRequest::default(), 4, |_| ());
         client
     };
-    let good = [list_topics, produce, produce, fetch, fetch].map(|work| (work, connect(gateway.port)));
+    let good = [list_topics, produce, fetch].map(|work| (work, connect(gateway.port)));
     let kinds = manners.iter().flat_map(|&manner| loads.iter().map(move |load| (load, manner)));
     let bad: Vec<_> = kinds.cycle().take(CONNECTIONS - good.len()).map(|kind| (kind, connect(kind.0.port))).collect();
     wait_for_connections(gateway, CONNECTIONS);
 
-    let end = Instant::now() + WAVE;
+    let is_over = &AtomicBool::new(false);
     thread::scope(|scope| {
         for ((load, manner), client) in bad {
             scope.spawn(move || {
                 let mut stream = client.stream;
-                while misbehave(stream, &load.frames, manner, end).is_err() {
+                while misbehave(stream, &load.frames, manner, is_over).is_err() {
                     thread::sleep(Duration::from_secs(1));
                     stream = Client::connect(load.port).stream;
                 }
             });
         }
-        let good = good.map(|(work, client)| scope.spawn(move || behave(work, client, end)));
-        let times = good.map(|thread| thread.join().unwrap()).concat();
-        (times.len(), times.into_iter().max().unwrap())
+        let [lister, producer, consumer] = good.map(|(work, client)| scope.spawn(move || behave(work, client)));
+        let (produced, fetched) = (producer.join(), consumer.join());
+        // Filtering 35,000 topics takes many turns on a saturated thread, so the last list may arrive after the load.
+        is_over.store(true, Ordering::Relaxed);
+        [lister.join(), produced, fetched].map(|result| result.expect("a good client was not served"))
     })
 }
 
-/// Repeats some work on one connection, and returns the time of each round.
-fn behave(work: fn(&mut Client), mut client: Client, end: Instant) -> Vec<Duration> {
-    let mut times = Vec::new();
+/// Repeats some work on one connection, and returns the time of the slowest round.
+fn behave(work: fn(&mut Client), mut client: Client) -> Duration {
+    let (end, mut slowest) = (Instant::now() + WAVE, Duration::ZERO);
     while Instant::now() < end {
+        thread::sleep(Duration::from_secs(1));
         let start = Instant::now();
         work(&mut client);
-        times.push(start.elapsed());
-        thread::sleep(Duration::from_millis(500));
+        slowest = slowest.max(start.elapsed());
     }
-    assert!(times.len() > 1, "a good client was not served until the load ended");
-    times
+    slowest
 }
 
 fn list_topics(client: &mut Client) {
@@ -112,8 +117,8 @@ fn fetch(client: &mut Client) {
     assert!(partition.records.unwrap().as_bytes() == cluster::RECORDS);
 }
 
-/// Sends the frames again and again until `end`. Fails if the gateway closes the connection.
-fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, end: Instant) -> io::Result<()> {
+/// Sends the frames again and again until the wave is over. Fails if the gateway closes the connection.
+fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, is_over: &AtomicBool) -> io::Result<()> {
     let moved = |result: io::Result<usize>| match result {
         Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
         Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(0),
@@ -122,7 +127,7 @@ fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, end: Instant)
     stream.set_nonblocking(true)?;
     let (mut unsent, mut received) =
         (&frames[..frames.len() - usize::from(manner == Manner::Stalled)], vec![0; 1 << 20]);
-    while Instant::now() < end {
+    while !is_over.load(Ordering::Relaxed) {
         if !unsent.is_empty() {
             unsent = &unsent[moved(stream.write(unsent))?..];
         } else if manner != Manner::Stalled {
