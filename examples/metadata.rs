@@ -8,7 +8,7 @@
 use kafka_view::ErrorCode;
 use kafka_view::events::Next;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event};
-use kafka_view_client::adapters::{Network, StdNetwork};
+use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
 use kafka_view_client::{Config, blocking::Connection};
 use std::error::Error;
 
@@ -21,7 +21,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Asks a broker about its cluster and these topics, and prints the answer. An empty list means all topics.
 pub fn print_metadata(
-    network: impl Network,
+    network: impl Network + Blocking,
     broker: &str,
     topics: &[String],
     out: &mut impl std::io::Write,

@@ -3,7 +3,8 @@
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::{ApiKey, frame};
-use kafka_view_client::{Address, NetworkError, Time, adapters::Network};
+use kafka_view_client::adapters::{Blocking, Network};
+use kafka_view_client::{Address, NetworkError, Time};
 use std::collections::VecDeque;
 use std::io::Read;
 
@@ -33,6 +34,8 @@ impl<'a> Replay<'a> {
         Some(out)
     }
 }
+
+impl Blocking for Replay<'_> {}
 
 impl Network for Replay<'_> {
     fn now(&mut self) -> Time {
