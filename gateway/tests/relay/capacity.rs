@@ -12,6 +12,7 @@ use kafka_view::messages::produce::ProduceRequest;
 use load::{Load, Manner, Ports};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -25,7 +26,7 @@ const WAVE: Duration = Duration::from_secs(25);
 const PATIENCE: Duration = Duration::from_secs(180);
 
 #[test]
-#[ignore = "needs Linux, a few minutes, and an optimized program in GATEWAY"]
+#[ignore = "needs the setup of gateway/tests/clients/capacity"]
 fn the_worst_load_fits_into_64_mb() {
     let [large_tenant, read_only, compressing] = [(); 3].map(|()| support::free_ports());
     let listener = |port, settings: &str| format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8\n{settings}\n");
@@ -40,15 +41,33 @@ fn the_worst_load_fits_into_64_mb() {
 
     // Clients that stall keep the pool from others, so the first wave has none.
     for manners in [&[Manner::Eager][..], &[Manner::Deaf], &[Manner::Eager, Manner::Deaf, Manner::Stalled]] {
-        let [list, produce, fetch] = wave(&gateway, &loads, manners);
+        let (sockets, [list, produce, fetch]) = thread::scope(|scope| {
+            let wave = scope.spawn(|| wave(&gateway, &loads, manners));
+            let mut sockets = 0;
+            while !wave.is_finished() {
+                sockets = sockets.max(socket_memory(&gateway));
+                thread::sleep(Duration::from_millis(500));
+            }
+            (sockets, wave.join().unwrap())
+        });
         let peak = gateway.peak_memory().unwrap();
-        println!(
-            "{manners:?}: a peak of {peak} KB; at worst {list:.1?} to list, {produce:.1?} to produce, {fetch:.1?} to fetch"
-        );
-        assert!(peak < 64_000_000 / 1024);
+        println!("{manners:?}: peaks of {peak} KB resident and {sockets} KB in sockets");
+        println!("  at worst {list:.1?} to list, {produce:.1?} to produce, {fetch:.1?} to fetch");
+        assert!(sockets > 0, "ss found none of the gateway's sockets");
+        assert!(peak + sockets < 64_000_000 / 1024);
         wait_for_connections(&gateway, 0);
     }
     assert_eq!(gateway.count("panicked"), 0);
+}
+
+/// The kilobytes that the kernel has charged to the gateway's sockets: received, queued for sending, and reserved.
+fn socket_memory(gateway: &Gateway) -> u32 {
+    let output =
+        Command::new("ss").args(["--tcp", "--numeric", "--memory", "--processes", "--oneline"]).output().unwrap();
+    let (table, owner) = (String::from_utf8_lossy(&output.stdout), format!("pid={},", gateway.process.id()));
+    let sockets = table.lines().filter(|line| line.contains(&owner));
+    let fields = sockets.flat_map(|line| line.split_once("skmem:(").unwrap().1.split(','));
+    fields.filter_map(|field| field.strip_prefix(['r', 'w', 'f'])?.parse::<u32>().ok()).sum::<u32>() / 1024
 }
 
 /// Fills all connections, and keeps up the load until the good producer and consumer are done.
