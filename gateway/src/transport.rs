@@ -1,5 +1,6 @@
 //! Moving bytes: TCP and TLS, buffers, the memory pool and splice.
 
+mod block;
 pub mod buffer;
 pub mod connection;
 pub mod frame;

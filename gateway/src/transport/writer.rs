@@ -1,5 +1,6 @@
 //! Sends bytes to a peer, from memory or straight from the other peer's socket.
 
+use super::block::Block;
 use super::connection::{Input, Output};
 use super::memory::{Share, transfer};
 use super::pipe::{self, Pipe};
@@ -8,7 +9,7 @@ use crate::telemetry::metrics::Traffic;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Sends bytes to a peer, and gives up if it takes none for too long.
 pub struct Writer<'c> {
@@ -57,7 +58,7 @@ impl<'c> Writer<'c> {
         transfer(self.peer, self.patience, share, self.to.flush()).await
     }
 
-    /// Sends `bytes`, and then the next `rest` bytes from `sender` if the kernel can move them. Returns how many of those it took.
+    /// Sends `bytes`, and then the next `rest` bytes from `sender` if a pipe or a block is free. Returns how many of those it took.
     pub(super) async fn write_with_rest(
         &mut self,
         bytes: &[u8],
@@ -65,7 +66,7 @@ impl<'c> Writer<'c> {
         (sender, from): (Side, &mut Input),
         share: Option<&Share>,
     ) -> Result<usize, Failure> {
-        if let (Input::Left(from), Output::Left(to), None, pipe::MIN_LEN..) = (from, &self.to, share, rest)
+        if let (Input::Left(from), Output::Left(to), None, pipe::MIN_LEN..) = (&*from, &self.to, share, rest)
             && let Ok(pipe) = Pipe::with(bytes)
         {
             let (mut held, mut left) = (bytes.len(), rest);
@@ -87,6 +88,20 @@ impl<'c> Writer<'c> {
             pipe.put_back();
             return Ok(rest);
         }
+        if let (None, pipe::MIN_LEN..) = (share, rest)
+            && let Some(mut block) = Block::with(bytes)
+        {
+            let (mut held, mut left) = (bytes.len(), rest);
+            while left > 0 {
+                let received = transfer(sender, self.patience, None, from.read(block.space(held, left))).await?;
+                if received == 0 {
+                    return Err(Failure::Cut(sender));
+                }
+                self.write(block.space(0, held + received)).await?;
+                (held, left) = (0, left - received);
+            }
+            return Ok(rest);
+        }
         self.write_with(bytes, share).await.or_else(|failure| self.tolerate(failure))?;
         Ok(0)
     }
@@ -96,5 +111,49 @@ impl<'c> Writer<'c> {
             (Failure::Cut(_), Some(flag)) if flag.load(Ordering::Relaxed) => Ok(()),
             (failure, _) => Err(failure),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::transport::connection::{split, wrapped};
+    use tokio::io::duplex;
+
+    /// Relays a message that depends on `seed`. Returns whether it took a block.
+    async fn relay(seed: u8) -> bool {
+        const NEXT_MESSAGE: usize = 9;
+        let bytes: Vec<u8> = (seed..=250).cycle().take(600_000).collect();
+        let (start, unread) = bytes.split_at(100);
+        let ((mut sender, from), (to, mut receiver)) = (duplex(1 << 20), duplex(50_000));
+        sender.write_all(unread).await.unwrap();
+        drop(sender);
+        let (mut from, traffic, rest) = (split(wrapped(from)).0, Traffic::default(), unread.len() - NEXT_MESSAGE);
+        let send = async {
+            let mut writer = Writer::new(split(wrapped(to)).1, Side::Cluster, Duration::from_secs(1), &traffic);
+            writer.write_with_rest(start, rest, (Side::Client, &mut from), None).await.unwrap()
+        };
+        let mut received = Vec::new();
+        let (taken, len) = tokio::join!(send, receiver.read_to_end(&mut received));
+        assert!([0, rest].contains(&taken));
+        assert_eq!(len.unwrap(), start.len() + taken);
+        from.read_to_end(&mut received).await.unwrap();
+        assert!(received == bytes);
+        taken > 0
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn messages_share_the_blocks_but_no_bytes() {
+        // Other tests may hold blocks too, so this repeats until some have been reused.
+        let mut with_block = 0;
+        for _ in 0..1000 {
+            let results: Vec<bool> = (0..8).map(relay).collect::<tokio::task::JoinSet<_>>().join_all().await;
+            assert!(results.contains(&false), "there are fewer blocks than messages");
+            with_block += results.iter().filter(|took| **took).count();
+            if with_block > 8 {
+                return;
+            }
+        }
+        unreachable!("blocks are not returned");
     }
 }
