@@ -163,6 +163,11 @@ fn debug_of_all_other_types() {
     let mut rewriter = rewrite::Rewriter::with_editor(&[schema::Entity::GroupId], Shows(&mut changes));
     let too_small = rewriter.message(join.schema(), 5, &join_body, &mut []).unwrap_err();
     let shown_rewriter = ("Rewriter", vec![format!("{rewriter:?}"), one_line(&rewriter)]);
+    let found = Message::from_name("FindCoordinatorResponse").unwrap();
+    let found_body = values::filled(found, 1, with(&text, 1)).encode(found, 1).unwrap();
+    rewrite::Rewriter::with_editor(&[schema::Entity::Host, schema::Entity::Port], Shows(&mut changes))
+        .message(found.schema(), 1, &found_body, &mut vec![0; 2 * found_body.len()])
+        .unwrap();
     let mut groups = schema::Select::new(join.schema(), &join_body, 5, &[schema::Entity::GroupId]).unwrap();
     let group = groups.next().unwrap().unwrap();
     let chunked = rewrite::ChunkedRewrite::response(ApiKey::HEARTBEAT, 0, &[0, 0, 0, 6, 0, 0, 0, 7], 99).unwrap();
@@ -211,6 +216,15 @@ fn debug_of_all_other_types() {
     }
     full.space().fill(PAYLOAD);
     full.filled(usize::MAX);
+    let produce_header = kafka_view::records::ProduceHeader {
+        codec: Codec::Unknown(7),
+        records_count: usize::MAX,
+        base_timestamp: i64::MIN,
+        max_timestamp: i64::MIN,
+        producer_id: i64::MIN,
+        producer_epoch: i16::MIN,
+        base_sequence: i32::MIN,
+    };
     let mut all: Vec<_> = shown! {
         Str: Str::from(text.as_str());
         Records: Records::from(&bytes[..]);
@@ -269,6 +283,8 @@ fn debug_of_all_other_types() {
         BatchSettings: BatchSettings::of(&batch);
         Recipient: Recipient::BrokerAtSequence { base_sequence: i32::MIN };
         SuspendedBatch: suspended;
+        ProduceHeader: produce_header;
+        RecordPrefix: kafka_view::records::RecordPrefix::default();
         NewRecord: record;
         NewHeaders: other.headers;
         BuildError: BuildError::BufferTooSmall { needed: usize::MAX };
@@ -392,6 +408,7 @@ struct Shows<'s>(&'s mut Vec<(&'static str, Vec<String>)>);
 impl rewrite::Editor for Shows<'_> {
     fn field(&mut self, field: &mut rewrite::Field<'_, '_>) {
         self.0.push(("rewrite::Field", vec![format!("{field:?}"), one_line(&*field)]));
+        self.0.extend(field.address().map(|address| ("Address", vec![format!("{address:?}"), one_line(&address)])));
         field.replace(field.value());
     }
     fn end_of_array(&mut self, array: &mut rewrite::Array<'_, '_>) {
