@@ -85,6 +85,8 @@ fn finish(app: &mut ConsumerApp<'_, '_>) {
     app.writer.end_transactions(app.world);
     app.appetite = usize::MAX;
     partitions.clone().for_each(|partition| app.pause(partition, false));
+    // Buffered records from before a truncation may have the offset of the last record below.
+    app.run_for(1);
     app.catch_up();
     // A last record shows that none before it was skipped. Only a reported reset may pass over it.
     loop {
