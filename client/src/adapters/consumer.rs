@@ -72,7 +72,7 @@ impl<'m, N: Network> Consumer<'m, N> {
         self.complete(commit_result).await
     }
 
-    /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): that of the next record to process.
+    /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): the next one to process.
     ///
     /// # Errors
     ///

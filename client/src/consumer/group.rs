@@ -54,7 +54,7 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Starts to commit the offset of one assigned partition: that of the next record to process. The position stays.
+    /// Starts to commit, for one assigned partition, the offset of the next record to process. The position stays.
     ///
     /// Unless it is the position, it is stored without a leader epoch, so that truncation goes unnoticed across a restart.
     ///

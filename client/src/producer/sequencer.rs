@@ -23,7 +23,7 @@ use kafka_view::{ApiKey, ErrorCode};
 /// A wall clock that shows an earlier time (September 2001) has not been set.
 const MIN_UNIX_MS: i64 = 1_000_000_000_000;
 
-/// The time by which brokers expire the producer: that of the records, or that of appending them.
+/// The time by which brokers expire the producer: the records' timestamp, or their append time.
 #[derive(Clone, Copy)]
 pub(super) struct Clock {
     /// The uptime, if brokers set the timestamps.

@@ -72,7 +72,7 @@ impl ShareConsumer<'_> {
         self.is_closing && self.sessions.iter().all(|session| session.peer.is_none())
     }
 
-    /// There is one heartbeat at a time, so no answer can be taken for that of a later one.
+    /// There is one heartbeat at a time, so a response cannot be mistaken for a later heartbeat's.
     #[inline(never)]
     pub(super) fn heartbeat(&mut self) -> Option<()> {
         if let Some(ticket) = self.member.request {
@@ -186,7 +186,7 @@ fn assign(
     Resource::Partitions.check(partitions.len(), count).map(|()| is_complete)
 }
 
-/// Finds the slot of a partition, or adds one, or takes over that of a revoked partition.
+/// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
 fn find_slot(topics: &mut Topics<'_>, partitions: &[SharePartition], topic: usize, index: i32) -> Option<usize> {
     if let Ok(slot) = topics.add_partition(topic, index) {
         return Some(slot);

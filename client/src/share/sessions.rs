@@ -91,7 +91,7 @@ impl ShareConsumer<'_> {
         check() == Some(true)
     }
 
-    /// Moves a partition out of a session that is done with it, and into that of its leader.
+    /// Moves a partition out of a session that is done with it, and into its leader's session.
     #[inline(never)]
     fn place(&mut self, slot: usize) -> Option<()> {
         let is_at_leader = self.is_at_leader(slot);

@@ -37,7 +37,7 @@ pub(super) fn parse(text: &str, reading: Reading<'_>) -> Option<Candidate> {
     Some(Candidate::new(Form::Words, bytes).remark_if(padding > 0, remark))
 }
 
-/// Whether the rows begin with one space, as od's do. A paste often loses that of the first row.
+/// Whether the rows begin with one space, as od's do. A paste often loses the space in the first row.
 pub(super) fn is_from_od(text: &str) -> bool {
     text.trim_end().lines().next_back().is_some_and(|line| line.starts_with(' ') && !line.starts_with("  "))
 }

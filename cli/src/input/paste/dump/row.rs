@@ -33,7 +33,7 @@ pub(super) enum TextColumn {
 }
 
 impl<'a> Row<'a> {
-    /// `prefix` is that of the previous row. Any other prefix needs a long row as evidence.
+    /// `prefix` comes from the previous row. Any other prefix needs a long row as evidence.
     pub(super) fn parse(line: &'a str, prefix: usize) -> Option<Self> {
         let mut rest = line;
         for skipped in 0..=MAX_PREFIX {

@@ -23,7 +23,7 @@ fn hold_two_records(app: &mut ShareApp<'_, '_>) {
     app.run_until("the records arrive", |app| app.received.len() == 2);
 }
 
-/// A consumer that has left cannot join again, so the new join is that of its successor.
+/// A consumer that has left cannot join again, so the new join comes from its successor.
 #[test]
 fn a_late_leave_does_not_disturb_a_new_join() {
     let mut world = world(1);
