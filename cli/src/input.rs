@@ -1,9 +1,9 @@
 //! Turns files and pasted text into bytes.
 
-mod files;
+pub(crate) mod files;
 pub(crate) mod folder;
 pub(crate) mod json;
-mod paste;
+pub(crate) mod paste;
 mod reading;
 mod source;
 mod tree;
@@ -11,5 +11,8 @@ mod unicode;
 
 pub(crate) use files::{cannot_read, check_standard_input, name, open, progress_bar};
 pub(crate) use reading::{Form, Reading};
-pub(crate) use source::{read_bytes, read_json, to_bytes};
+pub(crate) use source::{read_as, read_json, to_bytes};
 pub(crate) use unicode::{is_text, to_utf8};
+
+#[doc(hidden)]
+pub use crate::compat::input::*;

@@ -11,8 +11,10 @@
 
 pub mod args;
 mod commands;
+mod compat;
 pub mod error;
-mod input;
+#[doc(hidden)] // public for the names in `compat`
+pub mod input;
 mod inspect;
 mod names;
 mod output;
@@ -21,6 +23,9 @@ mod value;
 
 pub use commands::{apis, conversation, diff, encode, explain, json, lines, pcap, records, sample, schema, tap};
 pub use output::text;
+
+#[doc(hidden)]
+pub use crate::compat::root::*;
 
 use args::{Command, CommandLine};
 use clap::FromArgMatches;

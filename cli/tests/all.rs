@@ -5,6 +5,7 @@ mod common;
 
 mod bombs;
 mod command;
+mod compat;
 mod conversation;
 mod diff;
 mod folders;

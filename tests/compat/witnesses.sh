@@ -21,6 +21,20 @@ kafka-view = { path = "$1", default-features = false, features = [${2:+\"${2//,/
 END
 }
 
+# add_command LIBRARY: makes that crate depend on the command, too, and on the crates whose types appear in its API.
+add_command() {
+  cat >>"$work/dependant/Cargo.toml" <<END
+anstyle = "1"
+clap_builder = "4"
+clap_complete = "4"
+hdrhistogram = { version = "7", default-features = false }
+jiff = { version = "1", default-features = false }
+kafka-view-cli = { path = "$1/cli" }
+ratatui = { version = "0.30", default-features = false }
+serde_json = "1"
+END
+}
+
 # broken <WITNESSES: prints the witnesses that do not compile in that crate. The compiler's errors are in $work/errors.
 broken() {
   local source=$work/dependant/src/lib.rs lines
@@ -38,4 +52,4 @@ broken() {
 }
 
 # labels <WITNESSES: prints the items that these witnesses are for.
-labels() { sed 's,.* // ,,; s/kafka_view:://g' | sort -u; }
+labels() { sed 's,.* // ,,; s/kafka_view:://g; s/kafka_view_cli::/cli::/g' | sort -u; }

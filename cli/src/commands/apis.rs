@@ -1,5 +1,8 @@
 //! `apis`: lists the APIs with their keys, names and versions.
 
+#[doc(hidden)]
+pub use crate::compat::apis::*;
+
 use crate::output::schema::{from_on, versions};
 use kafka_view::messages::Message;
 use kafka_view::{ApiKey, schema::MessageKind};
@@ -37,10 +40,10 @@ fn apis() -> impl Iterator<Item = Api> {
 
 /// Runs the command.
 pub(crate) fn run(json: bool, out: &mut dyn Write) -> io::Result<()> {
-    if json { print_json(out) } else { print_table(out) }
+    if json { write_json(out) } else { write_table(out) }
 }
 
-fn print_json(out: &mut dyn Write) -> io::Result<()> {
+fn write_json(out: &mut dyn Write) -> io::Result<()> {
     for api in apis() {
         let line: Value = json!({
             "key": api.api.0, "name": api.name, "versions": api.versions, "kafkaVersions": api.kafka_versions,
@@ -52,7 +55,7 @@ fn print_json(out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-fn print_table(out: &mut dyn Write) -> io::Result<()> {
+fn write_table(out: &mut dyn Write) -> io::Result<()> {
     let row = |out: &mut dyn Write, cells: [&str; 8]| {
         let [key, name, versions, kafka, flexible, request, response, decoded] = cells;
         writeln!(

@@ -44,8 +44,8 @@ pub(crate) fn run(
 ) -> Result<(), Error> {
     input::check_standard_input([Some(&args.c2s), Some(&args.s2c), args.timing.as_ref()])?;
     let reading = shared.reading(false);
-    let c2s = input::read_bytes(&args.c2s, reading, stdin, notes)?;
-    let s2c = input::read_bytes(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
+    let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
+    let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
     let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin, notes)).transpose();
     let timing = timing.map_err(|error| Error::input(error.to_string().replace("invalid JSON", "invalid timing")))?;
     let timing = timing.map(|json| Timing::parse(json.to_string().as_bytes())).transpose()?;

@@ -2,6 +2,9 @@
 
 pub use crate::inspect::{Explained, StartsWith, What, explain, explain_within, rows};
 
+#[doc(hidden)]
+pub use crate::compat::explain::*;
+
 use super::shared::Shared;
 use crate::error::{Error, Faults};
 use crate::input::{self, Reading};
@@ -121,7 +124,7 @@ pub(super) fn read(
     let is_response = what.frame_kind() == FrameKind::Response;
     let fits = |bytes: &[u8]| shape::is_message(bytes, what, starts_with);
     let bytes =
-        input::read_bytes(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
+        input::read_as(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
     if let Some(hint) = shape::hint(&bytes, what, starts_with) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }

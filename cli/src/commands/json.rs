@@ -4,6 +4,9 @@ pub use crate::input::json::{Unknown, encode};
 pub use crate::names::camel_case;
 pub use crate::output::json::{Decoded, decode};
 
+#[doc(hidden)]
+pub use crate::compat::json::*;
+
 use super::coding::Coding;
 use super::shared::Shared;
 use crate::error::Error;
@@ -27,7 +30,7 @@ pub(crate) fn run(
     let is_response = message.schema().kind == MessageKind::Response;
     let fits = |bytes: &[u8]| shape::is_body(bytes, message, version);
     let bytes =
-        input::read_bytes(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
+        input::read_as(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
     if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }

@@ -2,10 +2,12 @@
 
 pub use crate::output::schema::{from_on, to_json, to_kafka_text, versions};
 
+#[doc(hidden)]
+pub use crate::compat::schema::*;
+
 use crate::error::Error;
 use crate::names;
-use crate::output::schema::to_lines;
-use crate::output::text::Text;
+use crate::output::{schema, text::Text};
 
 /// Runs the command.
 pub(crate) fn run(name: &str, version: Option<i16>, text: &mut Text<'_>) -> Result<(), Error> {
@@ -18,7 +20,7 @@ pub(crate) fn run(name: &str, version: Option<i16>, text: &mut Text<'_>) -> Resu
         if i > 0 {
             writeln!(text.out)?;
         }
-        text.tree(["", "field", "type", "notes", "meaning"], &to_lines(message, version))?;
+        text.tree(["", "field", "type", "notes", "meaning"], &schema::to_lines(message, version))?;
     }
     Ok(())
 }

@@ -57,6 +57,11 @@ pub(super) fn parse(input: &[u8], reading: Reading<'_>) -> Result<Pasted, String
     Ok(Pasted { bytes, form, notes: remarks })
 }
 
+/// Reads hex digits and white space. Unlike [`parse`], it removes no markup.
+pub(crate) fn plain_hex(input: &[u8]) -> Result<Vec<u8>, String> {
+    digits::hex(&String::from_utf8_lossy(input)).map(|candidate| candidate.bytes)
+}
+
 /// Returns the readings of a text, the likeliest first.
 fn candidates(text: &str, forced: Option<Form>, reading: Reading<'_>) -> Parsed {
     if text.len() > MAX_TEXT {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::io::{Read, Write};
 
 /// Reads a file, or standard input for `-`, as binary or as text. `notes` gets the form that was recognized.
-pub(crate) fn read_bytes(
+pub(crate) fn read_as(
     input: &str,
     reading: Reading<'_>,
     stdin: &mut dyn Read,
@@ -18,7 +18,7 @@ pub(crate) fn read_bytes(
     to_bytes(input, read(input, stdin)?, reading, notes)
 }
 
-/// Like [`read_bytes`], for content that has been read.
+/// Like [`read_as`], for content that has been read.
 pub(crate) fn to_bytes(
     input: &str,
     content: Vec<u8>,

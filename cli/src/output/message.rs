@@ -105,7 +105,8 @@ impl Text<'_> {
 
 impl Region {
     /// Its name in the legend.
-    const fn name(self) -> &'static str {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
         match self {
             Region::Frame => "frame",
             Region::Header => "rpc header",

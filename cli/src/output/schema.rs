@@ -41,7 +41,8 @@ pub fn from_on(first: Option<i16>) -> String {
 }
 
 /// Kafka's name for the kind of a message.
-pub(crate) fn kind(message: Message) -> &'static str {
+#[must_use]
+pub fn kind(message: Message) -> &'static str {
     match message.schema().kind {
         MessageKind::Request => "request",
         MessageKind::Response => "response",
@@ -172,7 +173,8 @@ fn default(field: &Field, info: &FieldInfo) -> Option<String> {
 }
 
 /// The fields of one version as lines of a table.
-pub(crate) fn to_lines(message: Message, version: i16) -> Vec<Line> {
+#[must_use]
+pub fn to_lines(message: Message, version: i16) -> Vec<Line> {
     let mut lines = vec![Line {
         name: message.name().to_owned(),
         kind: format!("{} v{version}", kind(message)),

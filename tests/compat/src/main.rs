@@ -10,15 +10,21 @@ mod witness;
 
 use rustdoc_types::{Crate, FORMAT_VERSION};
 use std::error::Error;
+use std::ffi::OsString;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let file = std::env::args_os().nth(1).ok_or("usage: record-api RUSTDOC.json")?;
+    let crates = std::env::args_os().skip(1).map(read).collect::<Result<Vec<_>, _>>()?;
+    let (docs, dependencies) = crates.split_first().ok_or("usage: record-api RUSTDOC.json [DEPENDENCY.json...]")?;
+    for line in witness::all(docs, dependencies) {
+        println!("{line}");
+    }
+    Ok(())
+}
+
+fn read(file: OsString) -> Result<Crate, Box<dyn Error>> {
     let docs: Crate = serde_json::from_slice(&std::fs::read(file)?)?;
     if docs.format_version != FORMAT_VERSION {
         return Err(format!("rustdoc wrote format {}: update rustdoc-types", docs.format_version).into());
     }
-    for line in witness::all(&docs) {
-        println!("{line}");
-    }
-    Ok(())
+    Ok(docs)
 }

@@ -7,13 +7,22 @@ pub struct Paths<'a> {
     docs: &'a Crate,
     /// Every path of every public item.
     pub public: BTreeMap<Id, Vec<String>>,
+    /// The public path of each item of a dependency, by the place of its definition.
+    imported: BTreeMap<&'a [String], String>,
 }
 
 impl<'a> Paths<'a> {
     pub fn of(docs: &'a Crate) -> Self {
-        let mut paths = Paths { docs, public: BTreeMap::new() };
+        let mut paths = Paths { docs, public: BTreeMap::new(), imported: BTreeMap::new() };
         paths.add_members(docs.root, &docs.paths[&docs.root].path[0]);
         paths
+    }
+
+    /// Learns the public paths of a dependency.
+    pub fn import(&mut self, docs: &'a Crate) {
+        let paths = Paths::of(docs);
+        let items = paths.public.keys().filter_map(|id| Some((&docs.paths.get(id)?.path[..], paths.name(*id)?)));
+        self.imported.extend(items);
     }
 
     fn add_members(&mut self, module: Id, prefix: &str) {
@@ -44,6 +53,9 @@ impl<'a> Paths<'a> {
         }
         // For other crates rustdoc gives the place of the definition, which is often a private module.
         let item = self.docs.paths.get(&id).filter(|item| item.crate_id != 0)?;
+        if let Some(path) = self.imported.get(&item.path[..]) {
+            return Some(path.clone());
+        }
         match item.path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             [.., "Freeze" | "StructuralPartialEq" | "TrivialClone" | "UnsafeUnpin"] => None, // unstable
             ["core" | "alloc" | "std", module, .., name] => Some(format!("std::{module}::{name}")),

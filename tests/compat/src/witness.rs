@@ -8,8 +8,9 @@ use rustdoc_types::{
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the witnesses of all public items.
-pub fn all(docs: &Crate) -> BTreeSet<String> {
-    let paths = Paths::of(docs);
+pub fn all(docs: &Crate, dependencies: &[Crate]) -> BTreeSet<String> {
+    let mut paths = Paths::of(docs);
+    dependencies.iter().for_each(|dependency| paths.import(dependency));
     let scope = Scope { paths: &paths, this: "Self", elided: "'_" };
     let mut program = Program { docs, scope, lines: BTreeSet::new(), plain_traits: BTreeMap::new() };
     for (id, names) in &paths.public {
