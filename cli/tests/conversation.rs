@@ -108,6 +108,17 @@ fn streams_that_end_anywhere() {
     }
 }
 
+#[test]
+fn a_repeated_name_counts_once() {
+    for (topics, note) in [("aaa", "topic \"a\" ·"), ("abab", "topic \"a\" and 1 more ·"), ("abcb", "and 2 more ·")]
+    {
+        let mut body = u32::try_from(topics.len()).unwrap().to_be_bytes().to_vec();
+        body.extend(topics.bytes().flat_map(|name| [0, 1, name]));
+        let output = converse(&[], &request(3, 1, 1, &body), b"");
+        assert!(output.text().contains(note), "{}", output.text());
+    }
+}
+
 /// A frame with its length.
 fn frame(content: &[u8]) -> Vec<u8> {
     [&u32::try_from(content.len()).unwrap().to_be_bytes()[..], content].concat()

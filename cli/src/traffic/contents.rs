@@ -13,7 +13,8 @@ use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble, ResponseHeaderView};
 use kafka_view::schema::{Entity, Event, FieldType, MessageKind, Value, Walk};
 use kafka_view::{Decode, ErrorCode, Records, Str, Uuid};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// The decoded content of an entry.
 #[derive(Default)]
@@ -41,8 +42,8 @@ pub(super) struct Facts {
     /// The first error code other than 0, and its path.
     pub(super) error: Option<(ErrorCode, String)>,
     pub(super) errors: usize,
-    /// The first group, topic and transactional id, and the number of each.
-    pub(super) names: Vec<(&'static str, String, usize)>,
+    /// The groups, topics and transactional IDs of a request. `None` for a response, whose line does not show them.
+    pub(super) names: Option<Vec<Names>>,
     /// The topics that the body mentions by ID only, with their names.
     pub(super) topic_ids: BTreeMap<Uuid, String>,
     /// Whether the body mentions a topic that the caller looks for.
@@ -54,6 +55,22 @@ pub(super) struct Facts {
     pub(super) codecs: BTreeSet<String>,
     /// Whether a response ends a records field inside a batch.
     has_cut_batch: bool,
+}
+
+/// The distinct names of one kind in a body. Some clients repeat a topic for each of its partitions.
+pub(super) struct Names {
+    kind: &'static str,
+    first: String,
+    first_hash: u64,
+    /// Hashes keep the memory small for a message with millions of names.
+    other_hashes: HashSet<u64>,
+}
+
+impl Names {
+    /// Returns a text such as `topic "orders" and 2 more`.
+    pub(super) fn note(&self) -> String {
+        [self.kind, " ", &self.first, &and_more(self.other_hashes.len().saturating_add(1))].concat()
+    }
 }
 
 impl<'a> Contents<'a> {
@@ -153,6 +170,7 @@ impl<'a> Contents<'a> {
             return;
         };
         self.body_of = Some((message, version));
+        self.facts.names = (kind == MessageKind::Request).then(Vec::new);
         self.read_body(entry, message, version, at, budget, topics);
         if self.facts.has_cut_batch {
             self.notes.push("the last batch is cut off, which is normal in a fetch".to_owned());
@@ -276,11 +294,11 @@ impl Facts {
     fn add_topic(&mut self, topic: Topic) {
         match topic.name {
             Some(name) => {
-                self.count_name("topic", || quoted(name.as_bytes()));
+                self.count_name("topic", name.as_bytes(), || quoted(name.as_bytes()));
                 self.topic_ids.insert(topic.id, name);
             }
             None => {
-                self.count_name("topic", || topic.id.to_string());
+                self.count_name("topic", &topic.id.0, || topic.id.to_string());
                 self.unnamed_topic.get_or_insert(topic.id);
             }
         }
@@ -294,13 +312,16 @@ impl Facts {
             Entity::TransactionalId => "transaction",
             _ => return,
         };
-        self.count_name(word, || quoted(name.as_bytes()));
+        self.count_name(word, name.as_bytes(), || quoted(name.as_bytes()));
     }
 
-    fn count_name(&mut self, word: &'static str, name: impl FnOnce() -> String) {
-        match self.names.iter_mut().find(|(known, ..)| *known == word) {
-            Some((_, _, count)) => *count = count.saturating_add(1),
-            None => self.names.push((word, name(), 1)),
+    fn count_name(&mut self, kind: &'static str, name: &[u8], text: impl FnOnce() -> String) {
+        let Some(all) = &mut self.names else { return };
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(name);
+        match all.iter_mut().find(|names| names.kind == kind) {
+            Some(names) if names.first_hash == hash => {}
+            Some(names) => _ = names.other_hashes.insert(hash),
+            None => all.push(Names { kind, first: text(), first_hash: hash, other_hashes: HashSet::new() }),
         }
     }
 }

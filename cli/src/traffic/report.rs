@@ -291,8 +291,7 @@ pub(super) fn notes(entry: &Entry<'_>, contents: &Contents<'_>) -> Vec<(Style, S
         notes.push((Style::new(), records_note(facts)));
     }
     if let What::Request { is_new_client, .. } = entry.what {
-        let name_note = |(word, name, all): &(&str, String, usize)| [*word, " ", name, &and_more(*all)].concat();
-        notes.extend(facts.names.iter().map(|name| (Style::new(), name_note(name))));
+        notes.extend(facts.names.iter().flatten().map(|names| (Style::new(), names.note())));
         // Every request repeats the client id, so it is shown only when it changes.
         if is_new_client {
             let name = |id: Str<'_>| format!("client {}", quoted(id.as_bytes()));
