@@ -37,21 +37,21 @@ pub enum Variation {
 }
 
 /// Checks one answer of the oracle.
-pub fn check(id: usize, input: &Input, answer: &str, limits_tags: bool) -> Outcome {
-    match compare(id, input, answer, limits_tags) {
+pub fn check(id: usize, input: &Input, answer: &str, has_limits: bool) -> Outcome {
+    match compare(id, input, answer, has_limits) {
         Ok(outcome) => outcome,
         Err(fault) => Outcome::Fault(format!("{fault}\n  {input}\n  Kafka: {answer}")),
     }
 }
 
-fn compare(id: usize, input: &Input, answer: &str, limits_tags: bool) -> Result<Outcome, String> {
+fn compare(id: usize, input: &Input, answer: &str, has_limits: bool) -> Result<Outcome, String> {
     let kafka: Value =
         serde_json::from_str(answer).map_err(|error| format!("invalid JSON from the oracle: {error}"))?;
     if kafka["id"] != id {
         return Err("the answer to another question".to_owned());
     }
     let ours = by_all_ways(input)?;
-    let forecast = model::forecast(input.message, input.version, &input.bytes, limits_tags);
+    let forecast = model::forecast(input.message, input.version, &input.bytes, has_limits);
     let accepted = kafka["ok"] == true;
     if (ours.is_ok(), accepted) != (forecast.we_accept(), forecast.kafka_accepts()) {
         let ours = ours.map_or_else(|error| error.to_string(), |ours| ours.json.to_string());

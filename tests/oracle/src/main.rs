@@ -39,16 +39,17 @@ fn main() -> ExitCode {
     println!("{} messages, {} versions; seed {seed}", mutator.messages(), mutator.pairs());
     let mut rng = Rng::new(seed);
     let inputs = (0..count).map(move |id| mutator.input(id, &mut rng));
+    let inputs = inputs.chain([model::MAX_ELEMENTS, model::MAX_ELEMENTS + 1].map(Input::with_long_array));
 
-    // Kafka has had a limit on the number of tagged fields since 4.4.
+    // Kafka has had limits on the number of tagged fields and array elements since 4.4.
     let version: Vec<u32> = release.split('.').filter_map(|part| part.parse().ok()).collect();
-    let limits_tags = version >= vec![4, 4];
+    let has_limits = version >= vec![4, 4];
     let mut report = Report::default();
     let mut start = None;
     for (id, (input, answer)) in ask(inputs).enumerate() {
         // Do not count the time that the oracle needs to start.
         start.get_or_insert_with(Instant::now);
-        report.add(&input, &check::check(id, &input, &answer, limits_tags));
+        report.add(&input, &check::check(id, &input, &answer, has_limits));
     }
     report.print(start.map_or(0.0, |start| start.elapsed().as_secs_f64()));
     if report.is_good() { ExitCode::SUCCESS } else { ExitCode::FAILURE }

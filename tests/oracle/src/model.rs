@@ -24,6 +24,8 @@ pub enum Difference {
     LongString,
     /// A tag section of more than 10,000 fields. Kafka refuses it since 4.4.
     ManyTags,
+    /// An array of more than 1,000,000 elements. Kafka refuses it since 4.4.
+    LongArray,
 }
 
 impl Difference {
@@ -55,12 +57,15 @@ impl Forecast {
 /// Kafka's limit on the tagged fields of one struct, since 4.4.
 const MAX_TAGS: u32 = 10_000;
 
-/// `limits_tags` says whether this release of Kafka has the limit [`MAX_TAGS`].
-pub fn forecast(message: Message, version: i16, bytes: &[u8], limits_tags: bool) -> Forecast {
+/// Kafka's limit on the elements of one array, since 4.4.
+pub const MAX_ELEMENTS: usize = 1_000_000;
+
+/// `has_limits` says whether this release of Kafka has the limits [`MAX_TAGS`] and [`MAX_ELEMENTS`].
+pub fn forecast(message: Message, version: i16, bytes: &[u8], has_limits: bool) -> Forecast {
     let schema = message.schema();
     let flexible = schema.is_flexible(version);
     let knows_tags = message.name() != "RequestHeader";
-    let mut model = Model { schema, version, flexible, limits_tags, knows_tags, bytes, differences: Vec::new() };
+    let mut model = Model { schema, version, flexible, has_limits, knows_tags, bytes, differences: Vec::new() };
     let read = model.structure(0);
     Forecast { rest: read.map(|()| model.bytes.len()), differences: model.differences }
 }
@@ -69,7 +74,7 @@ struct Model<'a> {
     schema: &'static Schema,
     version: i16,
     flexible: bool,
-    limits_tags: bool,
+    has_limits: bool,
     /// Whether Kafka knows the tags in the table. The one in request header 3 comes with Kafka 4.5.
     knows_tags: bool,
     /// The unread bytes.
@@ -127,7 +132,7 @@ impl<'a> Model<'a> {
             return Some(());
         }
         let count = self.uvarint()?;
-        if self.limits_tags {
+        if self.has_limits {
             if count > MAX_TAGS {
                 self.differences.push(Difference::ManyTags);
             }
@@ -163,7 +168,12 @@ impl<'a> Model<'a> {
                 Err(_) => nullable.then_some(()),
                 // Each element takes at least one byte.
                 Ok(count) if count > self.bytes.len() => None,
-                Ok(count) => (0..count).try_for_each(|_| self.value(field, false)),
+                Ok(count) => {
+                    if self.has_limits && count > MAX_ELEMENTS {
+                        self.differences.push(Difference::LongArray);
+                    }
+                    (0..count).try_for_each(|_| self.value(field, false))
+                }
             };
         }
         // A struct that is nullable in any version has a marker in all versions.

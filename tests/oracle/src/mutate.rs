@@ -16,6 +16,14 @@ pub struct Input {
     pub bytes: Vec<u8>,
 }
 
+impl Input {
+    /// A request with this many empty group IDs. No mutation makes an array that reaches Kafka's limit.
+    pub fn with_long_array(len: usize) -> Self {
+        let bytes = [&u32::try_from(len).unwrap().to_be_bytes()[..], &vec![0; 2 * len]].concat();
+        Input { message: Message::from_name("DescribeGroupsRequest").unwrap(), version: 0, bytes }
+    }
+}
+
 impl fmt::Display for Input {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.message.name(), self.version, hex::encode(&self.bytes))
