@@ -15,13 +15,14 @@ use kafka_view::messages::join_group::JoinGroupRequestView;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::messages::offset_fetch::OffsetFetchRequestView;
 use kafka_view::messages::share_fetch::{
-    self, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
+    self, AcquiredRecords, ShareFetchResponse, ShareFetchResponseView, ShareFetchableTopicResponse,
 };
 use kafka_view::records::{
-    BatchSettings, Batches, HEADER_LEN, NewRecord, ReadCommitted, RecordBatchBuilder, RecordReader,
+    BatchSettings, Batches, HEADER_LEN, NewRecord, ReadCommitted, Recipient, RecordBatchBuilder, RecordReader,
 };
 use kafka_view::rewrite::{ChunkedRewrite, Piece, Rewriter};
 use kafka_view::schema::{self, Entity, Select, Strict, Value, Walk};
+use kafka_view::share::{AcknowledgeType, Acknowledgements, ChunkedAcquiredReader};
 use kafka_view::{ApiKey, Decode, Encode, Events, Records, Schema, Window, WithLifetime};
 use std::fmt::Write as _;
 use std::hint::black_box;
@@ -161,6 +162,18 @@ fn cases() -> &'static [Case] {
                 builder.push(&NewRecord { value: Some(value), ..Default::default() }).unwrap();
             }
             builder.finish().unwrap().size()
+        }),
+        ("records, rebuild", one_batch, 2000, |bytes, buffers| {
+            let batch = Batches::new(bytes).next().unwrap().unwrap();
+            let rebuilt = batch.rebuild(Recipient::Consumer, &mut buffers.window, &mut buffers.out, |record, batch| {
+                batch.push(&record.into())
+            });
+            rebuilt.unwrap().size()
+        }),
+        // The gaps prevent merging, so each acknowledgement scans up to 64 ranges.
+        ("scattered ranges, acquired", scattered_ranges, 500, |bytes, _| acquired(bytes)),
+        ("scattered ranges, acquired in chunks", scattered_ranges, 500, |bytes, buffers| {
+            acquired_in_chunks(bytes, &mut buffers.window[..100])
         }),
         ("pieces", zeros, 2000, |bytes, buffers| {
             let partition = |records| PartitionData { records: Some(Records::from(records)), ..Default::default() };
@@ -349,6 +362,46 @@ fn committed(bytes: &[u8]) -> usize {
     Batches::new(bytes).filter(|batch| filter.admits(&batch.unwrap()).unwrap()).count()
 }
 
+/// Accepts and counts the acquired records of a ShareFetch response.
+fn acquired(bytes: &[u8]) -> usize {
+    let (_, partition) = ShareFetchResponseView::decode(bytes, 1).unwrap().partitions().unwrap().next().unwrap();
+    let mut decompressor = Decompressor::new(&mut [], 0);
+    let mut records = partition.acquired(&mut decompressor).unwrap();
+    let (mut acks, mut count) = (Acknowledgements::<64>::new(), 0);
+    while let Some(record) = records.next_record(&mut acks).unwrap() {
+        if acks.accept(record.offset).is_err() {
+            acks.clear();
+        }
+        count += 1;
+    }
+    count
+}
+
+/// Accepts and counts the confirmed ranges of a ShareFetch response that arrives byte by byte.
+fn acquired_in_chunks(bytes: &[u8], memory: &mut [u8]) -> usize {
+    let (mut window, mut rest) = (Window::new(memory), bytes.iter());
+    let mut events = ChunkedEvents::<ShareFetchResponseView<'_>>::new(bytes.len(), 1).unwrap();
+    let (mut reader, mut acks, mut count) = (ChunkedAcquiredReader::<64>::new(), Acknowledgements::<64>::new(), 0);
+    loop {
+        let next = events.next(&mut window).unwrap();
+        reader.observe(&events, &next).unwrap();
+        while let Some(range) = reader.next_range(&mut acks) {
+            if acks.add(range.offsets(), AcknowledgeType::ACCEPT).is_err() {
+                acks.clear();
+            }
+            count += 1;
+        }
+        match next {
+            Next::More => {
+                window.space()[0] = *rest.next().unwrap();
+                window.filled(1);
+            }
+            Next::End => return count,
+            _ => {}
+        }
+    }
+}
+
 /// Sends a request and a response for each byte of the input, while 63 older requests wait.
 fn in_flight(bytes: &[u8]) -> usize {
     let mut table = InFlight::<64>::new();
@@ -480,6 +533,40 @@ fn batches(n: usize) -> Vec<u8> {
     bytes.repeat(n)
 }
 
+/// An intact batch with `n` empty records, starting at `base_offset`.
+fn batch_at(base_offset: i64, n: usize) -> Vec<u8> {
+    let mut bytes = vec![0; HEADER_LEN + 10 * n];
+    let settings = BatchSettings { base_offset: Some(base_offset), ..Default::default() };
+    let mut builder = RecordBatchBuilder::new(&mut bytes, settings).unwrap();
+    for _ in 0..n {
+        builder.push(&NewRecord::default()).unwrap();
+    }
+    builder.finish().unwrap().as_bytes().to_vec()
+}
+
+fn one_batch(n: usize) -> Vec<u8> {
+    batch_at(0, n)
+}
+
+/// A ShareFetchResponse with `n` batches of one record, and as many acquired ranges. Each range also covers a gap.
+fn scattered_ranges(n: usize) -> Vec<u8> {
+    let offsets = (0..).step_by(3).take(n);
+    let records: Vec<_> = offsets.clone().flat_map(|offset| batch_at(offset, 1)).collect();
+    let range = |first_offset| AcquiredRecords { first_offset, last_offset: first_offset + 1, ..Default::default() };
+    share_fetch_response(&records, &offsets.map(range).collect::<Vec<_>>())
+}
+
+/// A ShareFetchResponse v1 with one partition.
+fn share_fetch_response(records: &[u8], acquired: &[AcquiredRecords<'_>]) -> Vec<u8> {
+    let (records, acquired_records) = (Some(Records::from(records)), acquired.into());
+    let partitions = [share_fetch::PartitionData { records, acquired_records, ..Default::default() }];
+    let responses = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let response = ShareFetchResponse { responses: (&responses).into(), ..Default::default() };
+    let mut bytes = vec![0; response.encoded_len(1).unwrap()];
+    response.encode(1, &mut bytes).unwrap();
+    bytes
+}
+
 /// Batches of a committed transaction. Other transactions of the same producer were aborted.
 fn transactions(n: usize) -> Vec<u8> {
     let settings = BatchSettings {
@@ -530,12 +617,7 @@ fn gzip_name(n: usize) -> Vec<u8> {
     payload.splice(10..10, [vec![b'n'; n], vec![0]].concat());
     let mut records = batch(0, &payload);
     records[22] = 1;
-    let partitions = [share_fetch::PartitionData { records: Some(Records::from(&records[..])), ..Default::default() }];
-    let responses = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
-    let response = ShareFetchResponse { responses: (&responses).into(), ..Default::default() };
-    let mut bytes = vec![0; response.encoded_len(1).unwrap()];
-    response.encode(1, &mut bytes).unwrap();
-    bytes
+    share_fetch_response(&records, &[])
 }
 
 fn gzip_zeros(n: usize) -> Vec<u8> {
