@@ -22,7 +22,13 @@ unsafe impl defmt::Logger for Logger {
     }
 }
 
+// On a device, defmt's linker script supplies defaults for these two.
 defmt::timestamp!("");
+
+#[defmt::panic_handler]
+fn panic() -> ! {
+    panic!("defmt panicked")
+}
 
 #[test]
 fn the_log_has_the_mechanism_and_no_secret() {
