@@ -153,8 +153,11 @@ fn is_old_handshake(request: RequestPreamble) -> bool {
 
 /// The acks of a Produce request, which follow the transactional id, if the bytes reach that far.
 fn acks(frame: &[u8]) -> Option<i16> {
-    let (header, body) = RequestHeaderView::split(frame).ok()?;
-    let version = header.request_api_version;
+    // A version from a newer Kafka is read as the latest known one.
+    let version =
+        RequestHeaderView::preamble(frame).ok()?.api_version.min(*ProduceRequestView::SCHEMA.versions().end());
+    let frame = [&frame[..2], &version.to_be_bytes(), &frame[4..]].concat();
+    let (_, body) = RequestHeaderView::split(&frame).ok()?;
     if !ProduceRequestView::SCHEMA.has_version(version) {
         return None;
     }
