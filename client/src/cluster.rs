@@ -7,6 +7,8 @@ mod coordinator;
 mod memory;
 mod metadata;
 mod nodes;
+mod probes;
+mod recovery;
 mod requests;
 mod routing;
 mod sockets;

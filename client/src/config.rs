@@ -31,7 +31,7 @@ pub struct Config<'a> {
     pub backoff_ms: u32,
     /// The longest pause after a failure. Default: 1 s.
     pub max_backoff_ms: u32,
-    /// The age at which a client in use refreshes its metadata, to find new partitions. Default: 5 minutes.
+    /// How old the metadata may get. A client in use refreshes it shortly before, to find new partitions. Default: 5 minutes.
     pub metadata_max_age_ms: u32,
     /// Whether to ask the broker to create missing topics. Default: `false`.
     pub create_topics: bool,

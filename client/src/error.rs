@@ -128,6 +128,8 @@ pub enum ProtocolError {
     Correlation,
     /// A response cannot be decoded, or lacks what was asked for.
     Malformed(ApiKey),
+    /// It belongs to another cluster, which has taken over the address of a broker.
+    OtherCluster,
 }
 
 impl fmt::Display for ProtocolError {
@@ -136,6 +138,7 @@ impl fmt::Display for ProtocolError {
             ProtocolError::Tls => "the broker expects TLS on this port",
             ProtocolError::NotKafka => "the peer does not speak Kafka on this port",
             ProtocolError::Correlation => "a response matches no request",
+            ProtocolError::OtherCluster => "the address leads to another cluster",
             ProtocolError::Malformed(api) => return write!(f, "the response to {api} is malformed"),
         })
     }

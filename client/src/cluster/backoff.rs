@@ -3,6 +3,9 @@
 use crate::config::Config;
 use oorandom::Rand32;
 
+/// After this many failures in a row, a retry loop changes something.
+const ROUNDS: u32 = 4;
+
 /// The pause after consecutive failures.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Backoff {
@@ -12,6 +15,11 @@ pub(crate) struct Backoff {
 
 impl Backoff {
     pub const NONE: Self = Backoff { until: 0, failures: 0 };
+
+    /// Whether one more failure shows that repeating the same thing does not help.
+    pub(super) fn is_stuck(&self) -> bool {
+        self.failures % ROUNDS == ROUNDS - 1
+    }
 
     /// Starts the next pause. It is never 0, so that a failure cannot cause a busy loop.
     #[inline(never)]

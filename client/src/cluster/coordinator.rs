@@ -2,11 +2,12 @@
 
 use super::backoff::Backoff;
 use super::metadata::FoundNode;
+use super::nodes::Lane;
 use super::state::{Cluster, Ticket};
 use crate::connection::Status;
 use crate::error::Error;
-use kafka_view::ApiKey;
 use kafka_view::messages::find_coordinator::FindCoordinatorRequest;
+use kafka_view::{ApiKey, ErrorCode};
 
 const API: ApiKey = ApiKey::FIND_COORDINATOR;
 
@@ -34,7 +35,7 @@ impl Coordinator {
             if cluster.now > self.backoff.until + u64::from(cluster.config.request_timeout_ms) {
                 self.backoff = Backoff::NONE;
             }
-            cluster.backoff(&mut self.backoff);
+            cluster.retry_anywhere(&mut self.backoff);
         }
         self.node =
             self.node.filter(|id| backoff_until(cluster, *id).is_some_and(|until| until <= self.node_backoff_until));
@@ -52,10 +53,12 @@ impl Coordinator {
         self.request.is_some()
     }
 
-    /// Looks for the coordinator again, for example after `NOT_COORDINATOR`.
+    /// Looks for the coordinator again, after an error that the cluster has been told of.
     pub fn forget(&mut self, cluster: &mut Cluster<'_>) {
-        if self.node.take().is_some() {
-            cluster.wake_at(self.backoff.until);
+        let Some(node) = self.node.take() else { return };
+        cluster.wake_at(self.backoff.until);
+        if self.backoff.is_stuck() && matches!(cluster.last_error, Some(Error::Broker(_, ErrorCode::NOT_COORDINATOR))) {
+            cluster.reconnect(cluster.find_socket(node, Lane::Control).or(cluster.find_socket(node, Lane::Data)));
         }
     }
 

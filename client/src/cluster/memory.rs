@@ -2,7 +2,7 @@
 
 use super::backoff::Backoff;
 use super::nodes::{Candidate, Node};
-use super::state::{Cluster, Peer, Refresh, Slot, Usage};
+use super::state::{Cause, Cluster, Peer, Refresh, Slot, Usage};
 use super::topics::{Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
@@ -57,7 +57,11 @@ impl<const S: usize, const P: usize, const T: usize, const N: usize> Tables<'_, 
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
         Tables {
-            slots: from_fn(|_| Slot { usage: Usage::new(Peer::Bootstrap(0), false), connection: Connection::unused() }),
+            slots: from_fn(|_| Slot {
+                usage: Usage::new(Peer::Retired, false),
+                connection: Connection::unused(),
+                events: None,
+            }),
             partitions: Vec::new(),
             topics: Vec::new(),
             nodes: Vec::new(),
@@ -104,7 +108,13 @@ impl<'m> Cluster<'m> {
             topics: Topics::new(&mut tables.topics, &mut tables.partitions),
             probe: Candidate::NEW,
             probes: random.rand_u32() as usize,
-            is_rebootstrapping: false,
+            probe_late_at: 0,
+            asked: Peer::Retired,
+            is_changing_broker: false,
+            is_bound: false,
+            is_replaced: false,
+            cluster_id: None,
+            routed: None,
             bootstrap_len,
             turns: 0,
             kept_node: -1,
@@ -118,7 +128,10 @@ impl<'m> Cluster<'m> {
                 topic: None,
                 backoff: Backoff::NONE,
                 expires_at: 0,
-                events: None,
+                cause: Cause::Age,
+                has_earlier_epoch: false,
+                earlier_epochs: 0,
+                due_at: 0,
             },
         })
     }

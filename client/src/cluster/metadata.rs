@@ -1,8 +1,7 @@
 //! Asks for metadata, and reads responses of any size through the window.
 
-use super::backoff::Backoff;
 use super::nodes::{Candidate, Lane, MAX_HOST_LEN, Node};
-use super::state::{Cluster, Peer, Ticket};
+use super::state::{Cause, Cluster, Peer, Ticket};
 use super::topics::Topics;
 use crate::config::IS_HOST;
 use crate::connection::Status;
@@ -16,6 +15,7 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Part, Str};
 
 const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
+const OTHER_CLUSTER: Error = Error::Protocol(ProtocolError::OtherCluster);
 
 const TOPICS_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
 
@@ -23,36 +23,43 @@ const TOPICS_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
 const REQUEST_OVERHEAD: usize = 24;
 const TOPIC_OVERHEAD: usize = 20;
 
-/// After this many refreshes in a row, the broker that answers them may be cut off from its cluster.
-const REFRESHES_PER_BOOTSTRAP: u32 = 8;
-
 impl Cluster<'_> {
     pub(super) fn update_metadata(&mut self) {
         if let Some((ticket, end)) = self.refresh.request {
-            match self.status(ticket) {
-                Status::Pending => return,
-                Status::Lost => {}
-                Status::Arriving { version, len } => match self.read_metadata(ticket.socket, version, len) {
-                    Ok(false) => return,
-                    Ok(true) => self.complete_metadata(ticket, end),
-                    Err(error) => self.fail(ticket.socket, error),
-                },
+            match self.read_metadata(ticket, true) {
+                None => return,
+                Some(true) => self.complete_metadata(end),
+                Some(false) => {
+                    self.refresh.cause = Cause::Failure;
+                    self.count_refresh();
+                }
             }
-            (self.refresh.request, self.refresh.events) = (None, None);
+            self.refresh.request = None;
         }
         // Only the start of a refresh waits. Its other requests and new topics do not.
         if self.is_refreshing() && (!self.refresh.is_wanted || self.is_due(self.refresh.backoff.until)) {
-            self.refresh.request = self.request_metadata();
+            self.refresh.request =
+                self.any_socket().and_then(|socket| self.request_metadata(socket, self.refresh.next_topic));
         }
     }
 
+    /// Asks a new connection for its cluster ID, because its address may have passed to another cluster since the client
+    /// learned it. Returns `None` until the ID has matched.
+    pub(super) fn check_cluster(&mut self, socket: usize) -> Option<()> {
+        let id = match self.connection(socket)?.oldest_of(API) {
+            Some(id) => id,
+            None => self.request_metadata(socket, usize::MAX)?.0.id,
+        };
+        self.read_metadata(Ticket { socket, id }, false)?.then_some(())
+    }
+
+    /// Asks for the topics from `slot` on, as far as they fit. Returns the slot after the last.
     #[inline(never)]
-    fn request_metadata(&mut self) -> Option<(Ticket, usize)> {
-        let socket = self.any_socket()?;
+    fn request_metadata(&mut self, socket: usize, mut slot: usize) -> Option<(Ticket, usize)> {
+        self.connection(socket)?.is_ready().then_some(())?;
         let version = self.version(socket, API, 4..=13)?;
         let mut topics = [MetadataRequestTopic::default(); TOPICS_PER_REQUEST];
         let (mut count, mut len) = (0, REQUEST_OVERHEAD + self.config.client_id.len());
-        let mut slot = self.refresh.next_topic;
         while let (Some(entry), Some(topic)) = (topics.get_mut(count), self.topics.get(slot)) {
             if !topic.is_retired {
                 len += TOPIC_OVERHEAD + topic.name().len();
@@ -72,63 +79,108 @@ impl Cluster<'_> {
         Some((self.ticket(socket, sent)?, slot))
     }
 
-    /// Reads what has arrived. Returns whether that was all.
+    /// Reads what has arrived. Returns `None` until the request has ended, and then whether it has succeeded.
     #[inline(never)]
-    fn read_metadata(&mut self, socket: usize, version: i16, len: usize) -> Result<bool, Error> {
-        if self.refresh.events.is_none() {
-            self.refresh.events = ChunkedEvents::new(len, version).ok();
+    fn read_metadata(&mut self, ticket: Ticket, is_refresh: bool) -> Option<bool> {
+        let slot = self.slots.get_mut(ticket.socket)?;
+        match slot.connection.status(ticket.id) {
+            Status::Pending => return None,
+            Status::Lost => return Some(false),
+            Status::Arriving { version, len } if slot.events.is_none() => {
+                (slot.events, slot.usage.has_brokers) = (ChunkedEvents::new(len, version).ok(), false);
+            }
+            Status::Arriving { .. } => {}
         }
+        let result = self.read_events(ticket.socket, is_refresh)?;
+        let slot = self.slots.get_mut(ticket.socket)?;
+        slot.events = None;
+        match result {
+            Ok(()) => slot.connection.finish(ticket.id),
+            Err(error @ Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED)) => self.rebootstrap(error),
+            // Only the bootstrap list can lead to another cluster. A refresh has already stored the other's brokers.
+            Err(OTHER_CLUSTER) if is_refresh || matches!(slot.usage.peer, Peer::Bootstrap(_)) => {
+                self.rebootstrap(OTHER_CLUSTER)
+            }
+            Err(error) => slot.connection.fail(error),
+        }
+        Some(result.is_ok() && self.is_bound)
+    }
+
+    fn read_events(&mut self, socket: usize, is_refresh: bool) -> Option<Result<(), Error>> {
         loop {
-            let (Some(slot), Some(events)) = (self.slots.get_mut(socket), &mut self.refresh.events) else {
-                return Err(MALFORMED);
-            };
+            let slot = self.slots.get_mut(socket)?;
+            let Some(events) = &mut slot.events else { return Some(Err(MALFORMED)) };
+            // A broker that is starting may know no brokers, and then nothing that it says counts.
+            let has_brokers = slot.usage.has_brokers;
             match events.next_part(slot.connection.window()).map(|(next, _)| next) {
                 Ok(Next::Event(Event::MetadataResponse(part))) => {
                     let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
+                    let cluster_id = part.cluster_id().filter(|_| has_brokers).map(|id| hash(id.unwrap_or_default()));
                     slot.connection.throttle(throttle_time_ms.unwrap_or(0));
                     if !code.is_ok() {
-                        self.rebootstrap();
-                        return Err(Error::Broker(API, code));
+                        return Some(Err(Error::Broker(API, code)));
+                    }
+                    if cluster_id.is_some() {
+                        if self.is_bound && cluster_id != self.cluster_id {
+                            return Some(Err(OTHER_CLUSTER));
+                        } else if is_refresh {
+                            self.bind(cluster_id);
+                        }
                     }
                 }
                 Ok(Next::Event(Event::MetadataResponseBroker(part))) => {
-                    let broker = part.whole().ok_or(MALFORMED)?;
-                    let found = FoundNode { id: broker.node_id, host: broker.host, port: broker.port };
-                    let stored = found.store(self.nodes, &self.topics, self.kept_node);
-                    let id = found.id;
-                    self.node_stored(id, stored);
-                }
-                Ok(Next::Event(Event::MetadataResponseTopic(part))) if part.is_start() => {
-                    self.refresh.topic = read_topic(&part, &mut self.topics);
-                }
-                Ok(Next::Event(Event::MetadataResponsePartition(part))) => {
-                    let found = part.whole().ok_or(MALFORMED)?;
-                    if let Some(topic) = self.refresh.topic {
-                        self.topics.set_leader(topic, found.partition_index, found.leader_id, found.leader_epoch);
+                    let Some(broker) = part.whole() else { return Some(Err(MALFORMED)) };
+                    slot.usage.has_brokers = true;
+                    if is_refresh {
+                        let found = FoundNode { id: broker.node_id, host: broker.host, port: broker.port };
+                        let stored = found.store(self.nodes, &self.topics, self.kept_node);
+                        let id = found.id;
+                        self.node_stored(id, stored);
                     }
                 }
-                Ok(Next::More) => return Ok(false),
-                Ok(Next::End) => return Ok(true),
+                Ok(Next::Event(Event::MetadataResponseTopic(part))) if part.is_start() => {
+                    self.refresh.topic =
+                        (is_refresh && has_brokers).then(|| read_topic(&part, &mut self.topics)).flatten();
+                }
+                Ok(Next::Event(Event::MetadataResponsePartition(part))) => {
+                    let Some(found) = part.whole() else { return Some(Err(MALFORMED)) };
+                    if let Some(topic) = self.refresh.topic {
+                        let (index, leader, epoch) = (found.partition_index, found.leader_id, found.leader_epoch);
+                        self.set_leader(topic, index, leader, epoch);
+                    }
+                }
+                Ok(Next::More) => return None,
+                Ok(Next::End) => return Some(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
                 Ok(_) => {}
-                Err(error) => return Err(Error::reading(API, &error)),
+                Err(error) => return Some(Err(Error::reading(API, &error))),
             }
         }
     }
 
-    fn complete_metadata(&mut self, ticket: Ticket, end: usize) {
-        self.abandon(ticket);
-        let refresh = &mut self.refresh;
+    /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
+    fn bind(&mut self, cluster_id: Option<u32>) {
+        if self.cluster_id.is_some() && self.cluster_id != cluster_id {
+            self.is_replaced = true;
+            self.topics.forget_leaders();
+        }
+        (self.cluster_id, self.is_bound) = (cluster_id, true);
+        self.nodes.retain_mut(|node| core::mem::take(&mut node.is_listed));
+        for slot in self.slots.iter_mut() {
+            if matches!(slot.usage.peer, Peer::Node(id, _) if !self.nodes.iter().any(|node| node.id == id)) {
+                slot.usage.retire();
+            }
+        }
+    }
+
+    fn complete_metadata(&mut self, end: usize) {
+        let (refresh, max_age_ms) = (&mut self.refresh, self.config.metadata_max_age_ms);
         refresh.is_wanted = false;
-        if core::mem::replace(&mut refresh.next_topic, end) > 0 {
-            return;
-        }
-        refresh.expires_at = self.now + u64::from(self.config.metadata_max_age_ms);
-        if self.now > refresh.backoff.until + 2 * u64::from(self.config.request_timeout_ms) {
-            refresh.backoff = Backoff::NONE;
-        }
-        refresh.backoff.extend(self.now, self.config, &mut self.random);
-        if refresh.backoff.failures % REFRESHES_PER_BOOTSTRAP == 0 {
-            self.rebootstrap();
+        if core::mem::replace(&mut refresh.next_topic, end) == 0 {
+            refresh.expires_at = self.now + u64::from(max_age_ms);
+            // It is early, so that a busy producer never has to wait for partition counts.
+            refresh.due_at = refresh.expires_at - u64::from(max_age_ms / 8);
+            self.count_refresh();
+            self.count_earlier_epochs();
         }
     }
 
@@ -140,10 +192,8 @@ impl Cluster<'_> {
         let address = self.nodes.get(index).map(Node::address);
         for slot in self.slots.iter_mut().filter(|slot| slot.connection.is_open()) {
             match slot.usage.peer {
-                // The old address may belong to another broker. The socket finishes its requests, and then closes.
-                Peer::Node(node, _) if node == id && has_moved => {
-                    (slot.usage.peer, slot.usage.is_probe) = (Peer::Bootstrap(0), false);
-                }
+                // The old address may belong to another broker.
+                Peer::Node(node, _) if node == id && has_moved => slot.usage.retire(),
                 Peer::Bootstrap(entry)
                     if slot.usage.is_probe
                         && !is_connected
@@ -155,6 +205,11 @@ impl Cluster<'_> {
             }
         }
     }
+}
+
+/// FNV-1a. It stands in for a cluster ID, which can have any length.
+fn hash(id: Str<'_>) -> u32 {
+    id.as_bytes().iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }
 
 /// Updates a topic, and returns its slot.
@@ -214,6 +269,7 @@ impl FoundNode<'_> {
             },
         };
         let Some(node) = nodes.get_mut(index) else { return Ok(None) };
+        node.is_listed = true;
         let has_moved = known.is_some() && (node.port != port || node.host.as_bytes() != self.host.as_bytes());
         if known.is_none() || has_moved {
             (node.id, node.port, node.candidate) = (self.id, port, Candidate::NEW);

@@ -1,8 +1,9 @@
 //! The brokers that a client knows.
 
 use super::backoff::Backoff;
+use super::state::Peer;
 use crate::address::Address;
-use crate::config::IS_HOST;
+use crate::config::{Config, IS_HOST};
 use heapless::String;
 
 pub(super) const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
@@ -32,13 +33,25 @@ pub(super) struct Node {
     pub candidate: Candidate,
     pub id: i32,
     pub port: u16,
+    /// Whether the metadata that is arriving has named it.
+    pub is_listed: bool,
     pub host: String<MAX_HOST_LEN, u8>,
 }
 
 impl Node {
-    pub const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, host: String::new() };
+    pub const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, is_listed: false, host: String::new() };
 
     pub fn address(&self) -> Address<'_> {
         Address { host: self.host.as_str(), port: self.port }
+    }
+}
+
+/// Where a peer listens. The address is empty if that is unknown.
+#[inline(never)]
+pub(super) fn address<'a>(peer: Peer, nodes: &'a [Node], config: &Config<'a>) -> Address<'a> {
+    match peer {
+        Peer::Bootstrap(entry) => config.bootstrap_address(entry),
+        Peer::Node(id, _) => nodes.iter().find(|node| node.id == id).map(Node::address).unwrap_or_default(),
+        Peer::Retired => Address::default(),
     }
 }

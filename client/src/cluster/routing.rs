@@ -58,6 +58,7 @@ impl<'a, 'm> Route<'a, 'm> {
             Target::Leader(topic, index) => self.leader(topic, index)?,
             Target::Coordinator(group) => self.coordinator.node(self.cluster, group),
         };
+        self.cluster.routed = node;
         Ok(node.and_then(|node| self.cluster.socket_to(node, Lane::Data)))
     }
 
@@ -76,6 +77,11 @@ impl<'a, 'm> Route<'a, 'm> {
         let partition = topics.find_partition(topic, index).and_then(|slot| topics.partitions().get(slot));
         let error = match (topics.get(topic).and_then(|topic| topic.error), partition) {
             (None, Some(partition)) => return Ok(Some(partition.leader)),
+            // It has taken the slot of a retired topic too late for the latest refresh.
+            (None, None) if topics.get(topic).is_some_and(|topic| topic.partition_count == 0) => {
+                self.cluster.refresh();
+                return Ok(None);
+            }
             (error, _) => error.unwrap_or(Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
         };
         if self.has_refreshed && !(error.is_retriable() && self.cluster.config.create_topics) {
@@ -108,6 +114,10 @@ impl Drop for Route<'_, '_> {
     fn drop(&mut self) {
         if let Some(ticket) = self.coordinator.request {
             self.cluster.abandon(ticket);
+        }
+        if let Target::Leader(name, _) = self.target {
+            let topics = &mut self.cluster.topics;
+            topics.retire_if_unknown(topics.find(name.as_bytes()).unwrap_or(usize::MAX));
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Decides which broker gets which socket. If there are too few, brokers take turns.
 
 use super::backoff::Backoff;
-use super::nodes::{Lane, Node};
-use super::state::{Cluster, Peer, Slot, Usage};
+use super::nodes::{Lane, Node, address};
+use super::state::{Cause, Cluster, Peer, Slot, Usage};
 use crate::address::Address;
 use crate::connection::{Payload, Phase};
 use crate::machine::{Machine, Socket};
@@ -19,11 +19,10 @@ impl<'m> Machine<'m> for Cluster<'m> {
 
     #[inline(never)]
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        let Slot { usage, connection } = self.slots.get_mut(index)?;
-        let address = match usage.peer {
-            _ if connection.phase != Phase::Connecting => Address::default(),
-            Peer::Bootstrap(entry) => self.config.bootstrap_address(entry),
-            Peer::Node(id, _) => find(self.nodes, id).map(|node| Node::address(node)).unwrap_or_default(),
+        let Slot { usage, connection, .. } = self.slots.get_mut(index)?;
+        let address = match connection.phase {
+            Phase::Connecting => address(usage.peer, self.nodes, self.config),
+            _ => Address::default(),
         };
         Some(Socket { connection, address, payload: Payload::default() })
     }
@@ -32,7 +31,7 @@ impl<'m> Machine<'m> for Cluster<'m> {
 impl Cluster<'_> {
     /// Starts a round: updates the connections and the metadata.
     pub(crate) fn begin(&mut self, now: Time) {
-        (self.now, self.wake_at) = (now.uptime(), NEVER);
+        (self.now, self.wake_at, self.is_replaced) = (now.uptime(), NEVER, false);
         for socket in 0..self.slots.len() {
             self.update_socket(socket);
         }
@@ -51,8 +50,11 @@ impl Cluster<'_> {
     /// A socket that can take a request for a broker. Ask in every round until there is one.
     #[inline(never)]
     pub(crate) fn socket_to(&mut self, node: i32, lane: Lane) -> Option<usize> {
-        if self.now >= self.refresh.expires_at {
-            self.refresh();
+        if self.now >= self.refresh.due_at {
+            self.start_refresh();
+        }
+        if !self.is_bound {
+            return None;
         }
         if let Some(socket) = self.find_socket(node, lane) {
             let slot = self.slots.get_mut(socket)?;
@@ -85,33 +87,11 @@ impl Cluster<'_> {
         self.slots.get(socket).is_some_and(|slot| slot.usage.is_draining)
     }
 
-    /// The least busy socket that can take a request. Ask in every round until there is one.
-    #[inline(never)]
-    pub(crate) fn any_socket(&mut self) -> Option<usize> {
-        let (mut best, mut least, mut needs_probe) = (None, usize::MAX, true);
-        for (socket, slot) in self.slots.iter().enumerate() {
-            if slot.connection.is_open() && (slot.usage.is_probe || slot.is_established() && !self.is_rebootstrapping) {
-                needs_probe = false;
-                if slot.is_ready() && slot.connection.in_flight() < least {
-                    (best, least) = (Some(socket), slot.connection.in_flight());
-                }
-            }
-        }
-        self.probe.wants = needs_probe.then_some(Lane::Data);
-        best
-    }
-
     /// Keeps a socket from being given to another broker, until it closes.
     pub(crate) fn pin(&mut self, socket: usize, is_pinned: bool) {
         if let Some(slot) = self.slots.get_mut(socket) {
             slot.usage.is_pinned = is_pinned;
         }
-    }
-
-    /// Gets the next metadata over a new connection to the bootstrap list.
-    pub(super) fn rebootstrap(&mut self) {
-        self.is_rebootstrapping = true;
-        self.slots.iter_mut().for_each(|slot| slot.usage.is_probe = false);
     }
 
     #[inline(never)]
@@ -120,11 +100,12 @@ impl Cluster<'_> {
     }
 
     fn update_socket(&mut self, socket: usize) {
-        let Some(Slot { usage, connection }) = self.slots.get_mut(socket) else { return };
-        connection.update(self.now);
-        if connection.phase == Phase::Ready && usage.turn_ends_at == 0 {
-            usage.turn_ends_at = self.now + TURN_MS;
+        let Some(slot) = self.slots.get_mut(socket) else { return };
+        slot.connection.update(self.now);
+        if slot.connection.phase == Phase::Ready && slot.usage.turn_ends_at == 0 {
+            self.establish(socket);
         }
+        let Some(Slot { usage, connection, .. }) = self.slots.get_mut(socket) else { return };
         let error = connection.take_error();
         if !core::mem::take(&mut connection.has_answered) && error.is_none() {
             return;
@@ -136,7 +117,7 @@ impl Cluster<'_> {
         };
         if usage.is_probe {
             update(&mut self.probe.backoff);
-            self.is_rebootstrapping = false;
+            self.is_changing_broker = false;
         }
         if let Peer::Node(id, _) = usage.peer {
             if let Some(node) = find(self.nodes, id) {
@@ -144,9 +125,24 @@ impl Cluster<'_> {
             }
         }
         if let Some(error) = error {
-            self.refresh.expires_at = 0;
+            (self.refresh.due_at, self.refresh.cause) = (0, Cause::Failure);
             self.report(error);
         }
+    }
+
+    /// Puts a socket into use after its login, once it is known to lead to the right cluster.
+    fn establish(&mut self, socket: usize) -> Option<()> {
+        if self.is_bound {
+            self.check_cluster(socket)?;
+        }
+        let usage = self.slots.get(socket)?.usage;
+        if usage.is_probe {
+            self.end_probes();
+        }
+        let slot = self.slots.get_mut(socket)?;
+        // The check does not show that the broker serves other requests.
+        (slot.usage, slot.connection.has_answered) = (Usage { turn_ends_at: self.now + TURN_MS, ..usage }, false);
+        Some(())
     }
 
     /// Connects free sockets, for the longest waiting first. Returns whether a broker is left waiting.
@@ -166,24 +162,11 @@ impl Cluster<'_> {
             let Some(socket) = self.slots.iter().position(|slot| slot.connection.is_closed()) else { return true };
             self.turns = self.turns.wrapping_add(1);
             (candidate.turn, candidate.wants) = (self.turns, None);
-            let usage = Usage::new(peer.unwrap_or_else(|| self.next_probe()), peer.is_none());
+            let Some(usage) = peer.map(|peer| Usage::new(peer, false)).or_else(|| self.start_probe()) else { continue };
             if let Some(slot) = self.slots.get_mut(socket) {
-                slot.usage = usage;
+                (slot.usage, slot.events) = (usage, None);
                 slot.connection.open();
             }
-        }
-    }
-
-    /// Alternates between known brokers and the bootstrap list, so that either can be out of date.
-    fn next_probe(&mut self) -> Peer {
-        let uses_nodes = !self.nodes.is_empty() && !self.is_rebootstrapping;
-        self.probes = self.probes.wrapping_add(if uses_nodes { 1 } else { 2 });
-        let position = |len| (self.probes / 2).checked_rem(len).unwrap_or(0);
-        match self.nodes.get(position(self.nodes.len())).filter(|_| uses_nodes && self.probes % 2 == 1) {
-            Some(node) if node.candidate.wants.is_none() && self.find_socket(node.id, Lane::Data).is_none() => {
-                Peer::Node(node.id, Lane::Data)
-            }
-            _ => Peer::Bootstrap(position(self.bootstrap_len)),
         }
     }
 
@@ -195,8 +178,8 @@ impl Cluster<'_> {
             if core::mem::take(&mut slot.usage.is_draining) {
                 was_draining = Some(socket);
             }
-            if is_unused && !slot.usage.is_probe && matches!(slot.usage.peer, Peer::Bootstrap(_)) {
-                slot.connection.close(); // replaced by a newer probe
+            if slot.usage.peer == Peer::Retired && (is_unused || !slot.is_established()) {
+                slot.connection.close();
             }
             is_contended &= slot.connection.is_open();
             are_all_pinned &= slot.usage.is_pinned;
@@ -212,20 +195,20 @@ impl Cluster<'_> {
                 slot.connection.close();
             }
         }
-        let cannot_rebootstrap = is_contended && are_all_pinned && core::mem::take(&mut self.is_rebootstrapping);
-        if cannot_rebootstrap || was_draining.is_some() && was_draining != victim {
+        let cannot_change = is_contended && are_all_pinned && core::mem::take(&mut self.is_changing_broker);
+        if cannot_change || was_draining.is_some() && was_draining != victim {
             self.wake_at = self.now; // a socket that refused requests in this round accepts them again
         }
     }
 }
 
 impl Slot<'_> {
-    fn is_established(&self) -> bool {
+    pub(super) fn is_established(&self) -> bool {
         self.connection.is_open() && self.usage.turn_ends_at != 0
     }
 
-    fn is_ready(&self) -> bool {
-        self.connection.is_ready() && !self.usage.is_draining
+    pub(super) fn is_ready(&self) -> bool {
+        self.connection.is_ready() && self.usage.turn_ends_at != 0 && !self.usage.is_draining
     }
 }
 

@@ -6,6 +6,7 @@ use super::topics::Topics;
 use crate::config::Config;
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::time::{NEVER, Time};
 use core::fmt;
 use heapless::VecView;
 use kafka_view::ChunkedEvents;
@@ -29,8 +30,20 @@ pub struct Cluster<'m> {
     pub(super) probe: Candidate,
     /// Counts probes from a random start, to rotate through the addresses.
     pub(super) probes: usize,
-    /// Whether only a new probe may answer for any broker, because the connected ones seem out of date.
-    pub(super) is_rebootstrapping: bool,
+    /// When the latest probe has been silent for so long that others are tried.
+    pub(super) probe_late_at: u64,
+    /// The peer that got the latest request for any broker.
+    pub(super) asked: Peer,
+    /// Whether only a new probe may answer for any broker, because `asked` does not help.
+    pub(super) is_changing_broker: bool,
+    /// Whether the brokers are known to be those of `cluster_id`. Until then, only the bootstrap list is used.
+    pub(super) is_bound: bool,
+    /// Whether another cluster has replaced the previous one in this round.
+    pub(super) is_replaced: bool,
+    /// A hash of the cluster ID.
+    pub(super) cluster_id: Option<u32>,
+    /// The broker that got the application's latest own request.
+    pub(super) routed: Option<i32>,
     pub(super) bootstrap_len: usize,
     /// The number of connection attempts.
     pub(super) turns: u32,
@@ -48,6 +61,8 @@ pub struct Cluster<'m> {
 pub(super) struct Slot<'m> {
     pub usage: Usage,
     pub connection: Connection<'m>,
+    /// The Metadata response that is arriving.
+    pub events: Option<ChunkedEvents<MetadataResponseView<'static>>>,
 }
 
 /// What a socket is used for, since it was last opened.
@@ -60,13 +75,27 @@ pub(super) struct Usage {
     pub is_pinned: bool,
     /// Whether it takes no more requests, because another broker is waiting for it.
     pub is_draining: bool,
-    /// When another broker may have it. It is 0 until the login is complete.
+    /// Whether the Metadata response that is arriving has named a broker.
+    pub has_brokers: bool,
+    /// When another broker may have it. It is 0 until the login is complete and the cluster ID is checked.
     pub turn_ends_at: u64,
 }
 
 impl Usage {
     pub const fn new(peer: Peer, is_probe: bool) -> Self {
-        Usage { peer, is_probe, is_wanted: false, is_pinned: false, is_draining: false, turn_ends_at: 0 }
+        Usage {
+            peer,
+            is_probe,
+            is_wanted: false,
+            is_pinned: false,
+            is_draining: false,
+            has_brokers: false,
+            turn_ends_at: 0,
+        }
+    }
+
+    pub fn retire(&mut self) {
+        (self.peer, self.is_probe) = (Peer::Retired, false);
     }
 }
 
@@ -75,6 +104,8 @@ pub(super) enum Peer {
     /// An entry of the bootstrap list.
     Bootstrap(usize),
     Node(i32, Lane),
+    /// The socket finishes its requests, and then closes.
+    Retired,
 }
 
 /// A request in flight.
@@ -96,8 +127,24 @@ pub(super) struct Refresh {
     /// The topic whose partitions are arriving.
     pub topic: Option<usize>,
     pub backoff: Backoff,
+    pub cause: Cause,
+    /// Whether a leader was ignored for its epoch, and in how many refreshes in a row before.
+    pub has_earlier_epoch: bool,
+    pub earlier_epochs: u8,
+    /// When a client in use starts the next refresh.
+    pub due_at: u64,
+    /// When the partition counts reach their maximum age.
     pub expires_at: u64,
-    pub events: Option<ChunkedEvents<MetadataResponseView<'static>>>,
+}
+
+/// The strongest reason for a refresh.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Cause {
+    Age,
+    /// The metadata lacks something, or the application has asked.
+    Doubt,
+    /// A connection or a request has failed.
+    Failure,
 }
 
 impl Cluster<'_> {
@@ -134,9 +181,18 @@ impl Cluster<'_> {
         self.last_error = Some(error);
     }
 
-    /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off.
+    /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off, and after
+    /// a few they go to another broker and replace the connection of the latest [`Route`](super::Route).
     #[inline(never)]
     pub fn refresh(&mut self) {
+        if self.refresh.cause == Cause::Age && !self.is_refreshing() {
+            self.refresh.cause = Cause::Doubt;
+        }
+        self.start_refresh();
+    }
+
+    #[inline(never)]
+    pub(super) fn start_refresh(&mut self) {
         if !self.is_refreshing() {
             (self.refresh.is_wanted, self.refresh.next_topic) = (true, 0);
             self.wake_at = self.now;
@@ -145,6 +201,20 @@ impl Cluster<'_> {
 
     pub(crate) fn is_refreshing(&self) -> bool {
         self.refresh.is_wanted || self.refresh.next_topic < self.topics.len()
+    }
+
+    /// Whether another cluster has replaced the previous one in this round. No request to the previous one is in flight.
+    pub(crate) fn is_replaced(&self) -> bool {
+        self.is_replaced
+    }
+
+    /// Forgets the partition counts once they are past their maximum age, so that records wait for new ones.
+    #[inline]
+    pub(crate) fn expire_partition_counts(&mut self, now: Time) {
+        if now.uptime() > self.refresh.expires_at {
+            self.refresh.expires_at = NEVER;
+            self.topics.forget_partition_counts();
+        }
     }
 
     pub(crate) fn now(&self) -> u64 {

@@ -2,7 +2,7 @@
 
 use crate::error::{Error, Invalid, Resource};
 use heapless::{String, VecView};
-use kafka_view::{Str, Uuid};
+use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
 const MAX_NAME_LEN: usize = 249;
 
@@ -13,7 +13,8 @@ pub(crate) struct Topic {
     pub partition_count: usize,
     /// What the latest metadata said against the topic.
     pub error: Option<Error>,
-    /// Whether the client has stopped using it. Metadata requests leave it out, since they could create it.
+    /// Whether the client has stopped using it. Metadata requests leave it out, since they could create it, and
+    /// another topic may take its slot.
     pub is_retired: bool,
     /// Whether each of its partitions gets a slot.
     pub has_all_partitions: bool,
@@ -103,9 +104,10 @@ impl<'m> Topics<'m> {
         self.find(name.as_bytes()).or_else(|| self.find_id(id))
     }
 
-    /// Finds or adds a topic. The cluster asks for the metadata of a new one.
+    /// Finds or adds a topic. The cluster asks for the metadata of a new one, unless it takes the slot of a retired one.
     pub fn add(&mut self, name: &str, all_partitions: bool) -> Result<usize, Error> {
-        if let Some(slot) = self.find(name.as_bytes()) {
+        if let Some((slot, topic)) = self.topics.iter_mut().enumerate().find(|(_, topic)| topic.name() == name) {
+            topic.is_retired = false;
             return Ok(slot);
         }
         self.push(name, all_partitions)
@@ -120,8 +122,34 @@ impl<'m> Topics<'m> {
         let slot = self.topics.len();
         let mut topic = Topic { has_all_partitions: all_partitions, ..Topic::NEW };
         topic.name.push_str(name).map_err(|_| Invalid::TopicName)?;
-        self.topics.push(topic).map_err(|_| Resource::Topics.needs(slot + 1))?;
+        let Err(topic) = self.topics.push(topic) else { return Ok(slot) };
+        let retired = self.topics.iter_mut().enumerate().find(|(_, old)| old.is_retired);
+        let (slot, old) = retired.ok_or(Resource::Topics.needs(slot + 1))?;
+        *old = topic;
         Ok(slot)
+    }
+
+    /// Retires a topic that nothing waits for, if it has never had partitions.
+    #[inline(never)]
+    pub fn retire_if_unknown(&mut self, slot: usize) {
+        if let Some(topic) = self.topics.get_mut(slot).filter(|topic| topic.partition_count == 0) {
+            topic.is_retired = !self.partitions.iter().any(|partition| partition.topic == slot);
+        }
+    }
+
+    /// Whether the metadata has denied that a topic in use exists.
+    pub(super) fn has_missing(&self) -> bool {
+        const MISSING: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        self.topics.iter().any(|topic| !topic.is_retired && matches!(topic.error, Some(MISSING)))
+    }
+
+    #[inline(never)]
+    pub(super) fn forget_partition_counts(&mut self) {
+        self.topics.iter_mut().for_each(|topic| topic.partition_count = 0);
+    }
+
+    pub(super) fn forget_leaders(&mut self) {
+        self.partitions.iter_mut().for_each(|partition| (partition.leader, partition.leader_epoch) = (-1, -1));
     }
 
     #[inline]
@@ -176,15 +204,6 @@ impl<'m> Topics<'m> {
             for partition in self.partitions.iter_mut().filter(|partition| partition.topic == topic) {
                 partition.leader_epoch = -1;
             }
-        }
-        Some(())
-    }
-
-    /// Ignores an earlier epoch (KIP-320). A former leader would find a valid position out of range.
-    pub(super) fn set_leader(&mut self, topic: usize, index: i32, leader: i32, epoch: i32) -> Option<()> {
-        let partition = self.partition_mut(self.find_partition(topic, index)?)?;
-        if !(0..partition.leader_epoch).contains(&epoch) {
-            (partition.leader, partition.leader_epoch) = (leader, epoch);
         }
         Some(())
     }

@@ -41,14 +41,15 @@ impl Consumer<'_> {
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.check(start)?;
         let topic = self.fetcher.cluster.topics.add(topic, false)?;
-        let slot = self.fetcher.cluster.topics.add_partition(topic, partition)?;
+        let slot = self.fetcher.cluster.topics.add_partition(topic, partition);
+        self.update_topic(topic);
+        let slot = slot?;
         self.restart(slot, start);
         self.forget_position_error(topic, Some(partition));
         if let Some(partition) = self.partitions.get_mut(slot) {
             (partition.is_explicit, partition.commits_start) = (true, false);
         }
         self.has_new_start = true;
-        self.update_topic(topic);
         Ok(())
     }
 
@@ -101,7 +102,7 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). The topic still counts toward `TOPICS`.
+    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
     pub fn unassign_all(&mut self, topic: &str) {
         let Some(topic) = self.fetcher.cluster.topics.find(topic.as_bytes()) else { return };
         if let Some(whole) = self.topics.get_mut(topic) {
@@ -133,6 +134,7 @@ impl Consumer<'_> {
         topic.has_all_partitions &= is_whole;
         if topic.is_retired {
             (topic.id, topic.partition_count) = (Uuid::ZERO, 0);
+            self.topics.get_mut(slot)?.id = Uuid::ZERO;
         }
         Some(())
     }
@@ -230,13 +232,14 @@ impl Consumer<'_> {
         Some(())
     }
 
-    /// Treats the positions in a recreated topic as out of range, and drops the requests for the old one.
+    /// Treats the positions in a recreated topic or another cluster as out of range, and drops the requests for them.
     pub(super) fn check_topic_ids(&mut self) -> Option<()> {
         let (topics, now) = (&self.fetcher.cluster.topics, self.fetcher.cluster.now());
+        let is_replaced = self.fetcher.cluster.is_replaced();
         for (slot, found) in topics.partitions().iter().enumerate().filter(|(_, found)| !found.is_vacant()) {
             let (old, new) = (self.topics.get(found.topic)?.id, topics.get(found.topic)?.id);
             let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
-            if old != new && old != Uuid::ZERO && new != Uuid::ZERO {
+            if is_replaced || old != new && old != Uuid::ZERO && new != Uuid::ZERO {
                 (partition.is_orphaned, partition.committed) = (partition.start.is_none(), -1);
                 (partition.awaits_group, cursor.socket) = (false, None);
                 if partition.to_commit.take().is_some() {

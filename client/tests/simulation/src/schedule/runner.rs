@@ -75,6 +75,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (name, seed) = (self.client.name(), self.seed);
         writeln!(f, "{name} seed {seed} failed: {}", self.message)?;
-        write!(f, "to repeat it: cargo run -p client-simulation -- {name} --trace {seed}")
+        let wrapper = if kafka_view::IS_MICROCONTROLLER { "tests/as-device " } else { "" };
+        write!(f, "to repeat it: {wrapper}cargo run -p client-simulation -- {name} --trace {seed}")
     }
 }
