@@ -2,7 +2,7 @@
 //!
 //! | network | feature | clients |
 //! |---|---|---|
-//! | `EmbeddedNetwork` | `embedded` | these |
+//! | `EmbeddedNetwork` | `embedded`, or `embassy-net` for its `EmbassyConnector` | these |
 //! | `TokioNetwork` | `tokio` | these |
 //! | `StdNetwork` | `std` | [`blocking`](crate::blocking) |
 //! | your own [`Network`] | | these, and `blocking` if it is [`Blocking`] |
@@ -16,6 +16,8 @@ mod cluster;
 mod connection;
 mod consumer;
 mod driver;
+#[cfg(feature = "embassy-net")]
+mod embassy;
 #[cfg(feature = "embedded")]
 mod embedded;
 #[cfg(feature = "std")]
@@ -32,6 +34,8 @@ pub use cluster::Cluster;
 pub use connection::Connection;
 pub use consumer::Consumer;
 pub use driver::{block_on, drive};
+#[cfg(feature = "embassy-net")]
+pub use embassy::{EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
 pub use network::{Blocking, Network};

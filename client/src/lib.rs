@@ -23,6 +23,7 @@
 //! |---|---|
 //! | `scram` (default) | SCRAM-SHA-256 and SCRAM-SHA-512 |
 //! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
+//! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |
 //! | `std` | `StdNetwork` |
 //! | `tokio` | `TokioNetwork` |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |

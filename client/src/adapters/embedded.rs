@@ -1,11 +1,11 @@
-//! Streams of `embedded-io-async`, such as those of embassy-net.
+//! Streams of `embedded-io-async`.
 
 use super::network::{Blocking, Network};
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::future::pending;
-use core::net::SocketAddr;
+use core::net::{IpAddr, SocketAddr};
 use embassy_futures::select::{Either, select, select_array};
 use embedded_io_async::{ErrorKind, Read, Write};
 use embedded_nal_async::{AddrType, Dns, TcpConnect};
@@ -23,7 +23,8 @@ pub trait Clock {
 /// Opens streams. Implement it for TLS, or for a stack without `embedded-nal-async`.
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send")]
 pub trait Connector {
-    /// A connection, which closes when it is dropped. Its `read` must be cancel-safe; `write` and `flush` need not be.
+    /// A connection. Dropping it must lead to a FIN or RST, at once or later, or the broker keeps its side open.
+    /// Its `read` must be cancel-safe; `write` and `flush` need not be.
     type Stream: Read + Write;
 
     /// Connects. The previous stream of this socket has been dropped, so its buffers are free.
@@ -35,16 +36,42 @@ pub trait Connector {
 }
 
 /// Plain TCP connections of an `embedded-nal-async` stack.
+///
+/// The stack has to tell the peer when a connection is dropped. embassy-net does not, so use `EmbassyConnector` there.
 #[derive(Debug)]
 pub struct NalConnector<'a, T, D> {
     tcp: &'a T,
     dns: D,
+    has_ipv6: bool,
+    choice: Choice,
 }
 
 impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
     /// A connector that asks `dns` for every host that is not an IP address.
+    ///
+    /// `dns` returns one address, so each attempt asks again. After a failure, some attempts ask for IPv4 first.
     pub const fn new(tcp: &'a T, dns: D) -> Self {
-        NalConnector { tcp, dns }
+        NalConnector { tcp, dns, has_ipv6: true, choice: Choice::FIRST }
+    }
+
+    /// Makes an IPv6 address fail with [`NetworkError::Resolve`], for a stack that would panic on it.
+    #[must_use]
+    pub const fn ipv4_only(mut self) -> Self {
+        self.has_ipv6 = false;
+        self
+    }
+
+    async fn resolve(&self, host: &str, choice: Choice) -> Option<IpAddr> {
+        if let Ok(ip) = host.parse() {
+            return Some(ip);
+        }
+        let kinds = [AddrType::IPv4, AddrType::Either];
+        for kind in kinds.into_iter().skip(usize::from(self.has_ipv6 && !choice.swaps_families())) {
+            if let Ok(ip) = self.dns.get_host_by_name(host, kind).await {
+                return Some(ip);
+            }
+        }
+        None
     }
 }
 
@@ -52,13 +79,37 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
     type Stream = T::Connection<'a>;
 
     async fn connect(&mut self, _socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
-        let ip = match address.host.parse() {
-            Ok(ip) => ip,
-            Err(_) => {
-                self.dns.get_host_by_name(address.host, AddrType::Either).await.map_err(|_| NetworkError::Resolve)?
-            }
-        };
-        T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify)
+        let choice = self.choice;
+        self.choice = choice.next(); // a timeout drops this future
+        let ip = self.resolve(address.host, choice).await;
+        let ip = ip.filter(|ip| self.has_ipv6 || ip.is_ipv4()).ok_or(NetworkError::Resolve)?;
+        let stream = T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify)?;
+        self.choice = choice;
+        Ok(stream)
+    }
+}
+
+/// Selects one of a host's addresses. A connector keeps it while it works.
+///
+/// The sequence is pseudorandom. All hosts share it, so with a counter each could get the same address in every round.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Choice(u32);
+
+impl Choice {
+    pub const FIRST: Self = Choice(0);
+
+    pub fn next(self) -> Self {
+        Choice(oorandom::Rand32::new(self.0.into()).rand_u32())
+    }
+
+    /// Whether to start with the address family that is otherwise the fallback.
+    pub fn swaps_families(self) -> bool {
+        self.0 % 2 == 1
+    }
+
+    #[cfg(feature = "embassy-net")]
+    pub fn among<T>(self, addresses: &[T]) -> Option<&T> {
+        addresses.get((self.0 as usize / 2).checked_rem(addresses.len())?)
     }
 }
 

@@ -1,0 +1,145 @@
+//! The TCP sockets of embassy-net.
+
+use super::embedded::{Choice, Connector};
+use crate::address::Address;
+use crate::error::NetworkError;
+use core::cell::{Cell, RefCell, RefMut};
+use core::fmt;
+use core::net::IpAddr;
+use embassy_net::dns::DnsQueryType::{A, Aaaa};
+use embassy_net::tcp::{self, ConnectError, TcpSocket};
+use embassy_net::{IpAddress, Stack};
+use embassy_time::{Duration, with_timeout};
+use embedded_io_async::{ErrorType, Read, Write};
+
+/// How long a reset may take to leave. It never does while the link is down, or the peer does not answer ARP.
+const RESET_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
+///
+/// embassy-net sends nothing for a socket that is dropped. So this keeps its sockets, and resets a connection when the
+/// stream is dropped. Call [`close`](Self::close) before the connector itself goes away.
+///
+/// An IPv6 address fails with [`NetworkError::Resolve`] unless embassy-net has the feature `proto-ipv6`. If a host has
+/// several addresses, a failure leads to another. smoltcp keeps only one per family, unless it has a feature such as
+/// `dns-max-result-count-4`.
+pub struct EmbassyConnector<'d, const SOCKETS: usize = 1> {
+    stack: Stack<'d>,
+    sockets: [RefCell<TcpSocket<'d>>; SOCKETS],
+    choice: Cell<Choice>,
+}
+
+impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
+    /// A connector for one client, with an unconnected socket for each of the client's.
+    #[must_use]
+    pub fn new(stack: Stack<'d>, mut sockets: [TcpSocket<'d>; SOCKETS]) -> Self {
+        // A request is written in several pieces.
+        sockets.iter_mut().for_each(|socket| socket.set_nagle_enabled(false));
+        EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(Choice::FIRST) }
+    }
+
+    /// Waits until the last resets have left, for at most a second per socket. Drop the client first.
+    pub async fn close(self) {
+        for socket in self.sockets {
+            reset(&mut socket.into_inner()).await;
+        }
+    }
+
+    async fn resolve(&self, host: &str, choice: Choice) -> Option<IpAddress> {
+        // The features of another crate are not visible to `cfg`.
+        let has_ipv6 = "::1".parse::<IpAddress>().is_ok();
+        let kinds: &[_] = match (host.parse(), has_ipv6) {
+            (Ok(IpAddr::V6(_)), false) => &[],
+            (Ok(IpAddr::V6(_)), true) => &[Aaaa],
+            (Ok(IpAddr::V4(_)), _) | (Err(_), false) => &[A],
+            (Err(_), true) if choice.swaps_families() => &[Aaaa, A],
+            (Err(_), true) => &[A, Aaaa],
+        };
+        for kind in kinds {
+            // It answers for an IP address without asking a server.
+            let addresses = self.stack.dns_query(host, *kind).await.unwrap_or_default();
+            if let Some(ip) = choice.among(&addresses) {
+                return Some(*ip);
+            }
+        }
+        None
+    }
+}
+
+impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKETS> {
+    type Stream = EmbassyStream<'a, 'd>;
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
+        let socket = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok());
+        // The stream exists from the start, so that a canceled attempt is reset too.
+        let mut stream = EmbassyStream { socket: socket.ok_or(NetworkError::Other)?, unproven: None };
+        reset(&mut stream.socket).await; // connecting would discard a reset that has not left
+        let choice = self.choice.replace(self.choice.get().next());
+        let ip = self.resolve(address.host, choice).await.ok_or(NetworkError::Resolve)?;
+        stream.socket.connect((ip, address.port)).await.map_err(|error| match error {
+            ConnectError::ConnectionReset => NetworkError::Refused,
+            ConnectError::TimedOut => NetworkError::TimedOut,
+            ConnectError::InvalidState | ConnectError::NoRoute => NetworkError::Other,
+        })?;
+        stream.unproven = Some((&self.choice, choice));
+        Ok(stream)
+    }
+}
+
+impl<const SOCKETS: usize> fmt::Debug for EmbassyConnector<'_, SOCKETS> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "EmbassyConnector({SOCKETS} sockets)")
+    }
+}
+
+/// A connection of an [`EmbassyConnector`]. Dropping it resets the connection.
+///
+/// It suits an [`unbuffered`](super::EmbeddedNetwork::unbuffered) network.
+pub struct EmbassyStream<'a, 'd> {
+    socket: RefMut<'a, TcpSocket<'d>>,
+    /// The choice of its address, to which the connector returns once the peer has answered.
+    unproven: Option<(&'a Cell<Choice>, Choice)>,
+}
+
+impl ErrorType for EmbassyStream<'_, '_> {
+    type Error = tcp::Error;
+}
+
+impl Read for EmbassyStream<'_, '_> {
+    async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, tcp::Error> {
+        let len = self.socket.read(buffer).await?;
+        if let Some((current, proven)) = self.unproven.take_if(|_| len > 0) {
+            current.set(proven);
+        }
+        Ok(len)
+    }
+}
+
+impl Write for EmbassyStream<'_, '_> {
+    async fn write(&mut self, bytes: &[u8]) -> Result<usize, tcp::Error> {
+        if bytes.is_empty() { Ok(0) } else { self.socket.write(bytes).await }
+    }
+
+    async fn flush(&mut self) -> Result<(), tcp::Error> {
+        self.socket.flush().await
+    }
+}
+
+impl Drop for EmbassyStream<'_, '_> {
+    fn drop(&mut self) {
+        // After a FIN, the socket would be busy until the peer has closed too, which a dead one never does.
+        self.socket.abort();
+    }
+}
+
+impl fmt::Debug for EmbassyStream<'_, '_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "EmbassyStream({})", self.socket.state())
+    }
+}
+
+/// Ends the socket's connection, if it has one, and waits until the stack has sent the RST.
+async fn reset(socket: &mut TcpSocket<'_>) {
+    socket.abort();
+    let _ = with_timeout(RESET_TIMEOUT, socket.flush()).await;
+}
