@@ -3,7 +3,7 @@
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
 // A record passes `accept`, `assign` if its partition is not known yet, `dispatch`, `response`, `settle` and `delivery`.
-// `sequencer` has the rules of idempotence.
+// `sequencer` has the rules of idempotence, and `sticky` those for records without a key.
 mod accept;
 mod assign;
 mod batch;
@@ -19,6 +19,7 @@ mod response;
 mod sequencer;
 mod settle;
 mod state;
+mod sticky;
 
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;

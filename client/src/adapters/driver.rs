@@ -4,6 +4,7 @@ use super::network::Network;
 use crate::config::IS_HOST;
 use crate::error::NetworkError;
 use crate::machine::{Action, Machine, Socket};
+use crate::time::NEVER;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
@@ -21,11 +22,22 @@ pub async fn drive<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
+    check: impl FnMut(&mut M) -> Option<T>,
+) -> Option<T> {
+    drive_within(network, machine, deadline_ms, |_| NEVER, check).await
+}
+
+/// Like [`drive`]. A connect or write that the network awaits fails at the uptime `limit`, if not earlier.
+pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
+    network: &mut impl Network,
+    machine: &mut M,
+    deadline_ms: u64,
+    limit: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
     let mut extra_rounds = 0;
     loop {
-        let round = round(network, machine).await;
+        let round = round(network, machine, limit).await;
         if let Some(value) = check(machine) {
             return Some(value);
         }
@@ -59,7 +71,7 @@ struct Round {
     attempts: usize,
 }
 
-async fn round<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) -> Round {
+async fn round<'m, M: Machine<'m>>(network: &mut impl Network, machine: &mut M, limit: impl Fn(&M) -> u64) -> Round {
     let (mut index, mut attempts, mut has_progressed) = (0, 0, false);
     while let Some(mut socket) = machine.socket(index) {
         let input = socket.input();
@@ -73,10 +85,13 @@ async fn round<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) -
     let now = network.now();
     let wake_at = machine.advance(now);
     index = 0;
-    while let Some(mut socket) = machine.socket(index) {
+    loop {
+        let limit = limit(machine);
+        let Some(mut socket) = machine.socket(index) else { break };
+        let deadline_ms = socket.deadline_ms().min(limit);
         match socket.action() {
             Some(Action::Connect(address)) => {
-                match network.connect(index, address, socket.deadline_ms()).await {
+                match network.connect(index, address, deadline_ms).await {
                     Ok(()) => socket.connected(),
                     Err(error) => socket.failed(error),
                 }
@@ -86,7 +101,7 @@ async fn round<'m>(network: &mut impl Network, machine: &mut impl Machine<'m>) -
                 attempts += 1;
                 let mut pieces = [&[][..]; MAX_PIECES];
                 let count = pieces.iter_mut().zip(socket.output()).map(|(place, piece)| *place = piece).count();
-                let result = network.write(index, pieces.get(..count).unwrap_or_default(), socket.deadline_ms()).await;
+                let result = network.write(index, pieces.get(..count).unwrap_or_default(), deadline_ms).await;
                 has_progressed |= report(&mut socket, result, Socket::written);
             }
             Some(Action::Close) => {

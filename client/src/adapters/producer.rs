@@ -1,6 +1,6 @@
 //! The async producer.
 
-use super::driver::drive;
+use super::driver::drive_within;
 use super::network::Network;
 use crate::error::{Error, Resource};
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
@@ -154,7 +154,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.accept(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
     }
 
-    /// Waits until every accepted record has its outcome. Canceling it loses neither records nor outcomes.
+    /// Waits until every accepted record has its outcome, which takes at most the delivery timeout. Canceling it loses
+    /// neither records nor outcomes.
     ///
     /// # Errors
     ///
@@ -222,7 +223,10 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     async fn run(&mut self, goal: Goal, deadline: u64) -> Result<(), ProduceError> {
         let Producer { machine, network, outcomes } = self;
         let dequeued = machine.dequeued();
+        let is_flush = matches!(goal, Goal::Empty);
+        machine.is_awaited = false;
         let check = move |machine: &mut producer::Producer<'m>| {
+            machine.is_awaited = is_flush;
             outcomes.collect(machine);
             let (is_reached, reports) = match goal {
                 Goal::Metadata => (!machine.cluster.is_refreshing(), false),
@@ -234,7 +238,9 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
                 outcomes.undelivered.take_if(|_| reports).or_else(|| machine.take_error().map(ProduceError::Client));
             error.map(Err).or(is_reached.then_some(Ok(())))
         };
-        drive(network, machine, deadline, check).await.unwrap_or(Ok(()))
+        // Other calls let a slow connect finish, because later records need it.
+        let limit = move |machine: &producer::Producer<'m>| if is_flush { machine.expires_at() } else { NEVER };
+        drive_within(network, machine, deadline, limit, check).await.unwrap_or(Ok(()))
     }
 }
 

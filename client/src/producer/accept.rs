@@ -33,14 +33,18 @@ impl Producer<'_> {
         }
         let mut to = self.destination(record.topic, record.partition, record.key)?;
         let len = record.content_len();
-        if self.open_batch(to).is_some_and(|(index, limit)| self.append(index, limit, record, timestamp, len)) {
-            return Ok(());
-        }
-        if record.partition.is_none() && record.key.is_none() && to.slot.is_some() {
+        let mut may_move = record.partition.is_none() && record.key.is_none() && to.slot.is_some();
+        loop {
+            if self.open_batch(to).is_some_and(|(index, limit)| self.append(index, limit, record, timestamp, len)) {
+                return Ok(());
+            }
+            if !core::mem::take(&mut may_move) {
+                break;
+            }
             to.partition = self.next_sticky(to.topic);
             to.slot = to.partition.and_then(|partition| self.cluster.topics.find_partition(to.topic, partition));
         }
-        let index = self.allocate(len.saturating_add(OVERHEAD), to)?;
+        let index = self.allocate(len.saturating_add(OVERHEAD), Codec::None, to)?;
         self.enqueue(to, index, Batch::new(timestamp), now);
         self.append(index, usize::MAX, record, timestamp, len);
         Ok(())
@@ -65,7 +69,7 @@ impl Producer<'_> {
             batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
         let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
         let to = self.destination(topic, Some(partition), None)?;
-        let index = self.allocate(batch.size() + ID_LEN, to)?;
+        let index = self.allocate(batch.size() + ID_LEN, batch.codec(), to)?;
         let (block, memory) = self.pool.get(index).ok_or(Error::Full)?;
         block.state = State::Waiting;
         let batch = Batch::copy_of(&batch, count as usize, id, memory);
@@ -113,7 +117,7 @@ impl Producer<'_> {
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     fn append(&mut self, index: usize, limit: usize, record: &Record<'_>, timestamp: i64, len: usize) -> bool {
         let block_len = self.pool.block_len;
-        let Some((block, memory)) = self.pool.get(index).filter(|(block, _)| matches!(block.state, State::Open)) else {
+        let Some((block, memory)) = self.pool.get(index).filter(|(block, _)| block.is_open()) else {
             return false;
         };
         let is_large = memory.len() > block_len;
@@ -143,7 +147,12 @@ impl Producer<'_> {
         spare.max(usize::from(to.slot.is_none()))
     }
 
-    fn allocate(&mut self, len: usize, to: Destination) -> Result<usize, Error> {
+    /// Takes the blocks for a batch of `len` bytes that has a `codec` already, or none.
+    fn allocate(&mut self, mut len: usize, codec: Codec, to: Destination) -> Result<usize, Error> {
+        // The compressed copy may not fit into a socket's scratch block, and later there may be no free blocks.
+        if self.config.compression.is_some() && matches!(codec, Codec::None) && len > self.pool.block_len {
+            len = len.saturating_mul(2).min(self.pool.max_len()).max(len);
+        }
         let result = self.pool.allocate(len, self.spare_blocks(to));
         // Lingering must not hold up the caller. While a response is about to make room, batches are better left to grow.
         let frees_soon = |block: &Block| matches!(block.state, State::InFlight(_) | State::Done(_));

@@ -33,32 +33,6 @@ impl Producer<'_> {
         Some(self.cluster.topics.add_partition(topic, partition))
     }
 
-    /// Moves records without a key to the next partition with a leader and the shortest queue, to avoid a stuck one.
-    #[inline(never)]
-    pub(super) fn next_sticky(&mut self, topic: usize) -> Option<i32> {
-        let count = self.partition_count(topic);
-        let state = self.topics.get_mut(topic)?;
-        let start = state
-            .sticky
-            .map_or_else(|| self.cluster.random() as usize, |index| index as usize + 1)
-            .checked_rem(count)?;
-        // This one gets a slot if the topic has none.
-        state.sticky = start.try_into().ok();
-        let mut best = (usize::MAX, 0);
-        for (partition, sequencer) in self.cluster.topics.partitions().iter().zip(&*self.partitions) {
-            let index = partition.index as usize;
-            if partition.topic == topic && index < count {
-                let len =
-                    if partition.leader < 0 { usize::MAX - 1 } else { self.pool.iter(sequencer.queue.first).count() };
-                let rank = (len, index.wrapping_sub(start));
-                if rank < best {
-                    (best, state.sticky) = (rank, Some(partition.index));
-                }
-            }
-        }
-        state.sticky
-    }
-
     /// Moves unassigned batches to their partitions, or refuses them.
     #[inline(never)]
     pub(super) fn assign(&mut self) {

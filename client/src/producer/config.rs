@@ -27,8 +27,8 @@ pub struct ProducerConfig<'a> {
     pub max_in_flight: usize,
     /// How to compress batches. Default: none.
     pub compression: Option<Compression>,
-    /// When to stop retrying a batch, counted from its first record. `None` keeps records through any outage.
-    /// Default: 2 minutes.
+    /// When a batch gets its outcome at the latest, even in flight, counted from its first record. `None` keeps
+    /// records through any outage. Default: 2 minutes.
     pub delivery_timeout_ms: Option<u32>,
     /// The brokers' `producer.id.expiration.ms`. A higher value than theirs can cause duplicates. Default: 24 hours.
     pub producer_expiry_ms: u32,

@@ -1,6 +1,6 @@
 //! A producer's round, and its Produce requests.
 
-use super::batch::{Batch, Extent, Numbers};
+use super::batch::{Batch, Extent, ID_LEN, Numbers};
 use super::config::Compression;
 use super::pool::State;
 use super::sequencer::Clock;
@@ -42,6 +42,7 @@ impl<'m> Machine<'m> for Producer<'m> {
             for slot in 0..count {
                 self.settle(slot, &clock);
             }
+            self.leave_ailing_partitions();
             self.identity.request(&mut self.cluster);
             for slot in 0..count {
                 self.dispatch(slot, &clock);
@@ -96,7 +97,8 @@ impl Producer<'_> {
     #[inline(never)]
     fn select(&mut self, leader: i32, socket: usize, clock: &Clock, selection: &mut Selection) -> Option<()> {
         *self.splices.get_mut(socket)? = [Splice::default(); BATCHES_PER_REQUEST];
-        let mut scratch = socket * self.pool.block_len..(socket + 1) * self.pool.block_len;
+        let scratch_start = (self.pool.blocks.len() + socket) * self.pool.block_len;
+        let mut scratch = scratch_start..scratch_start + self.pool.block_len;
         let (mut message_len, mut payload_len) = (MESSAGE_OVERHEAD + self.config.client.client_id.len(), 0);
         let mut previous_len = 0;
         // If not all fit, a random start keeps any partition from starving.
@@ -121,10 +123,13 @@ impl Producer<'_> {
             }
             let numbers = self.partitions.get_mut(slot)?.number(block, memory, clock);
             block.batch.seal(memory, &numbers);
-            let batch = block.batch;
+            let (batch, memory_len) = (block.batch, memory.len());
             let mut splice = Splice { after: 0, start: index * self.pool.block_len, len: batch.front.len };
             if let (Some(compression), None | Some(Codec::None)) = (&self.config.compression, batch.finished) {
-                match self.compress(compression, &batch, &numbers, splice.start, &mut scratch) {
+                // A large record has room for the copy in its own blocks.
+                let mut own = splice.start + splice.len..splice.start + memory_len - ID_LEN;
+                let room = if own.len() > self.pool.block_len { &mut own } else { &mut scratch };
+                match self.compress(compression, &batch, &numbers, splice.start, room) {
                     Some(compressed) => (splice, previous_len) = (compressed, compressed.len),
                     // It gets the whole scratch block when it comes first.
                     None if scratch.len() < splice.len.min(self.pool.block_len) => break,
@@ -137,7 +142,7 @@ impl Producer<'_> {
         Some(())
     }
 
-    /// Compresses a batch into the front of `scratch`, if that makes it shorter. The original stays, so that it can be
+    /// Compresses a batch into the front of `room`, if that makes it shorter. The original stays, so that it can be
     /// split or handed back.
     fn compress(
         &mut self,
@@ -145,16 +150,16 @@ impl Producer<'_> {
         batch: &Batch,
         numbers: &Numbers,
         start: usize,
-        scratch: &mut Range<usize>,
+        room: &mut Range<usize>,
     ) -> Option<Splice> {
-        let (blocks, rest) = self.pool.bytes.split_at_mut_checked(self.pool.blocks.len() * self.pool.block_len)?;
-        let (records, out) = (blocks.get(start + HEADER_LEN..start + batch.front.len)?, rest.get_mut(scratch.clone())?);
+        let [records, out] =
+            self.pool.bytes.get_disjoint_mut([start + HEADER_LEN..start + batch.front.len, room.clone()]).ok()?;
         let len = (compression.compress)(records, out.get_mut(HEADER_LEN..)?).filter(|len| *len < records.len())?
             + HEADER_LEN;
         let compressed = Batch { front: Extent { len, ..batch.front }, finished: Some(compression.codec), ..*batch };
         compressed.seal(out.get_mut(..len)?, numbers);
-        let start = blocks.len() + scratch.start;
-        scratch.start += len;
+        let start = room.start;
+        room.start += len;
         Some(Splice { after: 0, start, len })
     }
 

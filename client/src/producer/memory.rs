@@ -25,7 +25,8 @@ const MIN_BLOCK_LEN: usize = 96;
 ///
 /// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The rest is divided
 /// into `BATCHES` equal blocks, and with compression one more per socket. A batch fills one block. A larger record can
-/// take up to `BATCHES - 1`, and is compressed only if the result fits into one.
+/// take up to `BATCHES - 1`. With compression it takes twice its size, within that limit, for the compressed copy. It
+/// is sent uncompressed only if the copy fits neither there nor into one block.
 ///
 /// ```
 /// use kafka_view_client::producer::Memory;
@@ -110,6 +111,7 @@ impl<'m> Producer<'m> {
             responses: &mut memory.responses,
             error_message: heapless::Vec::new(),
             due_at: NEVER,
+            is_awaited: false,
             identity,
             cluster,
         })

@@ -59,6 +59,14 @@ impl Block {
         stamp: 0,
     };
 
+    pub fn is_free(&self) -> bool {
+        self.span == 0
+    }
+
+    pub fn is_open(&self) -> bool {
+        matches!(self.state, State::Open)
+    }
+
     pub fn is_queued(&self) -> bool {
         matches!(self.state, State::Open | State::Waiting)
     }
@@ -68,7 +76,7 @@ impl Block {
     }
 
     pub fn is_lingering(&self) -> bool {
-        matches!(self.state, State::Open) && self.next == END && !self.is_flushed
+        self.is_open() && self.next == END && !self.is_flushed
     }
 
     /// Queues the batch as one that was never sent.
@@ -109,6 +117,11 @@ impl<'m> Pool<'m> {
 
     pub fn is_empty(&self) -> bool {
         self.used == 0
+    }
+
+    /// The most bytes that one batch can take.
+    pub fn max_len(&self) -> usize {
+        self.blocks.len().saturating_sub(1) * self.block_len
     }
 
     #[cfg_attr(target_os = "none", inline(never))]

@@ -22,7 +22,7 @@ pub struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    /// A record without a key. Such records fill a batch for one partition, and then move on to the next.
+    /// A record without a key. Such records fill a batch for one partition, and then move on to a healthy one.
     pub const fn new(topic: &'a str, value: &'a [u8]) -> Self {
         Record { topic, partition: None, key: None, value: Some(value), headers: &[], timestamp: None, id: 0 }
     }

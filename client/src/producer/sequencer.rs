@@ -23,6 +23,10 @@ use kafka_view::{ApiKey, ErrorCode};
 /// A wall clock that shows an earlier time (September 2001) has not been set.
 const MIN_UNIX_MS: i64 = 1_000_000_000_000;
 
+/// Each stored batch raises a lowered batch size by this fraction, because the topic's limit may have been raised. If it
+/// has not, one batch in about 45 is refused and split.
+const GROWTH_DIVISOR: usize = 64;
+
 /// The time by which brokers expire the producer: the records' timestamp, or their append time.
 #[derive(Clone, Copy)]
 pub(super) struct Clock {
@@ -51,7 +55,7 @@ impl Clock {
 #[derive(Clone, Copy)]
 pub(super) struct Sequencer {
     pub queue: Queue,
-    /// The size to which batches are split, after the broker has found one too large.
+    /// The size to which batches are split, after the broker has found one too large. It grows back.
     pub max_len: usize,
     pub backoff: Backoff,
     /// Why the latest attempt failed.
@@ -81,7 +85,7 @@ impl Sequencer {
 
     /// The index of the oldest batch that is not stored.
     #[inline(never)]
-    fn head(&self, pool: &Pool<'_>) -> usize {
+    pub fn head(&self, pool: &Pool<'_>) -> usize {
         pool.iter(self.queue.first).find(|(_, block)| !block.is_stored()).map_or(usize::MAX, |(index, _)| index)
     }
 
@@ -184,6 +188,7 @@ impl Sequencer {
         let is_head = self.head(pool) == index;
         let Some(block) = pool.blocks.get_mut(index) else { return };
         block.state = State::Done(Outcome::Stored { base_offset });
+        self.max_len = self.max_len.saturating_add(self.max_len / GROWTH_DIVISOR + 1);
         if is_head && !self.needs_epoch {
             (self.confirmed, self.backoff, self.error) = (block.stamp, Backoff::NONE, None);
         }

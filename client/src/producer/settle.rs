@@ -3,9 +3,10 @@
 use super::pool::State;
 use super::sequencer::{Clock, Sequencer};
 use super::state::Producer;
+use crate::cluster::Ticket;
 use crate::connection::Status;
 use crate::error::Error;
-use crate::time::LATE_MS;
+use crate::time::{LATE_MS, NEVER};
 use kafka_view::{ApiKey, ErrorCode};
 
 const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
@@ -22,25 +23,47 @@ impl Producer<'_> {
                 partition.failed(&mut self.pool, index, Err(self.cluster.cause()));
             }
         }
-        let head = partition.resting_head(&self.pool)?;
-        if core::mem::take(&mut self.pool.blocks.get_mut(head)?.needs_backoff) {
+        let (head, is_resting) = (partition.head(&self.pool), partition.resting_head(&self.pool).is_some());
+        let block = self.pool.blocks.get_mut(head).filter(|block| !matches!(block.state, State::Done(_)))?;
+        if is_resting && core::mem::take(&mut block.needs_backoff) {
             self.cluster.backoff(&mut partition.backoff);
         }
-        let must_end = self.has_expired(head, u32::MAX) || !Sequencer::is_safe(&self.pool, head, clock);
-        let partition = self.partitions.get_mut(slot)?;
-        if must_end {
-            let known = self.cluster.topics.partitions().get(slot)?;
-            let cause = match known.leader {
-                0.. => self.cluster.cause(),
-                _ => self.cluster.topics.get(known.topic)?.error.unwrap_or(NO_LEADER),
-            };
-            partition.give_up(&mut self.pool, head, partition.error.unwrap_or(cause));
-            self.cluster.wake_at(0);
-        } else {
+        if self.has_expired(head, u32::MAX) || is_resting && !Sequencer::is_safe(&self.pool, head, clock) {
+            self.give_up(slot, head);
+        } else if is_resting {
+            let partition = self.partitions.get_mut(slot)?;
             partition.protect_repeated(&mut self.pool, head, clock);
             partition.renew(&mut self.pool, head, &mut self.identity.current);
         }
         Some(())
+    }
+
+    /// Ends a partition's head. If it is in flight, its request stays so for the sake of other batches.
+    fn give_up(&mut self, slot: usize, head: usize) -> Option<()> {
+        let (partition, block) = (self.partitions.get_mut(slot)?, self.pool.blocks.get_mut(head)?);
+        let known = self.cluster.topics.partitions().get(slot)?;
+        let mut cause = partition.error.unwrap_or(match known.leader {
+            0.. => self.cluster.cause(),
+            _ => self.cluster.topics.get(known.topic)?.error.unwrap_or(NO_LEADER),
+        });
+        if let State::InFlight(ticket) = block.state {
+            (block.is_in_doubt, cause) = (true, Error::TimedOut);
+            // A request that is still being written needs the batch's memory.
+            let is_latest = self.cluster.status(Ticket { id: ticket.id.wrapping_add(1), ..ticket }) == Status::Lost;
+            if is_latest && !self.cluster.connection(ticket.socket)?.outgoing.is_empty() {
+                self.cluster.fail(ticket.socket, cause);
+            }
+        }
+        partition.give_up(&mut self.pool, head, cause);
+        self.cluster.wake_at(0);
+        Some(())
+    }
+
+    /// The uptime at which the last batch reaches its delivery timeout.
+    #[inline(never)]
+    pub(crate) fn expires_at(&self) -> u64 {
+        let latest = self.pool.blocks.iter().filter(|block| !block.is_free()).map(|block| block.since).max();
+        latest.zip(self.config.delivery_timeout_ms).map_or(NEVER, |(since, timeout)| since + u64::from(timeout))
     }
 
     /// Whether a batch has reached its delivery timeout, or `limit_ms` if that is shorter.
@@ -55,7 +78,7 @@ impl Producer<'_> {
     /// Restarts the delivery timeout, once, of batches that spent much of it while the application was away.
     pub(super) fn excuse_absence(&mut self, now: u64) {
         let half_timeout = u64::from(self.config.delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if now.saturating_sub(self.due_at) > half_timeout.max(LATE_MS) {
+        if !self.is_awaited && now.saturating_sub(self.due_at) > half_timeout.max(LATE_MS) {
             for block in self.pool.blocks.iter_mut().filter(|block| !block.had_grace) {
                 (block.since, block.had_grace, block.is_flushed) = (now, true, true);
             }

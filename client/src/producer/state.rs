@@ -32,6 +32,8 @@ pub struct Producer<'m> {
     pub(super) responses: &'m mut [Option<Response>],
     /// The uptime at which `advance` should be called.
     pub(crate) due_at: u64,
+    /// Whether a `flush` is waiting, so that a late call is the network's doing and not the application's.
+    pub(crate) is_awaited: bool,
     pub(super) identity: Identity,
     pub(crate) cluster: Cluster<'m>,
     pub(super) error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,

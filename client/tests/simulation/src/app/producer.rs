@@ -1,10 +1,12 @@
 //! Checks a producer: stored means there once and in order, refused means absent, and unknown means at most once.
+//! Each outcome comes within the delivery timeout.
 
 use super::run::{App, Size};
 use crate::model::{Batch, Entry};
 use crate::world::World;
 use crate::writer::{self, id_of};
 
+use kafka_view::compression::Codec;
 use kafka_view::records::{BatchSettings, partition_for_key};
 use kafka_view_client::Error;
 use kafka_view_client::producer::{Memory, Outcome, Producer, ProducerConfig, Record};
@@ -18,7 +20,15 @@ pub struct ProducerApp<'a, 'm> {
     pub errors: Vec<Error>,
     /// How many more batches with an unknown outcome to send again.
     pub repeats: usize,
-    is_idempotent: bool,
+    /// The bytes of one block of the producer's memory, and the number of blocks.
+    pub blocks: (usize, usize),
+    config: &'m ProducerConfig<'m>,
+    /// When each record was accepted.
+    accepted_at: Vec<u64>,
+    /// When the delivery timeouts may last have restarted: after an absence, or behind records that were sent again.
+    restarted_at: u64,
+    /// Until when the application has attended to the producer.
+    attended_until: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -30,6 +40,8 @@ pub struct Sent {
     pub outcome: Option<Outcome>,
     /// How often the application sent it again, and so accepted a duplicate.
     pub repeats: usize,
+    /// Whether a producer with a codec has to compress it.
+    pub is_compressible: bool,
 }
 
 impl ProducerApp<'_, '_> {
@@ -64,7 +76,11 @@ impl ProducerApp<'_, '_> {
             sent: Vec::new(),
             errors: Vec::new(),
             repeats: 0,
-            is_idempotent: config.idempotent,
+            blocks: (size.buffer_len, BATCHES),
+            config,
+            accepted_at: Vec::new(),
+            restarted_at: 0,
+            attended_until: 0,
         };
         script(&mut app);
         if app.world.is_honest() {
@@ -72,6 +88,7 @@ impl ProducerApp<'_, '_> {
             app.world.sleep(100_000);
             app.check_logs();
             app.check_retries();
+            app.check_compression();
         }
     }
 
@@ -81,6 +98,13 @@ impl ProducerApp<'_, '_> {
         let timestamp = self.world.time().unix_ms.unwrap_or(-1);
         let entry = Entry { timestamp, value: writer::value(self.sent.len(), len), ..Default::default() };
         Sent { topic: partition.topic.name, partition: Some(partition.index), entry, ..Default::default() }
+    }
+
+    /// Like `record`, with a value of which compression saves about two fifths.
+    pub fn compressible_record(&mut self, partition: usize, len: usize) -> Sent {
+        let mut sent = self.record(partition, len * 2 / 5);
+        sent.entry.value.extend(self.world.rng.bytes(len * 3 / 5));
+        Sent { is_compressible: true, ..sent }
     }
 
     pub fn try_send(&mut self, sent: &Sent) -> Result<(), Error> {
@@ -98,6 +122,7 @@ impl ProducerApp<'_, '_> {
         self.producer.send(&record, self.world.time())?;
         trace!("send {} to {} {:?}, key {:?}", self.sent.len(), sent.topic, sent.partition, sent.entry.key);
         self.sent.push(sent.clone());
+        self.accepted_at.push(self.world.now());
         Ok(())
     }
 
@@ -110,6 +135,7 @@ impl ProducerApp<'_, '_> {
         self.producer.send_batch(first.topic, first.partition.unwrap(), batch.view(), id as u32, self.world.time())?;
         trace!("send {:?} to p{partition} as a batch", id..id + count);
         self.sent.extend(entries.into_iter().map(|entry| Sent { entry, ..first.clone() }));
+        self.accepted_at.resize(self.sent.len(), self.world.now());
         Ok(())
     }
 
@@ -152,9 +178,30 @@ impl ProducerApp<'_, '_> {
         }
     }
 
+    fn check_punctuality(&mut self) {
+        let now = self.world.now();
+        if std::mem::replace(&mut self.attended_until, now) != now {
+            self.restarted_at = now;
+        }
+        let Some(timeout) = self.config.delivery_timeout_ms else { return };
+        if let Some(id) = self.sent.iter().position(|sent| sent.outcome.is_none()) {
+            let deadline = self.accepted_at[id].max(self.restarted_at) + u64::from(timeout);
+            assert!(now <= deadline, "record {id} has no outcome {} ms after its delivery timeout", now - deadline);
+        }
+    }
+
+    fn check_compression(&self) {
+        for partition in self.world.cluster.partitions.iter().filter(|_| self.config.compression.is_some()) {
+            for (batch, _) in partition.produced.iter().filter(|(batch, _)| batch.view().codec() == Codec::None) {
+                let id = id_of(&batch.entries[0]);
+                assert!(!self.sent[id].is_compressible, "record {id} lost its compression");
+            }
+        }
+    }
+
     /// Once a batch is in the log, its numbers may only come with the same records: a broker would confirm any others.
     fn check_retries(&self) {
-        for partition in self.world.cluster.partitions.iter().filter(|_| self.is_idempotent) {
+        for partition in self.world.cluster.partitions.iter().filter(|_| self.config.idempotent) {
             let mut confirmed = BTreeMap::new();
             for (batch, _) in partition.produced.iter().filter(|(_, code)| code.is_ok()) {
                 let view = batch.view();
@@ -174,6 +221,7 @@ impl App for ProducerApp<'_, '_> {
     }
 
     fn work(&mut self) -> bool {
+        self.check_punctuality();
         self.world.advance(&mut self.producer);
         self.errors.extend(self.producer.take_error().inspect(|error| event!("error", "{error:?}")));
         let mut has_reports = false;
@@ -212,6 +260,7 @@ impl App for ProducerApp<'_, '_> {
             if repeats {
                 event!("sent again", "{ids:?}");
                 self.repeats -= 1;
+                self.restarted_at = self.world.now();
                 delivery.send_again();
             }
         }
@@ -220,6 +269,7 @@ impl App for ProducerApp<'_, '_> {
 
     fn wait(&mut self, until: u64) {
         self.world.wait(&mut self.producer, until);
+        self.attended_until = self.world.now();
     }
 }
 

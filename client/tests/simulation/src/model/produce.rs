@@ -4,6 +4,7 @@ use super::cluster::{Cluster, HOUR, Partition};
 use super::fault::Fault;
 use super::log::Batch;
 use super::request::{Reply, Request, code, each, require};
+use kafka_view::compression::Codec;
 use kafka_view::messages::init_producer_id::{InitProducerIdRequestView, InitProducerIdResponse};
 use kafka_view::messages::produce::*;
 use kafka_view::records::{RecordBatchMut, TimestampType};
@@ -90,6 +91,9 @@ impl Cluster {
             batch.entries.len(),
             now - view.max_timestamp()
         );
+        if view.codec() != Codec::None {
+            event!("compressed", "{} bytes", batch.bytes.len());
+        }
         partition.produced.push((batch, code(&result)));
         self.changes += 1;
         result

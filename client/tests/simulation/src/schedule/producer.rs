@@ -4,7 +4,7 @@ use super::setting::{self, any_partition};
 use crate::app::{App, ProducerApp, Sent};
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, Entry, HOUR};
+use crate::model::{DAY, Entry, HOUR, Partition};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
 use kafka_view::compression::Codec;
@@ -54,6 +54,7 @@ pub fn run(world: &mut World) {
                 4 => app.producer.flush(),
                 5 => offer(app, |app| app.try_send_batch(partition, 3)),
                 6..13 => (0..app.world.rng.choose(&[1, 1, 3, 7])).for_each(|_| send(app, partition, backdates)),
+                13 if app.blocks.1 >= 8 && app.world.rng.one_in(3) => send_large(app, partition),
                 _ => setting::pass_time(app),
             }
         }
@@ -70,6 +71,11 @@ pub fn run(world: &mut World) {
             (0..app.world.cluster.partitions.len()).for_each(|partition| check_recovery(app, partition));
         } else {
             assert_eq!(app.errors, []);
+            match app.world.rng.below(8) {
+                0 if config.batch_size > 1000 => check_batches_grow_back(app),
+                1..4 => check_keyless_records_move_on(app),
+                _ => {}
+            }
         }
     });
 }
@@ -82,6 +88,13 @@ fn send(app: &mut ProducerApp<'_, '_>, partition: usize, backdates: bool) {
         let now = app.world.cluster.unix_ms();
         sent.entry.timestamp = app.world.rng.choose(&[1000, now - DAY - HOUR, now - DAY + 500, now - 20 * HOUR]);
     }
+    offer(app, |app| app.try_send(&sent));
+}
+
+/// Sends a record that is larger than a block even when it is compressed.
+fn send_large(app: &mut ProducerApp<'_, '_>, partition: usize) {
+    event!("large record", "record {}", app.sent.len());
+    let sent = app.compressible_record(partition, app.blocks.0 * 5 / 2);
     offer(app, |app| app.try_send(&sent));
 }
 
@@ -117,4 +130,45 @@ fn check_recovery(app: &mut ProducerApp<'_, '_>, partition: usize) {
         app.run_for(1000);
     }
     panic!("p{partition} does not recover");
+}
+
+/// A partition that fails gets only the keyless records that come before the producer can know.
+fn check_keyless_records_move_on(app: &mut ProducerApp<'_, '_>) {
+    let send = |app: &mut ProducerApp<'_, '_>| {
+        let sent = Sent { partition: None, ..app.record(0, 4) };
+        offer(app, |app| app.try_send(&sent));
+        app.run_for(100);
+    };
+    let cluster = &app.world.cluster;
+    let partition = app.world.rng.below(cluster.partitions[0].topic.partitions as usize);
+    let Partition { topic, leader: node, .. } = cluster.partitions[partition];
+    if !cluster.partitions.iter().any(|other| other.topic.name == topic.name && other.leader != node) {
+        return;
+    }
+    send(app);
+    app.settle();
+    event!("keyless outage", "p{partition}");
+    let incidents = [Incident::Stop(node), Incident::MoveLeader { partition, node: -1, lag_ms: 0 }];
+    let (incident, first) = (app.world.rng.choose(&incidents), app.sent.len());
+    app.world.cause(incident);
+    (0..60).for_each(|_| send(app));
+    app.run_for(3000);
+    let stored = app.sent[first..].iter().filter(|sent| sent.is_stored()).count();
+    assert!(stored >= 45, "only {stored} of 60 keyless records avoid the dead partition");
+    setting::heal(app.world);
+    app.settle();
+}
+
+/// `max.message.bytes` is low for a moment.
+fn check_batches_grow_back(app: &mut ProducerApp<'_, '_>) {
+    event!("limit lifted", "p0");
+    let burst = |app: &mut ProducerApp<'_, '_>, bytes| {
+        app.world.cause(Incident::Limit { partition: 0, bytes });
+        let first = app.world.cluster.partitions[0].produced.len();
+        (0..6).for_each(|_| offer(app, |app| app.try_send(&app.record(0, 20))));
+        app.settle();
+        app.world.cluster.partitions[0].produced[first..].iter().any(|(batch, _)| batch.entries.len() == 6)
+    };
+    burst(app, 100);
+    assert!((0..100).any(|_| burst(app, 1 << 20)), "batches stay small");
 }

@@ -25,6 +25,8 @@ struct Stack {
     rng: RefCell<Rng>,
     /// Whether streams behave like TLS: they need a flush, and a canceled write has taken its bytes.
     is_buffered: bool,
+    /// Whether writes never complete.
+    is_congested: Cell<bool>,
     connections: Cell<usize>,
     cancellations: Cell<usize>,
 }
@@ -35,6 +37,7 @@ impl Stack {
             cluster: cluster(3).into(),
             rng: Rng::new(seed).into(),
             is_buffered,
+            is_congested: false.into(),
             connections: 0.into(),
             cancellations: 0.into(),
         }
@@ -86,8 +89,13 @@ impl Clock for &Stack {
 impl Dns for Stack {
     type Error = ();
 
-    async fn get_host_by_name(&self, host: &str, _: AddrType) -> Result<IpAddr, ()> {
+    async fn get_host_by_name(&self, host: &str, kind: AddrType) -> Result<IpAddr, ()> {
         self.delay().await;
+        let host = match (host, kind) {
+            ("dual-stack", AddrType::IPv4) => "broker-0",
+            ("dual-stack", _) => return Ok("2001:db8::1".parse().unwrap()),
+            _ => host,
+        };
         Ok([192, 0, 2, self.cluster.borrow().node_at(host, 9092).ok_or(())? as u8].into())
     }
 
@@ -139,6 +147,9 @@ impl Read for Stream<'_> {
 
 impl Write for Stream<'_> {
     async fn write(&mut self, bytes: &[u8]) -> Result<usize, ErrorKind> {
+        if self.stack.is_congested.get() {
+            return pending().await;
+        }
         self.stack.delay().await;
         let len = bytes.len().min(1 + self.stack.below(300));
         self.unflushed.extend(&bytes[..len]);
@@ -310,5 +321,39 @@ fn connect_names_the_cause_of_an_outage() {
         let (stack, config) = (Stack::new(1, false), config(bootstrap));
         let mut memory = Memory::<_>::new([0; 4096]);
         assert_eq!(block_on(Producer::connect(stack.network::<1>(), &config, &mut memory)).err(), Some(cause.into()));
+    }
+}
+
+#[test]
+fn an_ipv6_address_does_not_reach_a_stack_without_ipv6() {
+    let (stack, config) = (Stack::new(1, false), config("[2001:db8::1]"));
+    let network = EmbeddedNetwork::<_, _>::new(NalConnector::new(&stack, &stack).ipv4_only(), &stack, [7; 32]);
+    let mut memory = Memory::<_>::new([0; 4096]);
+    assert_eq!(block_on(Producer::connect(network, &config, &mut memory)).err(), Some(NetworkError::Resolve.into()));
+}
+
+#[test]
+fn ipv4_is_tried_when_ipv6_fails() {
+    let (stack, mut config) = (Stack::new(1, false), config("dual-stack"));
+    config.client.connect_timeout_ms = 1000;
+    let mut memory = Memory::<_>::new([0; 4096]);
+    block_on(Producer::connect(stack.network::<1>(), &config, &mut memory)).unwrap();
+}
+
+#[test]
+fn flush_ends_on_time_while_a_connect_or_write_is_pending() {
+    for bootstrap in ["[2001:db8::1]", "broker-0"] {
+        let (stack, mut config) = (Stack::new(1, false), config(bootstrap));
+        config.delivery_timeout_ms = Some(3000);
+        let mut memory = Memory::<_>::new([0; 4096]);
+        let mut producer = Producer::new(stack.network::<1>(), &config, &mut memory).unwrap();
+        for is_congested in [false, true] {
+            stack.is_congested.set(is_congested);
+            let start = stack.cluster.borrow().now;
+            producer.try_send(&Record::new(TOPIC, b"").partition(0)).unwrap();
+            assert_eq!(block_on(producer.flush()).is_ok(), bootstrap == "broker-0" && !is_congested);
+            let elapsed = stack.cluster.borrow().now - start;
+            assert!(elapsed < 3050, "{elapsed} ms");
+        }
     }
 }

@@ -6,7 +6,8 @@ use client_simulation::model::{DAY, Fault, HOUR, Topic};
 use client_simulation::{App, BOOTSTRAP, Incident};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
-use kafka_view_client::producer::{Outcome, ProducerConfig};
+use kafka_view_client::producer::{Compression, Outcome, ProducerConfig};
+use std::collections::BTreeSet;
 
 const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
 
@@ -181,6 +182,150 @@ fn a_batch_that_expires_while_it_is_written_keeps_its_buffer() {
         while app.try_send(&app.record(0, 300)).is_ok() {}
         app.world.network.write_budget = usize::MAX;
         assert!(outcomes(app)[11..].chars().all(|outcome| outcome == 'S'));
+    });
+}
+
+#[test]
+fn batches_grow_back_after_the_limit_is_raised() {
+    established(&[], |app| {
+        let mut largest = Vec::new();
+        for (bytes, bursts) in [(1 << 20, 1), (150, 1), (1 << 20, 40)] {
+            app.world.cause(Incident::Limit { partition: 0, bytes });
+            let first = app.world.cluster.partitions[0].log.batches.len();
+            for _ in 0..bursts {
+                send(app, 0, 20);
+                app.settle();
+            }
+            let batches = &app.world.cluster.partitions[0].log.batches[first..];
+            largest.push(batches.iter().map(|batch| batch.entries.len()).max().unwrap());
+        }
+        assert!(matches!(largest[..], [20, ..4, 20]), "{largest:?}");
+    });
+}
+
+#[test]
+fn a_limit_that_stays_costs_few_requests() {
+    established(&[], |app| {
+        app.world.cause(Incident::Limit { partition: 0, bytes: 300 });
+        for _ in 0..200 {
+            send(app, 0, 20);
+            app.settle();
+        }
+        let produced = &app.world.cluster.partitions[0].produced;
+        let refused = produced.iter().filter(|(_, code)| *code == ErrorCode::MESSAGE_TOO_LARGE).count();
+        assert!(refused * 20 < produced.len(), "{refused} of {}", produced.len());
+        assert!(app.sent.iter().all(Sent::is_stored));
+    });
+}
+
+/// The application checks the codec.
+#[test]
+fn records_above_one_block_are_compressed_to_fit_the_brokers_limit() {
+    for (compression, size) in [(Compression::LZ4, ROOMY), (Compression::SNAPPY, ONE_SOCKET)] {
+        let mut config = CONFIG;
+        config.compression = Some(compression);
+        ProducerApp::with(&mut world(2), &config, size, |app| {
+            (0..2).for_each(|partition| app.world.cause(Incident::Limit { partition, bytes: 2800 }));
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseResponse]);
+            for (partition, len) in [(0, 3800), (1, 1200), (1, 2500), (0, 3800), (0, 500)] {
+                let record = app.compressible_record(partition, len);
+                app.run_until("there is room", |app| app.try_send(&record).is_ok());
+            }
+            assert_eq!(outcomes(app), "SSSSS");
+        });
+    }
+}
+
+#[test]
+fn compression_does_not_lower_the_size_of_the_largest_record() {
+    let mut config = CONFIG;
+    config.compression = Some(Compression::LZ4);
+    ProducerApp::with(&mut world(1), &config, ONE_SOCKET, |app| {
+        app.try_send(&app.record(0, 6900)).unwrap();
+        assert_eq!(outcomes(app), "S");
+        assert!(app.world.cluster.partitions[0].log.batches[0].bytes.len() < 1000);
+    });
+}
+
+/// The application checks the time of each outcome.
+#[test]
+fn batches_in_flight_end_at_their_delivery_timeout() {
+    let mut config = CONFIG;
+    config.delivery_timeout_ms = Some(2000);
+    ProducerApp::with(&mut world(1), &config, ROOMY, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Delay(2500)]);
+        let connections = app.world.network.attempts.len();
+        send_batches(app, 1);
+        app.run_for(1000);
+        send_batches(app, 1);
+        assert_eq!(outcomes(app), "SUS");
+        assert_eq!(app.sent[1].outcome, Some(Outcome::Unknown(Error::TimedOut)));
+        assert_eq!(app.world.network.attempts.len(), connections, "the later batch keeps its connection");
+    });
+}
+
+/// Sends ten keyless records per second.
+fn send_keyless(app: &mut ProducerApp<'_, '_>, records: usize) {
+    for _ in 0..records {
+        app.try_send(&Sent { partition: None, ..app.record(0, 4) }).unwrap();
+        app.run_for(100);
+    }
+}
+
+#[test]
+fn keyless_records_leave_a_dead_partition() {
+    let leaderless: fn(usize) -> Incident = |partition| Incident::MoveLeader { partition, node: -1, lag_ms: 0 };
+    let (stopped, silent) = (|node| Incident::Stop(node as i32), |node| Incident::DropSilently(node as i32));
+    for (incident, size) in
+        [(leaderless, ROOMY), (leaderless, ONE_SOCKET), (stopped, ROOMY), (stopped, ONE_SOCKET), (silent, ROOMY)]
+    {
+        // One of the victims gets the next record before the producer can know.
+        let mut stuck = 0;
+        for victim in 0..3 {
+            ProducerApp::with(&mut world(3), &CONFIG, size, |app| {
+                send_keyless(app, 10);
+                app.world.cause(incident(victim));
+                send_keyless(app, 100);
+                stuck += app.sent.iter().filter(|sent| !sent.is_stored()).count();
+            });
+        }
+        assert!((1..=6).contains(&stuck), "{stuck} records are stuck");
+    }
+}
+
+#[test]
+fn keyless_records_leave_a_leader_that_never_completes_a_connection() {
+    ProducerApp::with(&mut world(3), &CONFIG, ROOMY, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.cluster.faults.script(ApiKey::API_VERSIONS, [Fault::Silence]);
+        send_keyless(app, 80);
+        let stuck = app.sent.iter().filter(|sent| !sent.is_stored()).count();
+        assert!((1..=12).contains(&stuck), "{stuck} records are stuck");
+    });
+}
+
+#[test]
+fn keyless_records_stay_with_the_leader_of_the_only_socket() {
+    for (size, expected) in [(ONE_SOCKET, 2), (ROOMY, 6)] {
+        ProducerApp::with(&mut world(6), &CONFIG, size, |app| {
+            send_keyless(app, 10);
+            let connections = app.world.network.attempts.len();
+            send_keyless(app, 60);
+            assert_eq!(app.world.network.attempts.len(), connections);
+            assert_eq!(BTreeSet::from_iter(app.sent[10..].iter().map(|sent| sent.partition)).len(), expected);
+        });
+    }
+}
+
+#[test]
+fn keyless_records_fill_the_memory_when_all_partitions_are_dead() {
+    ProducerApp::with(&mut world(3), &CONFIG, ONE_SOCKET, |app| {
+        send_keyless(app, 1);
+        (0..3).for_each(|node| app.world.cause(Incident::Stop(node)));
+        send_keyless(app, 350);
     });
 }
 
