@@ -31,6 +31,7 @@ impl Producer<'_> {
         if timestamp < -1 {
             return Err(Invalid::Timestamp.into());
         }
+        self.cluster.expire_partition_counts(now);
         let mut to = self.destination(record.topic, record.partition, record.key)?;
         let len = record.content_len();
         let mut may_move = record.partition.is_none() && record.key.is_none() && to.slot.is_some();

@@ -39,6 +39,9 @@ impl Producer<'_> {
         let is_current = !self.cluster.is_refreshing();
         for topic in 0..self.cluster.topics.len() {
             while self.assign_first(topic, is_current).is_some() {}
+            if self.topics.get(topic).is_some_and(|topic| topic.unassigned.is_empty()) {
+                self.cluster.topics.retire_if_unknown(topic);
+            }
         }
     }
 

@@ -34,6 +34,9 @@ impl<'m> Machine<'m> for Producer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.excuse_absence(now.uptime());
         self.cluster.begin(now);
+        if self.cluster.is_replaced() {
+            self.forget_cluster();
+        }
         self.assign();
         self.identity.receive(&mut self.cluster);
         self.receive();

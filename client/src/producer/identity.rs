@@ -31,10 +31,13 @@ impl Identity {
         });
         let Poll::Ready(response) = read else { return };
         self.request = None;
-        cluster.backoff(&mut self.backoff);
         if let Some((result, throttle_time_ms)) = response {
             cluster.throttle(ticket.socket, throttle_time_ms);
             self.current = result.map_err(|error| cluster.report(error)).ok();
+        }
+        match self.current {
+            Some(_) => cluster.backoff(&mut self.backoff),
+            None => cluster.retry_anywhere(&mut self.backoff),
         }
     }
 

@@ -126,7 +126,7 @@ impl Producer<'_> {
             code => {
                 // Also after a timeout, the broker may be a former leader that is cut off from its cluster.
                 if code.is_retriable() {
-                    self.cluster.refresh();
+                    self.cluster.refused(Some(ticket.socket), code, &partition.backoff);
                 }
                 partition.failed(&mut self.pool, index, Ok(code));
             }

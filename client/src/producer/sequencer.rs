@@ -152,6 +152,10 @@ impl Sequencer {
         }
     }
 
+    pub fn forget_numbers(&mut self) {
+        (self.next, self.confirmed, self.needs_epoch) = (Numbers::NONE, i64::MIN, true);
+    }
+
     /// The batch that may be sent next.
     #[inline(never)]
     pub fn sendable(&self, pool: &Pool<'_>, max_in_flight: usize, clock: &Clock) -> Option<usize> {

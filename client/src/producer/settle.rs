@@ -66,6 +66,13 @@ impl Producer<'_> {
         latest.zip(self.config.delivery_timeout_ms).map_or(NEVER, |(since, timeout)| since + u64::from(timeout))
     }
 
+    /// Drops the producer ID, which in another cluster may be another producer's. Batches in doubt end as unknown.
+    pub(super) fn forget_cluster(&mut self) {
+        self.identity.current.take_if(|_| self.config.idempotent);
+        self.partitions.iter_mut().for_each(Sequencer::forget_numbers);
+        self.pool.blocks.iter_mut().for_each(|block| block.sequence = None);
+    }
+
     /// Whether a batch has reached its delivery timeout, or `limit_ms` if that is shorter.
     #[inline(never)]
     pub(super) fn has_expired(&mut self, index: usize, limit_ms: u32) -> bool {
