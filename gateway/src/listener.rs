@@ -73,6 +73,11 @@ impl Listener {
         Self::new(shared, config, config.listeners.first().expect("there is a listener").clone(), None, &[])
     }
 
+    /// Waits until its connections have to drain.
+    pub async fn stopped(&self) {
+        self.shared.process.stopped().await;
+    }
+
     /// Locks the newest configuration's budget.
     pub fn budget(&self) -> MutexGuard<'_, Budget> {
         lock(&self.budget)

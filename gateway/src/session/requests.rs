@@ -35,10 +35,10 @@ impl Session<'_> {
         self.route(frame, admission, context, broker).await
     }
 
-    /// Relays requests until the client closes the connection, its node moves, or the gateway stops.
+    /// Relays requests until the client closes the connection, its node moves, or the listener stops serving it.
     pub(super) async fn requests(&self, from: Input, broker: &mut Broker<'_>) -> Result<(), Failure> {
         let mut client = self.frames(Side::Client, from);
-        let mut stopped = pin!(self.listener.shared.process.stopped());
+        let mut stopped = pin!(self.listener.stopped());
         loop {
             tokio::select! {
                 biased;

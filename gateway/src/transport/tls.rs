@@ -50,6 +50,8 @@ pub enum Error {
     Rustls(#[from] rustls::Error),
 }
 
+pub type Connector = TlsConnector;
+
 /// For connections to the cluster.
 pub fn connector(config: &UpstreamTls) -> Result<TlsConnector, Error> {
     let roots = match &config.ca {

@@ -12,14 +12,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 
 /// The settings of `[upstream]`, with their certificates and secrets.
 pub struct Dialer {
     pub(super) config: config::Upstream,
     pub(super) login: Option<Arc<Login>>,
-    tls: Option<TlsConnector>,
+    tls: Option<tls::Connector>,
     timeout: Duration,
 }
 
