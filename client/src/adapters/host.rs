@@ -1,14 +1,20 @@
-//! What the networks of hosts share: clocks, entropy and errors.
+//! What the networks of hosts share: clocks, entropy, errors, and the order of addresses.
 
 use super::driver::MAX_PIECES;
 use crate::error::NetworkError;
 use crate::time::Time;
 use std::io::{self, ErrorKind, IoSlice};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant, SystemTime};
 use std::vec::Vec;
 
 /// The longest single wait. It keeps distant deadlines within the range of timers.
 const MAX_WAIT_MS: u64 = 3_600_000;
+
+/// A connection that ends sooner may have led to a broken or a wrong broker.
+const PROVEN_MS: u64 = 60_000;
+
+const MAX_SUSPECTS: usize = 64;
 
 pub(super) struct Host {
     start: Instant,
@@ -17,6 +23,31 @@ pub(super) struct Host {
     valid: core::ops::Range<SystemTime>,
     entropy: [u8; 32],
     pub last_error: Option<io::Error>,
+    pub suspects: Suspects,
+}
+
+/// The IP addresses whose connections came to nothing, the latest last.
+///
+/// An address can accept connections and still be useless, so trying the others only after a refusal is not enough.
+#[derive(Clone, Default)]
+pub(super) struct Suspects(Vec<SocketAddr>);
+
+/// How a connection has fared.
+#[derive(Default)]
+pub(super) struct Trial {
+    /// Its IP address, once it is connected.
+    pub address: Option<SocketAddr>,
+    pub started_at: u64,
+    pub has_received: bool,
+}
+
+impl Suspects {
+    /// The order in which to try a host's addresses: the resolver's, but with the suspects last.
+    pub fn sort(&self, addresses: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
+        let mut addresses = Vec::from_iter(addresses);
+        addresses.sort_by_key(|address| self.0.iter().position(|suspect| suspect == address));
+        addresses
+    }
 }
 
 impl Host {
@@ -24,7 +55,14 @@ impl Host {
         let mut entropy = [0; 32];
         getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
         let valid = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
-        Ok(Host { start: Instant::now(), latest: Time::new(0, None), valid, entropy, last_error: None })
+        Ok(Host {
+            start: Instant::now(),
+            latest: Time::new(0, None),
+            valid,
+            entropy,
+            last_error: None,
+            suspects: Suspects::default(),
+        })
     }
 
     /// Reads the wall clock, and the monotonic one only once per millisecond.
@@ -59,6 +97,16 @@ impl Host {
             self.entropy = entropy.map(|byte| byte.wrapping_add(1));
         }
         entropy
+    }
+
+    /// Judges the address of a connection that has ended.
+    pub fn closed(&mut self, trial: &Trial) {
+        let Some(address) = trial.address else { return };
+        let is_proven = trial.has_received && self.now().uptime_ms >= trial.started_at + PROVEN_MS;
+        let suspects = &mut self.suspects.0;
+        suspects.retain(|suspect| *suspect != address);
+        suspects.extend((!is_proven).then_some(address));
+        suspects.drain(..suspects.len().saturating_sub(MAX_SUSPECTS));
     }
 
     /// Classifies an error, and keeps it with the peer's address.

@@ -1,6 +1,6 @@
 //! Non-blocking `std` sockets, served by the calling thread.
 
-use super::host::{Host, io_slices, nonzero, put, unresolved};
+use super::host::{Host, Trial, io_slices, nonzero, put, unresolved};
 use super::network::{Blocking, Network};
 use crate::address::Address;
 use crate::error::NetworkError;
@@ -38,6 +38,7 @@ struct Link<S> {
     next_address_at: u64,
     ms_per_address: u64,
     needs_flush: bool,
+    trial: Trial,
 }
 
 impl StdNetwork {
@@ -80,8 +81,9 @@ impl<S: Read + Write> StdNetwork<S> {
         self.links.get_mut(socket)?.take()?.stream
     }
 
-    fn start(&mut self, address: Address<'_>, deadline_ms: u64) -> io::Result<Link<S>> {
-        let mut addresses = (address.host, address.port).to_socket_addrs().map_err(unresolved)?;
+    /// Starts to connect to one of the IP addresses that `address` has `resolved` to.
+    fn start(&mut self, address: Address<'_>, resolved: IntoIter<SocketAddr>, deadline_ms: u64) -> io::Result<Link<S>> {
+        let mut addresses = self.host.suspects.sort(resolved).into_iter();
         let now = self.host.now().uptime_ms;
         let ms_per_address = deadline_ms.saturating_sub(now) / addresses.len().max(1) as u64;
         Ok(Link {
@@ -93,6 +95,7 @@ impl<S: Read + Write> StdNetwork<S> {
             next_address_at: now + ms_per_address,
             ms_per_address,
             needs_flush: false,
+            trial: Trial { started_at: now, ..Trial::default() },
         })
     }
 
@@ -100,12 +103,12 @@ impl<S: Read + Write> StdNetwork<S> {
     fn transfer(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(&mut S, &mut bool) -> io::Result<usize>,
+        mut transfer: impl FnMut(&mut S, &mut bool, &mut Trial) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
         let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         loop {
             let result = match &mut link.stream {
-                Some(stream) => transfer(stream, &mut link.needs_flush).map(Some),
+                Some(stream) => transfer(stream, &mut link.needs_flush, &mut link.trial).map(Some),
                 None => link.establish(&self.poll, &mut self.wrap, self.host.now().uptime_ms).map(|()| None),
             };
             match result {
@@ -127,6 +130,7 @@ impl<S> Link<S> {
         let error = match tcp.take_error()? {
             Some(error) => error,
             None if tcp.peer_addr().is_ok() => {
+                self.trial.address = tcp.peer_addr().ok();
                 tcp.set_nodelay(true)?;
                 self.stream = Some(wrap(&self.name, StdStream(tcp))?);
                 return Ok(());
@@ -158,13 +162,15 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let link = self.start(address, deadline_ms).map_err(|error| self.host.failure(&address.to_string(), &error))?;
+        let resolved = (address.host, address.port).to_socket_addrs().map_err(unresolved);
+        let link = resolved.and_then(|resolved| self.start(address, resolved, deadline_ms));
+        let link = link.map_err(|error| self.host.failure(&address.to_string(), &error))?;
         put(&mut self.links, socket, link);
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, needs_flush| {
+        self.transfer(socket, |stream, needs_flush, _| {
             flush(stream, needs_flush)?;
             let len = nonzero(stream.write_vectored(&io_slices(pieces))?)?;
             *needs_flush = stream.flush().is_err(); // the next call repeats it, and reports the error
@@ -173,14 +179,16 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, needs_flush| match flush(stream, needs_flush) {
+        self.transfer(socket, |stream, needs_flush, trial| match flush(stream, needs_flush) {
             Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
-            _ => nonzero(stream.read(buffer)?),
+            _ => nonzero(stream.read(buffer)?).inspect(|_| trial.has_received = true),
         })
     }
 
     fn close(&mut self, socket: usize) {
-        self.take_stream(socket);
+        if let Some(link) = self.links.get_mut(socket).and_then(Option::take) {
+            self.host.closed(&link.trial);
+        }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
@@ -250,4 +258,26 @@ fn flush(stream: &mut impl Write, needs_flush: &mut bool) -> io::Result<()> {
         *needs_flush = false;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::adapters::block_on;
+    use std::net::TcpListener;
+
+    #[test]
+    fn an_address_that_accepts_connections_in_vain_goes_last() {
+        let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let resolved = Vec::from_iter(listeners.iter().map(|listener| listener.local_addr().unwrap()));
+        let mut network = StdNetwork::new().unwrap();
+        for expected in [0, 1, 2, 0] {
+            let link = network.start(Address::default(), resolved.clone().into_iter(), u64::MAX >> 2).unwrap();
+            put(&mut network.links, 0, link);
+            while block_on(network.write(0, &[b"?"], u64::MAX)).unwrap() == 0 {}
+            let stream = network.links[0].as_ref().unwrap().stream.as_ref().unwrap();
+            assert_eq!(stream.0.peer_addr().unwrap(), resolved[expected]);
+            network.close(0);
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! Tokio streams, served by the calling task.
 
-use super::host::{Host, io_slices, nonzero, put, unresolved};
+use super::host::{Host, Suspects, Trial, io_slices, nonzero, put, unresolved};
 use super::network::Network;
 use crate::address::Address;
 use crate::error::NetworkError;
@@ -12,6 +12,7 @@ use core::task::{Context, Poll, ready};
 use core::time::Duration;
 use std::boxed::Box;
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 use std::string::{String, ToString};
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -21,8 +22,9 @@ use tokio::time::{sleep, timeout};
 /// Tokio learns which sockets are ready, and renews a task's budget for I/O, only while the task is suspended.
 const YIELD_INTERVAL_MS: u64 = 2;
 
-type Attempt<S> = Pin<Box<dyn Future<Output = io::Result<S>> + Send>>;
-type Connect<S> = Box<dyn FnMut(Address<'_>, Duration) -> Attempt<S> + Send>;
+/// It returns a stream, and its IP address if the network chose that.
+type Attempt<S> = Pin<Box<dyn Future<Output = io::Result<(S, Option<SocketAddr>)>> + Send>>;
+type Connect<S> = Box<dyn FnMut(Address<'_>, Duration, &Suspects) -> Attempt<S> + Send>;
 
 /// The network of the async clients on tokio. It spawns no tasks, and a slow broker does not delay the others.
 pub struct TokioNetwork<S = TcpStream> {
@@ -38,6 +40,7 @@ pub struct TokioNetwork<S = TcpStream> {
 struct Link<S> {
     peer: String,
     state: State<S>,
+    trial: Trial,
 }
 
 enum State<S> {
@@ -52,12 +55,18 @@ impl TokioNetwork {
     ///
     /// The system has no entropy.
     pub fn new() -> io::Result<Self> {
-        Self::with_boxed(Box::new(|address, limit| Box::pin(connect_tcp(address.host.into(), address.port, limit))))
+        Self::with_boxed(Box::new(|address, limit, suspects| {
+            let (target, suspects) = ((String::from(address.host), address.port), suspects.clone());
+            Box::pin(
+                async move { connect_tcp(suspects.sort(lookup_host(target).await.map_err(unresolved)?), limit).await },
+            )
+        }))
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
-    /// A network that calls `connect` with a host and a port for each stream, for TLS or a tunnel. Set `TCP_NODELAY`.
+    /// A network that calls `connect` with a host and a port for each stream, for TLS or a tunnel. Set `TCP_NODELAY`,
+    /// and if the host has several IP addresses, vary the one that you try first.
     ///
     /// # Errors
     ///
@@ -66,7 +75,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     where
         F: Future<Output = io::Result<S>> + Send + 'static,
     {
-        Self::with_boxed(Box::new(move |address, _| Box::pin(connect(address.host.into(), address.port))))
+        Self::with_boxed(Box::new(move |address, _, _| {
+            let attempt = connect(address.host.into(), address.port);
+            Box::pin(async { Ok((attempt.await?, None)) })
+        }))
     }
 
     /// A network whose first connection is `stream`, and which can open no other.
@@ -113,7 +125,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         let mut poll = |context: &mut Context<'_>| loop {
             match &mut link.state {
-                State::Connecting(attempt) => link.state = State::Connected(ready!(attempt.as_mut().poll(context))?),
+                State::Connecting(attempt) => {
+                    let (stream, address) = ready!(attempt.as_mut().poll(context))?;
+                    (link.state, link.trial.address) = (State::Connected(stream), address);
+                }
                 State::Connected(stream) => return transfer(Pin::new(stream), context),
             }
         };
@@ -134,8 +149,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let attempt = (self.connect)(address, self.host.time_until(deadline_ms));
-        put(&mut self.links, socket, Link { peer: address.to_string(), state: State::Connecting(attempt) });
+        let attempt = (self.connect)(address, self.host.time_until(deadline_ms), &self.host.suspects);
+        let trial = Trial { started_at: self.now().uptime_ms, ..Trial::default() };
+        put(&mut self.links, socket, Link { peer: address.to_string(), state: State::Connecting(attempt), trial });
         Ok(())
     }
 
@@ -155,16 +171,23 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
             tokio::task::yield_now().await;
             self.postpone_yield();
         }
-        self.transfer(socket, |mut stream, context| {
-            let _ = stream.as_mut().poll_flush(context)?;
-            let mut buffer = ReadBuf::new(buffer);
-            stream.poll_read(context, &mut buffer).map_ok(|()| buffer.filled().len())
-        })
-        .await
+        let len = self
+            .transfer(socket, |mut stream, context| {
+                let _ = stream.as_mut().poll_flush(context)?;
+                let mut buffer = ReadBuf::new(buffer);
+                stream.poll_read(context, &mut buffer).map_ok(|()| buffer.filled().len())
+            })
+            .await?;
+        if let Some(Some(link)) = self.links.get_mut(socket) {
+            link.trial.has_received |= len > 0;
+        }
+        Ok(len)
     }
 
     fn close(&mut self, socket: usize) {
-        self.take_stream(socket);
+        if let Some(link) = self.links.get_mut(socket).and_then(Option::take) {
+            self.host.closed(&link.trial);
+        }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
@@ -187,15 +210,39 @@ impl<S> fmt::Debug for TokioNetwork<S> {
 }
 
 /// Tries each address of a host for an equal share of `limit`.
-async fn connect_tcp(host: String, port: u16, limit: Duration) -> io::Result<TcpStream> {
-    let addresses: Vec<_> = lookup_host((host, port)).await.map_err(unresolved)?.collect();
+async fn connect_tcp(addresses: Vec<SocketAddr>, limit: Duration) -> io::Result<(TcpStream, Option<SocketAddr>)> {
     let share = limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
     let mut error = ErrorKind::NotFound.into();
     for address in addresses {
         match timeout(share, TcpStream::connect(address)).await.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-            Ok(tcp) => return tcp.set_nodelay(true).map(|()| tcp),
+            Ok(tcp) => return tcp.set_nodelay(true).map(|()| (tcp, Some(address))),
             Err(next) => error = next,
         }
     }
     Err(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::net::TcpListener;
+
+    #[test]
+    fn an_address_that_accepts_connections_in_vain_goes_last() {
+        let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let resolved = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
+        let connect: Connect<_> =
+            Box::new(move |_, limit, suspects| Box::pin(connect_tcp(suspects.sort(resolved.into_iter()), limit)));
+        let mut network = TokioNetwork::with_boxed(connect).unwrap();
+        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+            for expected in [0, 1, 2, 0] {
+                network.connect(0, Address::default(), u64::MAX).await.unwrap();
+                while network.write(0, &[b"?"], u64::MAX).await.unwrap() == 0 {
+                    network.wait(u64::MAX).await;
+                }
+                assert_eq!(network.links[0].as_ref().unwrap().trial.address, Some(resolved[expected]));
+                network.close(0);
+            }
+        });
+    }
 }
