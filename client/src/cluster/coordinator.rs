@@ -1,6 +1,6 @@
 //! Finds the coordinator of a group. It is not part of `Cluster`, so that a producer does not link it.
 
-use super::backoff::Backoff;
+use super::backoff::{Backoff, ROUNDS};
 use super::metadata::FoundNode;
 use super::nodes::Lane;
 use super::state::{Cluster, Ticket};
@@ -16,13 +16,15 @@ pub(crate) struct Coordinator {
     node: Option<i32>,
     pub(super) request: Option<Ticket>,
     backoff: Backoff,
+    /// Counts the answers NOT_COORDINATOR.
+    denials: u8,
     /// The end of the coordinator's connection backoff when it was found. A later one means that it has failed since.
     node_backoff_until: u64,
 }
 
 impl Coordinator {
     pub const fn new() -> Self {
-        Coordinator { node: None, request: None, backoff: Backoff::NONE, node_backoff_until: 0 }
+        Coordinator { node: None, request: None, backoff: Backoff::NONE, denials: 0, node_backoff_until: 0 }
     }
 
     /// The coordinator's node ID. Call it in every round until it is known.
@@ -33,7 +35,7 @@ impl Coordinator {
             }
             self.request = None;
             if cluster.now > self.backoff.until + u64::from(cluster.config.request_timeout_ms) {
-                self.backoff = Backoff::NONE;
+                self.backoff.failures = 0;
             }
             cluster.retry_anywhere(&mut self.backoff);
         }
@@ -57,8 +59,11 @@ impl Coordinator {
     pub fn forget(&mut self, cluster: &mut Cluster<'_>) {
         let Some(node) = self.node.take() else { return };
         cluster.wake_at(self.backoff.until);
-        if self.backoff.is_stuck() && matches!(cluster.last_error, Some(Error::Broker(_, ErrorCode::NOT_COORDINATOR))) {
-            cluster.reconnect(cluster.find_socket(node, Lane::Control).or(cluster.find_socket(node, Lane::Data)));
+        if let Some(Error::Broker(_, ErrorCode::NOT_COORDINATOR)) = cluster.last_error {
+            self.denials = self.denials.wrapping_add(1);
+            if self.denials % ROUNDS == 0 {
+                cluster.reconnect(cluster.find_socket(node, Lane::Control).or(cluster.find_socket(node, Lane::Data)));
+            }
         }
     }
 

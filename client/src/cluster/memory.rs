@@ -129,6 +129,8 @@ impl<'m> Cluster<'m> {
                 backoff: Backoff::NONE,
                 expires_at: 0,
                 cause: Cause::Age,
+                for_missing_topics: 0,
+                for_other_causes: 0,
                 has_earlier_epoch: false,
                 earlier_epochs: 0,
                 due_at: 0,

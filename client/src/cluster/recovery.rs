@@ -9,15 +9,13 @@
 //! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
 
 use super::backoff::Backoff;
+use super::nodes::Lane;
 use super::state::{Cause, Cluster, Peer};
 use crate::error::Error;
 use kafka_view::ErrorCode;
 
-/// After this many refreshes in a row, the broker that answers them may be cut off from its cluster.
-const REFRESHES_PER_BROKER: u32 = 8;
-
-/// A missing topic is far more often a typo. So a second broker is asked soon, and a further one only this rarely.
-const REFRESHES_PER_BROKER_FOR_MISSING_TOPIC: u32 = 256;
+/// After this many refreshes for a cause, the broker that answers them may be cut off from its cluster.
+const REFRESHES_PER_BROKER: u8 = 8;
 
 /// After this many refreshes in a row with an earlier leader epoch, the cluster has gone back, as after a restore.
 const REFRESHES_PER_EPOCH: u8 = 16;
@@ -43,6 +41,7 @@ impl Cluster<'_> {
             // After a pause, the new broker might have lost its socket again.
             (backoff.until, self.wake_at) = (self.now, self.now);
             self.change_broker();
+            self.start_refresh(); // the client may know no other broker yet
         }
     }
 
@@ -58,6 +57,7 @@ impl Cluster<'_> {
     #[inline(never)]
     fn change_broker(&mut self) {
         if !core::mem::replace(&mut self.is_changing_broker, true) {
+            self.probe.turn = self.turns.wrapping_add(1); // it has waited longest
             self.end_probes();
         }
     }
@@ -67,19 +67,30 @@ impl Cluster<'_> {
     pub(super) fn count_refresh(&mut self) {
         let refresh = &mut self.refresh;
         if self.now > refresh.backoff.until + 2 * u64::from(self.config.request_timeout_ms) {
-            refresh.backoff = Backoff::NONE;
+            refresh.backoff.failures = 0;
         }
         refresh.backoff.extend(self.now, self.config, &mut self.random);
-        let period = match core::mem::replace(&mut refresh.cause, Cause::Age) {
-            Cause::Age => return refresh.backoff.failures = refresh.backoff.failures.wrapping_sub(1),
-            Cause::Doubt if self.topics.has_missing() => REFRESHES_PER_BROKER_FOR_MISSING_TOPIC,
-            _ => REFRESHES_PER_BROKER,
-        };
-        if refresh.backoff.failures.wrapping_sub(REFRESHES_PER_BROKER) & (period - 1) == 0 {
-            self.change_broker();
-            // Only the application knows what its requests were answered with.
-            let routed = self.routed.take().filter(|_| period == REFRESHES_PER_BROKER);
-            self.reconnect(routed.and_then(|node| self.find_socket(node, super::Lane::Data)));
+        let has_missing = self.topics.has_missing();
+        if !has_missing {
+            refresh.for_missing_topics = 0;
+        }
+        match core::mem::replace(&mut refresh.cause, Cause::Age) {
+            Cause::Age => refresh.backoff.failures = refresh.backoff.failures.wrapping_sub(1),
+            // That is mostly a typo. So a second broker is asked soon, but the next only when the count has wrapped.
+            Cause::Doubt if has_missing => {
+                refresh.for_missing_topics = refresh.for_missing_topics.wrapping_add(1);
+                if refresh.for_missing_topics == REFRESHES_PER_BROKER {
+                    self.change_broker();
+                }
+            }
+            _ => {
+                refresh.for_other_causes = refresh.for_other_causes.wrapping_add(1);
+                if refresh.for_other_causes % REFRESHES_PER_BROKER == 0 {
+                    self.change_broker();
+                    // Only the application knows how its own requests were answered.
+                    self.reconnect(self.routed.and_then(|node| self.find_socket(node, Lane::Data)));
+                }
+            }
         }
     }
 

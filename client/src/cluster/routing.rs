@@ -58,7 +58,7 @@ impl<'a, 'm> Route<'a, 'm> {
             Target::Leader(topic, index) => self.leader(topic, index)?,
             Target::Coordinator(group) => self.coordinator.node(self.cluster, group),
         };
-        self.cluster.routed = node;
+        self.cluster.routed = node.or(self.cluster.routed);
         Ok(node.and_then(|node| self.cluster.socket_to(node, Lane::Data)))
     }
 

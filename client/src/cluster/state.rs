@@ -128,6 +128,9 @@ pub(super) struct Refresh {
     pub topic: Option<usize>,
     pub backoff: Backoff,
     pub cause: Cause,
+    /// The numbers of refreshes by cause. They wrap.
+    pub for_missing_topics: u8,
+    pub for_other_causes: u8,
     /// Whether a leader was ignored for its epoch, and in how many refreshes in a row before.
     pub has_earlier_epoch: bool,
     pub earlier_epochs: u8,
