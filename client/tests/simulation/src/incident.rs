@@ -27,6 +27,25 @@ pub enum Incident {
     Stop(i32),
     Start(i32),
     ChangePort(i32, u16),
+    /// The node hands its work to node 0, and another cluster takes its address. It can start again on a new port.
+    Retire(i32),
+    /// For `ms`, new connections to a node reach another. They stay with that one.
+    Misroute {
+        node: i32,
+        to: i32,
+        ms: u64,
+    },
+    /// The node starts to fail the requests that any broker can answer, and the previous such node recovers.
+    KeepFailing(i32),
+    /// For this many milliseconds, the node's metadata is empty.
+    Blank(i32, u64),
+    /// The open connections answer Metadata with REBOOTSTRAP_REQUIRED, and store nothing. It needs Metadata 13.
+    RequireRebootstrap,
+    /// The partition's leader epoch goes back, as after a restore from a snapshot.
+    Restore {
+        partition: usize,
+        node: i32,
+    },
     Reset(i32),
     DropSilently(i32),
     SweepProducers,
@@ -73,6 +92,27 @@ impl Incident {
                 cluster.nodes[node as usize].port = port;
                 network.cut(cluster, node, false);
             }
+            Incident::Retire(node) => {
+                network.other_clusters.push(cluster.lookalike(node));
+                for partition in 0..cluster.partitions.len() {
+                    if cluster.partitions[partition].leader == node {
+                        Incident::MoveLeader { partition, node: 0, lag_ms: 0 }.apply(cluster, network);
+                    }
+                }
+                if cluster.coordinator == node {
+                    cluster.coordinator = 0;
+                }
+                cluster.nodes[node as usize].port = 20_000 + network.other_clusters.len() as u16;
+                Incident::Stop(node).apply(cluster, network);
+            }
+            Incident::Misroute { node, to, ms } => {
+                cluster.nodes[node as usize].detour = (to, cluster.now + ms);
+                network.cut(cluster, node, false);
+            }
+            Incident::KeepFailing(node) => cluster.failing_node = Some(node),
+            Incident::Blank(node, ms) => cluster.nodes[node as usize].is_blank_until = cluster.now + ms,
+            Incident::RequireRebootstrap => cluster.obsolete_connections = network.attempts.len(),
+            Incident::Restore { partition, node } => cluster.restore(partition, node),
             Incident::Reset(node) => network.cut(cluster, node, false),
             Incident::DropSilently(node) => network.cut(cluster, node, true),
             Incident::SweepProducers => cluster.sweep_producers(),

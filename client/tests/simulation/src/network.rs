@@ -1,4 +1,4 @@
-//! TCP connections between a client's sockets and the model cluster.
+//! TCP connections between a client's sockets and the model cluster. A host named `silent…` never says anything.
 
 use crate::model::{Cluster, Connection, Fault, Served};
 use crate::tamper::Tamper;
@@ -22,6 +22,8 @@ pub struct Network {
     pub cut_percent: usize,
     /// The time of every attempt to connect.
     pub attempts: Vec<u64>,
+    /// The clusters that have taken over the addresses of retired brokers.
+    pub other_clusters: Vec<Cluster>,
     pub(crate) tamper: Option<Tamper>,
     rng: Rng,
     links: Vec<Link>,
@@ -31,6 +33,8 @@ struct Link {
     /// `None` once the client has closed it. The broker still handles what it has received.
     socket: Option<usize>,
     broker: Connection,
+    /// The index of its cluster, if that is one of the others.
+    other_cluster: Option<usize>,
     is_closed_by_broker: bool,
     is_silent: bool,
     to_client: VecDeque<u8>,
@@ -48,6 +52,7 @@ impl Network {
             write_budget: usize::MAX,
             cut_percent: 0,
             attempts: Vec::new(),
+            other_clusters: Vec::new(),
             tamper: None,
             rng: Rng::new(seed.rotate_left(32)),
             links: Vec::new(),
@@ -61,7 +66,7 @@ impl Network {
 
     /// Resets the connections to a node, or drops them silently.
     pub(crate) fn cut(&mut self, cluster: &mut Cluster, node: i32, silently: bool) {
-        for link in self.links.iter_mut().filter(|link| link.broker.node == node) {
+        for link in self.links.iter_mut().filter(|link| link.broker.node == node && link.other_cluster.is_none()) {
             link.to_client.clear();
             link.is_silent |= silently;
             link.close(cluster);
@@ -73,6 +78,11 @@ impl Network {
         let (now, changes) = (cluster.now, cluster.changes);
         let mut next = u64::MAX;
         for link in &mut self.links {
+            let cluster = match link.other_cluster {
+                Some(other) => &mut self.other_clusters[other],
+                None => &mut *cluster,
+            };
+            cluster.now = now;
             let times = [link.serve(cluster, &mut self.rng, &mut self.tamper), link.stall.1, link.writable_at];
             next = times.into_iter().filter(|time| *time > now).fold(next, u64::min);
         }
@@ -110,9 +120,16 @@ impl Network {
                 let (id, node) = (self.attempts.len(), cluster.node_at(address.host, address.port));
                 trace!("c{id}: socket {index} connects to {address}, node {node:?}");
                 self.attempts.push(cluster.now);
-                match node {
-                    Some(node) => {
-                        self.links.push(Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now));
+                let mut others = self.other_clusters.iter().enumerate();
+                let other = others.find_map(|(at, other)| Some((Some(at), other.node_at(address.host, address.port)?)));
+                let is_silent = address.host.starts_with("silent");
+                match node.map(|node| (None, node)).or(other).or(is_silent.then_some((None, -1))) {
+                    Some((other_cluster, node)) => {
+                        if other_cluster.is_some() {
+                            event!("other cluster reached", "c{id}");
+                        }
+                        let link = Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now);
+                        self.links.push(Link { other_cluster, is_silent, is_closed_by_broker: is_silent, ..link });
                         socket.connected();
                     }
                     None => socket.failed(NetworkError::Refused),
@@ -170,6 +187,7 @@ impl Link {
         Link {
             socket: Some(socket),
             broker,
+            other_cluster: None,
             is_closed_by_broker: false,
             is_silent: false,
             to_client: VecDeque::new(),

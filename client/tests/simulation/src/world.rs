@@ -3,6 +3,7 @@
 use crate::incident::Incident;
 use crate::model::Cluster;
 use crate::network::Network;
+use kafka_view::ApiKey;
 use kafka_view_client::{Machine, Time};
 use test_support::rng::Rng;
 
@@ -60,6 +61,15 @@ impl World {
 
     pub fn cause(&mut self, incident: Incident) {
         incident.apply(&mut self.cluster, &mut self.network);
+    }
+
+    /// Checks that the client did no more than to ask other clusters who they are.
+    pub fn check_other_clusters(&self) {
+        use ApiKey as A;
+        for (api, ..) in self.network.other_clusters.iter().flat_map(|other| &other.requests) {
+            let is_harmless = matches!(*api, A::API_VERSIONS | A::SASL_HANDSHAKE | A::SASL_AUTHENTICATE | A::METADATA);
+            assert!(is_harmless, "another cluster got {api}");
+        }
     }
 
     /// Calls the client once.

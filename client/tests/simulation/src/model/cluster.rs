@@ -1,6 +1,6 @@
 //! The state that all nodes share.
 
-use super::fault::Faults;
+use super::fault::{Fault, Faults};
 use super::log::{Batch, Log};
 use super::profile::Profile;
 use super::request::{Request, require};
@@ -18,6 +18,7 @@ pub(super) const HOSTS: [&str; 3] = ["broker-0", "broker-1", "broker-2"];
 pub struct Cluster {
     /// Milliseconds since the start.
     pub now: u64,
+    pub id: &'static str,
     pub profile: Profile,
     pub nodes: Vec<Node>,
     pub coordinator: i32,
@@ -34,6 +35,10 @@ pub struct Cluster {
     pub requests: Vec<(ApiKey, i32, u64)>,
     /// Counts the changes that can end a long poll.
     pub changes: u64,
+    /// The connections below this ID lead to a former deployment, which tells its clients to bootstrap again.
+    pub obsolete_connections: usize,
+    /// The node that fails InitProducerId and FindCoordinator, although any other would answer them.
+    pub failing_node: Option<i32>,
     pub(super) producer_ids: i64,
 }
 
@@ -41,6 +46,10 @@ pub struct Cluster {
 pub struct Node {
     pub is_up: bool,
     pub port: u16,
+    /// The node that new connections to its address reach instead, and until when.
+    pub detour: (i32, u64),
+    /// Until then, it knows no brokers and no topics, like one that is starting.
+    pub is_blank_until: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -82,8 +91,9 @@ impl Cluster {
     pub fn new(seed: u64, nodes: usize) -> Self {
         Cluster {
             now: 0,
+            id: "model",
             profile: Profile::Current,
-            nodes: vec![Node { is_up: true, port: 9092 }; nodes],
+            nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0 }; nodes],
             coordinator: nodes as i32 - 1,
             partitions: Vec::new(),
             faults: Faults::new(seed),
@@ -93,6 +103,8 @@ impl Cluster {
             share_sessions: Vec::new(),
             requests: Vec::new(),
             changes: 0,
+            obsolete_connections: 0,
+            failing_node: None,
             producer_ids: 0,
         }
     }
@@ -124,7 +136,23 @@ impl Cluster {
     pub fn node_at(&self, host: &str, port: u16) -> Option<i32> {
         let found =
             self.nodes.iter().zip(HOSTS).position(|(node, name)| node.is_up && (name, node.port) == (host, port));
-        found.map(|node| node as i32)
+        let (other, until) = self.nodes[found?].detour;
+        Some(if self.now < until { other } else { found? as i32 }).filter(|node| self.nodes[*node as usize].is_up)
+    }
+
+    /// Another cluster with the same topics, whose only broker has the ID and address of `node`.
+    pub fn lookalike(&self, node: i32) -> Cluster {
+        let mut other = Cluster::new(0, self.nodes.len());
+        (other.id, other.profile, other.sasl_lifetime_ms) = ("other", self.profile, self.sasl_lifetime_ms);
+        other.nodes.iter_mut().for_each(|node| node.is_up = false);
+        other.nodes[node as usize] = Node { is_up: true, detour: (-1, 0), ..self.nodes[node as usize] };
+        other.coordinator = node;
+        self.partitions.iter().filter(|it| it.index == 0).for_each(|first| other.create(first.topic));
+        for partition in &mut other.partitions {
+            partition.leader = node;
+            partition.topic_id.0[15] ^= 0xff;
+        }
+        other
     }
 
     pub fn find<'a>(&self, topic: impl Into<Str<'a>>, index: i32) -> Result<usize, ErrorCode> {
@@ -151,6 +179,30 @@ impl Cluster {
         partition.log.start_epoch(offset);
         partition.share.reload();
         self.changes += 1;
+    }
+
+    /// Goes back to a snapshot from before the elections since the last batch, which has `leader`.
+    pub fn restore(&mut self, partition: usize, leader: i32) {
+        let partition = &mut self.partitions[partition];
+        let epoch = partition.log.epoch();
+        partition.log.forget_empty_epochs();
+        if partition.log.epoch() < epoch {
+            event!("epoch went back", "from {epoch} to {}", partition.log.epoch());
+            (partition.leader, partition.stale) = (leader, (-1, -1, 0));
+            partition.share.reload();
+        }
+    }
+
+    /// The fault that a node or a connection has for every request of an API.
+    pub(super) fn lasting_fault(&self, node: i32, connection: usize, api: ApiKey) -> Option<Fault> {
+        let (is_obsolete, is_failing) = (connection < self.obsolete_connections, self.failing_node == Some(node));
+        Some(Fault::Error(match api {
+            ApiKey::METADATA if is_obsolete => ErrorCode::REBOOTSTRAP_REQUIRED,
+            ApiKey::PRODUCE if is_obsolete => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            ApiKey::INIT_PRODUCER_ID if is_failing => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+            ApiKey::FIND_COORDINATOR if is_failing => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+            _ => return None,
+        }))
     }
 
     pub fn sweep_producers(&mut self) {

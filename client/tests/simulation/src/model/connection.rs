@@ -104,7 +104,8 @@ impl Connection {
             event!("unsupported version", "{api} v{version}");
             return Served::Close;
         }
-        let fault = cluster.faults.next(api, cluster.partitions.len());
+        let lasting = cluster.lasting_fault(self.node, self.id, api);
+        let fault = lasting.unwrap_or_else(|| cluster.faults.next(api, cluster.partitions.len()));
         match fault {
             Fault::None => trace!("c{} node {}: {api} v{version}", self.id, self.node),
             _ => event!("faulty request", "c{} node {}: {api} v{version}, {fault:?}", self.id, self.node),

@@ -173,6 +173,14 @@ impl Log {
         self.replicate();
     }
 
+    /// Drops the epochs after that of the last batch. It spares a truncated log, where an epoch could get other records.
+    pub(super) fn forget_empty_epochs(&mut self) {
+        let end = self.end();
+        if self.truncations == 0 {
+            self.epochs.retain(|_, first| *first < end);
+        }
+    }
+
     /// The latest epoch up to `epoch`, and its end: `LeaderEpochFileCache.endOffsetFor`.
     pub(super) fn end_of_epoch(&self, epoch: i32) -> Option<(i32, i64)> {
         if epoch == self.epoch() {

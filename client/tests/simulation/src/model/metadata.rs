@@ -24,6 +24,13 @@ impl Cluster {
 
     pub(super) fn metadata(&self, request: &Request<'_>) -> Reply {
         let view: MetadataRequestView = request.decode();
+        if request.check() == Err(ErrorCode::REBOOTSTRAP_REQUIRED) && request.version >= 13 {
+            event!("rebootstrap required", "c{}", request.connection);
+            return request.reply(&MetadataResponse { error_code: code(&request.check()), ..Default::default() });
+        } else if self.now < self.nodes[request.node as usize].is_blank_until {
+            event!("blank metadata", "c{}", request.connection);
+            return request.reply(&MetadataResponse::default());
+        }
         let brokers =
             each(self.nodes.iter().enumerate().filter(|(_, node)| node.is_up), |(id, node)| MetadataResponseBroker {
                 node_id: id as i32,
@@ -47,7 +54,7 @@ impl Cluster {
         request.reply(&MetadataResponse {
             throttle_time_ms: request.throttle_ms(),
             brokers: (&brokers).into(),
-            cluster_id: Some("model".into()),
+            cluster_id: Some(self.id.into()),
             topics: (&topics).into(),
             error_code: code(&request.check()),
             ..Default::default()

@@ -39,6 +39,7 @@ impl Client {
             Client::Share => share::run(world),
             Client::Hostile => hostile::run(&hostile::random_input(&mut world.rng)),
         }
+        world.check_other_clusters();
     }
 }
 

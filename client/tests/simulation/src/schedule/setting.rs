@@ -25,6 +25,9 @@ pub fn world(seed: u64) -> World {
         cluster.faults.percent = rng.choose(&[1, 10, 25, 50]);
         network.cut_percent = rng.choose(&[0, 0, 4]);
     }
+    if cluster.faults.percent > 0 && cluster.nodes.len() > 1 && rng.one_in(10) {
+        cluster.failing_node = Some(rng.below(2) as i32);
+    }
     world.uptime_offset = world.rng.choose(&[0, u64::from(u32::MAX) - 2000]);
     world
 }
@@ -39,7 +42,8 @@ pub fn config(world: &mut World) -> Config<'static> {
         cluster.faults.percent,
         cluster.sasl_lifetime_ms
     );
-    let mut config = Config::new(BOOTSTRAP);
+    let has_silent_addresses = cluster.faults.percent > 0 && rng.one_in(8);
+    let mut config = Config::new(if has_silent_addresses { "silent-0,broker-0,silent-1" } else { BOOTSTRAP });
     config.sasl =
         cluster.sasl_lifetime_ms.map(|_| rng.choose(&[Sasl::plain(USER, PASSWORD), Sasl::oauth_bearer(&TOKEN)]));
     config.request_timeout_ms = rng.choose(&[2000, 2000, 5000, 30_000]);
@@ -92,7 +96,8 @@ pub fn pass_time(app: &mut impl App) {
 pub fn disturb(world: &mut World) {
     let (partition, node) = (any_partition(world), any_node(world));
     let lag_ms = world.rng.duration(3000);
-    let incident = match world.rng.below(12) {
+    let (to, port) = (any_node(world), world.cluster.nodes[node as usize].port);
+    let incident = match world.rng.below(19) {
         _ if !world.cluster.nodes[node as usize].is_up => Incident::Start(node),
         0 => Incident::Stop(node),
         1 => Incident::Reset(node),
@@ -105,12 +110,19 @@ pub fn disturb(world: &mut World) {
             return world.sleep(ms);
         }
         7 => Incident::MoveLeader { partition, node: -1, lag_ms },
+        // A client would accept another cluster at a bootstrap address.
+        8..11 if node == 2 || port != 9092 => Incident::Retire(node),
+        11 => Incident::Misroute { node, to, ms: 500 + lag_ms },
+        12 if world.cluster.nodes.len() > 1 => Incident::KeepFailing(node),
+        13 if world.cluster.profile != Profile::EventHubs => Incident::RequireRebootstrap,
+        14 | 15 => Incident::Restore { partition, node },
+        16 => Incident::Blank(node, lag_ms),
         _ => Incident::MoveLeader { partition, node, lag_ms },
     };
     world.cause(incident);
 }
 
-/// Ends the storm. Connections that it has silenced stay silent.
+/// Ends the storm. Connections that it has silenced or misrouted stay so, and so does a node that keeps failing.
 pub fn heal(world: &mut World) {
     trace!("the faults end");
     (world.cluster.faults.percent, world.network.cut_percent) = (0, 0);

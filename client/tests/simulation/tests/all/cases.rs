@@ -4,6 +4,7 @@ mod connection;
 mod consumer;
 mod limits;
 mod producer;
+mod routing;
 mod share;
 
 use client_simulation::World;
