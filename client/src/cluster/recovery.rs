@@ -40,6 +40,10 @@ impl Cluster<'_> {
         if is_stuck {
             // After a pause, the new broker might have lost its socket again.
             (backoff.until, self.wake_at) = (self.now, self.now);
+            // The previous change may have been to a connection that leads to the same broker.
+            if self.random() % 4 == 0 {
+                self.reconnect(self.slots.iter().position(|slot| slot.usage.is_probe && slot.is_established()));
+            }
             self.change_broker();
             self.start_refresh(); // the client may know no other broker yet
         }

@@ -126,7 +126,7 @@ fn another_cluster_at_the_bootstrap_address_gets_no_old_producer_id() {
         send(app, 1, 1);
         app.run_for(1000);
         replace_cluster(app.world);
-        app.run_for(10);
+        app.settle();
         send(app, 1, 1);
         send(app, 2, 1);
         assert_eq!(outcomes(app), "SSSUSS");
@@ -260,6 +260,14 @@ fn a_request_for_any_broker_leaves_the_one_that_keeps_failing() {
     with_cluster(&mut world(1), |world, cluster| {
         world.cause(Incident::KeepFailing(0));
         route(world, cluster, Target::Coordinator("group")).unwrap();
+    });
+    // The connection to the only other broker leads to the failing one too.
+    let mut world = World::new(0, 2);
+    with_cluster(&mut world, |world, cluster| {
+        world.cause(Incident::KeepFailing(0));
+        world.cause(Incident::Misroute { node: 1, to: 0, ms: 500 });
+        route(world, cluster, Target::Node(1)).unwrap();
+        assert!((0..10).any(|_| route(world, cluster, Target::Coordinator("group")).is_ok()));
     });
 }
 
