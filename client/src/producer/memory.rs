@@ -19,7 +19,7 @@ const MIN_BLOCK_LEN: usize = 96;
 /// |---|---|
 /// | `SOCKETS` | connections at a time; if there are more leaders, they take turns |
 /// | `PARTITIONS` | the partitions of all topics; of a topic that does not fit, those that get records |
-/// | `TOPICS` | all topics that it ever sends to |
+/// | `TOPICS` | all topics that it ever sends to, except those that never existed |
 /// | `BROKERS` | the leaders of the partitions |
 /// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
 ///
