@@ -10,7 +10,7 @@
 
 use super::backoff::Backoff;
 use super::nodes::Lane;
-use super::state::{Cause, Cluster, Peer};
+use super::state::{Cause, Cluster, Peer, Usage};
 use crate::error::Error;
 use kafka_view::ErrorCode;
 
@@ -40,10 +40,10 @@ impl Cluster<'_> {
         if is_stuck {
             // After a pause, the new broker might have lost its socket again.
             (backoff.until, self.wake_at) = (self.now, self.now);
-            // The previous change may have been to a connection that leads to the same broker.
-            if self.random() % 4 == 0 {
-                self.reconnect(self.slots.iter().position(|slot| slot.usage.is_probe && slot.is_established()));
-            }
+            // Either of the brokers that failed may be another than its connection claims. Chance rules out a cycle.
+            let lot = self.random() % 4;
+            let is_drawn = |usage: Usage| lot == 0 && usage.is_probe || lot == 1 && usage.peer == self.asked;
+            self.reconnect(self.slots.iter().position(|slot| slot.is_established() && is_drawn(slot.usage)));
             self.change_broker();
             self.start_refresh(); // the client may know no other broker yet
         }
