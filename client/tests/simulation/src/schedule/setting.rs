@@ -111,7 +111,7 @@ pub fn disturb(world: &mut World) {
         }
         7 => Incident::MoveLeader { partition, node: -1, lag_ms },
         // A client would accept another cluster at a bootstrap address.
-        8..11 if node == 2 || port != 9092 => Incident::Retire(node),
+        8..=10 if node == 2 || port != 9092 => Incident::Retire(node),
         12 if world.cluster.nodes.len() > 1 => Incident::KeepFailing(node),
         13 if world.cluster.profile != Profile::EventHubs => Incident::RequireRebootstrap,
         14 | 15 => Incident::Restore { partition, node },
