@@ -4,6 +4,7 @@ mod address;
 mod forms;
 pub mod limits;
 mod secret;
+mod subject;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -14,6 +15,7 @@ mod warnings;
 pub use address::{Address, Advertised, Bootstrap, socket_address};
 pub use limits::Limits;
 pub use secret::SecretError;
+pub use subject::Subject;
 #[cfg(any(test, feature = "hostile"))]
 pub use types::Compression;
 pub use types::{Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};

@@ -1,10 +1,12 @@
 //! What the connections of a listener share, and what of it outlives a reload.
 
+mod access;
 mod budget;
 mod endpoint;
 mod ports;
 mod process;
 
+pub use access::{Reloads, Rights};
 pub use process::ProcessState;
 
 use crate::config::{self, Address, Config, Limits};
@@ -12,13 +14,14 @@ use crate::policy::quota::Quota;
 use crate::sync::lock;
 use crate::telemetry::metrics::Metrics;
 use crate::tenant::Tenant;
+use crate::transport::tls::Acceptor;
 use crate::upstream::cache::Cache;
 use crate::upstream::{Dialer, Upstream};
+use access::Access;
 use budget::Budget;
 use endpoint::Endpoint;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
-use tokio_rustls::TlsAcceptor;
 
 /// An address that clients use as their cluster, in one configuration. A connection keeps the listener that accepted it.
 pub struct Listener {
@@ -27,7 +30,7 @@ pub struct Listener {
     pub tenant: Option<Arc<Tenant>>,
     pub cache: Option<Cache>,
     pub metrics: Arc<Metrics>,
-    pub tls: Option<TlsAcceptor>,
+    pub access: Access,
     pub endpoint: Arc<Mutex<Endpoint>>,
     budget: Arc<Mutex<Budget>>,
 }
@@ -38,7 +41,7 @@ impl Listener {
         shared: Arc<Shared>,
         whole: &Config,
         config: config::Listener,
-        tls: Option<TlsAcceptor>,
+        tls: Option<Acceptor>,
         others: &[Arc<Listener>],
     ) -> Arc<Self> {
         let process = &shared.process;
@@ -61,7 +64,8 @@ impl Listener {
             .cache_seconds
             .map(|seconds| Cache::new(Duration::from_secs(seconds), shared.process.changes.clone()));
         let metrics = process.metrics.of(config.listen);
-        Arc::new(Listener { shared, config, tenant, cache, metrics, tls, endpoint, budget })
+        let access = Access::new(Rights::new(whole, &config), tls, previous.map(|old| &old.access));
+        Arc::new(Listener { shared, config, tenant, cache, metrics, access, endpoint, budget })
     }
 
     /// The first listener of a configuration, without TLS. It never opens a port.
@@ -75,7 +79,11 @@ impl Listener {
 
     /// Waits until its connections have to drain.
     pub async fn stopped(&self) {
-        self.shared.process.stopped().await;
+        tokio::select! {
+            biased;
+            () = self.shared.process.stopped() => {}
+            _ = self.access.withdrawn() => {}
+        }
     }
 
     /// Locks the newest configuration's budget.

@@ -4,6 +4,7 @@
 mod support;
 
 mod relay {
+    mod access;
     mod addresses;
     mod cache;
     mod capacity;
@@ -14,6 +15,7 @@ mod relay {
     mod health;
     mod memory;
     mod node;
+    mod pki;
     mod policies;
     mod protocol;
     mod reload;

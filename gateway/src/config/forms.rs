@@ -29,6 +29,22 @@ pub fn list<'de, T: FromStr<Err: Display>, F: From<Vec<T>>, D: Deserializer<'de>
     items(&text).map(str::parse).collect::<Result<Vec<T>, _>>().map(F::from).map_err(D::Error::custom)
 }
 
+/// Reads an array of texts that may contain commas and spaces, or one such text.
+pub fn phrases<'de, T: FromStr<Err: Display>, F: From<Vec<T>>, D: Deserializer<'de>>(from: D) -> Result<F, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a string or a list of strings")]
+    enum Phrases {
+        One(String),
+        Many(Vec<String>),
+    }
+
+    let texts = match Phrases::deserialize(from)? {
+        Phrases::One(text) => vec![text],
+        Phrases::Many(texts) => texts,
+    };
+    texts.iter().map(|text| text.parse()).collect::<Result<Vec<T>, _>>().map(F::from).map_err(D::Error::custom)
+}
+
 /// Reads a whole number.
 pub fn number<'de, T: TryFrom<u64>, F: From<T>, D: Deserializer<'de>>(from: D) -> Result<F, D::Error> {
     let text = text(from)?;

@@ -31,6 +31,9 @@ fn errors_are_one_line_and_say_where() {
         (&listener(9092, "prefix = \"a b\""), "must have 1 to 100 letters"),
         (&listener(9092, "prefix = \"_\""), "the cluster's own topics"),
         (&listener(9092, "prefix = \"__c\""), "the cluster's own topics"),
+        (&listener(9092, "tls = { certificate = 'c', key = 'k', client_crl = 'r' }"), "needs tls.client_ca"),
+        (&listener(9092, "tls = { certificate = 'c', key = 'k', client_subjects = 'CN=a' }"), "needs tls.client_ca"),
+        (&listener(9092, "tls = { certificate = 'c', key = 'k', client_subjects = ['a'] }"), "is not a subject"),
         (&format!("{one}{one}"), "is configured twice"),
         (&listener(9092, "cache_seconds = 0"), "listener 127.0.0.1:9092: cache_seconds must be at least 1"),
         (&format!("{one}[limits]\nconnections = 0"), "limits.connections must be at least 1"),
@@ -169,6 +172,13 @@ fn a_wildcard_in_advertise_causes_a_warning() {
     for host in ["0.0.0.0", "[::]:9092"] {
         assert!(matches!(warnings(host)[..], [warnings::Warning::AdvertisesWildcard(..)]));
     }
+}
+
+#[test]
+fn producing_without_producer_ids_causes_a_warning() {
+    let warnings = |apis| with("", &format!("apis = '{apis}'")).unwrap().warnings(1024);
+    assert!(matches!(warnings("Metadata, produce")[..], [warnings::Warning::NoProducerIds(_)]));
+    assert_eq!([warnings("Produce, init_producer_id"), warnings("Fetch")], [[], []]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use super::address::{Address, Advertised, Bootstrap, socket_address};
 use super::forms;
 use super::limits::Limits;
+use super::subject::Subject;
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use serde::de::Error;
@@ -263,6 +264,11 @@ pub struct ListenerTls {
     pub key_password_env: Option<String>,
     /// The authorities of client certificates. With it, clients need one.
     pub client_ca: Option<PathBuf>,
+    /// The revocation lists of those authorities.
+    pub client_crl: Option<PathBuf>,
+    /// The subjects of the client certificates that are admitted. By default, all of them.
+    #[serde(default, deserialize_with = "forms::phrases::<Subject, _, _>")]
+    pub client_subjects: Option<Vec<Subject>>,
     /// The names of the nodes, with `*` for the ID. With it, one port is enough for all.
     pub node_names: Option<String>,
     /// Maximum size of the TLS records that clients receive, in bytes on the wire.

@@ -43,6 +43,8 @@ pub enum Invalid {
     PasswordWithoutKey,
     #[error("{0} takes key_password_file or key_password_env, not both")]
     TwoKeyPasswords(&'static str),
+    #[error("tls.{0} needs tls.client_ca")]
+    NoClientCa(&'static str),
     #[error("upstream.tls.server_name {0:?} must be a host without a port")]
     ServerName(String),
     #[error("listener {0}: {1}")]
@@ -142,6 +144,8 @@ fn check_listener(listener: &Listener) -> Result<(), Invalid> {
 
 fn check_listener_tls(tls: &ListenerTls) -> Result<(), Invalid> {
     require(tls.key_password_file.is_none() || tls.key_password_env.is_none(), Invalid::TwoKeyPasswords("tls"))?;
+    require(tls.client_crl.is_none() || tls.client_ca.is_some(), Invalid::NoClientCa("client_crl"))?;
+    require(tls.client_subjects.is_none() || tls.client_ca.is_some(), Invalid::NoClientCa("client_subjects"))?;
     tls.max_record_size.iter().try_for_each(|size| at_least(MIN_RECORD_SIZE, "tls.max_record_size", *size as u64))?;
     let Some(names) = &tls.node_names else { return Ok(()) };
     require(names.matches('*').count() == 1 && is_host(&names.replace('*', "1")), Invalid::NodeNames(names.clone()))

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 const FILES_PER_CONNECTION: u64 = 2;
 
 /// For the standard streams, the runtime, pipes, scrapers, DNS and discovery.
-const SPARE_FILES: u64 = 96;
+const SPARE_FILES: u64 = 144;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Warning {
@@ -15,6 +15,10 @@ pub enum Warning {
         "listener {0} advertises {1}, which clients on other machines cannot connect to: set advertise to the gateway's host"
     )]
     AdvertisesWildcard(SocketAddr, IpAddr),
+    #[error(
+        "listener {0} allows Produce but not InitProducerId, without which Java's default producer fails: add it to apis"
+    )]
+    NoProducerIds(SocketAddr),
     #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
     UnencryptedPassword,
     #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
@@ -39,6 +43,9 @@ impl Config {
             let wildcard = listener.advertised_host().parse().ok().filter(IpAddr::is_unspecified);
             let wildcard = wildcard.filter(|_| listener.node_names().is_none());
             warnings.extend(wildcard.map(|ip| Warning::AdvertisesWildcard(listener.listen, ip)));
+            let allows = |api: &str| listener.apis.iter().flatten().any(|name| name == api);
+            let lacks_ids = allows("Produce") && !allows("InitProducerId");
+            warnings.extend(lacks_ids.then_some(Warning::NoProducerIds(listener.listen)));
         }
         if let Some(login) = &self.upstream.login {
             match (login.mechanism, &self.upstream.tls) {

@@ -1,17 +1,24 @@
-//! Takes a new connection through the connection limits and the handshake to its session.
+//! Takes a new connection through the connection limits and the handshake to its session, and ends it if it loses access.
 
-use super::handshake::{self, handshake};
-use crate::listener::Listener;
+use super::handshake::{self, Client, handshake};
+use crate::listener::{Listener, Reloads};
 use crate::session;
+use crate::transport::tls::{self, Acceptor, Certificate};
+use std::fmt::Display;
+use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpStream;
-use tracing::{debug, warn};
+use tokio::time::sleep;
+use tracing::{Instrument, Span, debug, info, warn};
 
 /// Serves a client in a task of its own. `node` is the node whose port it has connected to.
 pub fn accept(listener: Arc<Listener>, stream: TcpStream, peer: SocketAddr, node: Option<i32>) {
     match Slot::take(&listener) {
-        Ok(slot) => _ = tokio::spawn(serve(slot, stream, peer, node)),
+        Ok(slot) => {
+            let (tls, reloads) = listener.access.enter();
+            tokio::spawn(serve(slot, tls, reloads, stream, Client { address: peer, certificate: None }, node));
+        }
         Err(refusal) => {
             listener.metrics.refused_connections.inc();
             warn!(listener = %listener.config.listen, client = %peer, "refused: {refusal}");
@@ -19,19 +26,43 @@ pub fn accept(listener: Arc<Listener>, stream: TcpStream, peer: SocketAddr, node
     }
 }
 
-async fn serve(slot: Slot, stream: TcpStream, mut client: SocketAddr, node: Option<i32>) {
+async fn serve(
+    slot: Slot,
+    tls: Option<Arc<Acceptor>>,
+    reloads: Reloads,
+    stream: TcpStream,
+    mut client: Client,
+    node: Option<i32>,
+) {
     let (listener, at) = (&slot.0, slot.0.config.listen);
     let result = tokio::select! {
-        result = handshake(listener, stream, &mut client) => result,
-        () = listener.shared.process.stopped() => return,
+        result = handshake(listener, tls, stream, &mut client) => result,
+        () = listener.stopped() => return,
     };
-    match result {
-        Ok((connection, named)) => session::serve(listener.clone(), connection, client, node.or(named)).await,
-        Err(error @ handshake::Error::Silent) => debug!(listener = %at, %client, "{error}"),
-        Err(error) => {
-            listener.metrics.failed_connections.inc();
-            warn!(listener = %at, %client, "{error}");
-        }
+    let Client { address: client, certificate } = client;
+    let span = certificate.as_ref().map_or_else(Span::none, Certificate::span);
+    let fail = |cause: &dyn Display| {
+        listener.metrics.failed_connections.inc();
+        warn!(parent: &span, listener = %at, %client, "{cause}");
+    };
+    let (connection, named) = match result {
+        Ok(accepted) => accepted,
+        Err(error @ handshake::Error::Silent) => return debug!(listener = %at, %client, "{error}"),
+        Err(error) => return fail(&error),
+    };
+    // The session sees the withdrawal too, and drains as it does at shutdown.
+    let deadline = async {
+        let withdrawal = listener.access.withdrawn().await;
+        info!(parent: &span, listener = %at, %client, "closing: {withdrawal}");
+        sleep(listener.limits().shutdown()).await;
+        withdrawal
+    };
+    tokio::select! {
+        // A refused certificate gets no further byte through.
+        biased;
+        error = reloads.refusal(certificate) => fail(&tls::explain(&io::Error::other(error), tls::Peer::Client)),
+        withdrawal = deadline => fail(&format_args!("cut off after limits.shutdown_seconds: {withdrawal}")),
+        () = session::serve(listener.clone(), connection, client, node.or(named)).instrument(span.clone()) => {}
     }
 }
 

@@ -33,7 +33,10 @@ impl Gateway {
         }
         let listeners = all.split_off(old);
         let is_removed = |old: &&Arc<Listener>| config.listeners.iter().all(|new| new.listen != old.config.listen);
-        all.iter().filter(is_removed).for_each(|listener| lock(&listener.endpoint).close());
+        for listener in all.iter().filter(is_removed) {
+            lock(&listener.endpoint).close();
+            listener.access.remove();
+        }
         let nodes = shared.upstream.nodes();
         for listener in &listeners {
             lock(&listener.endpoint).open(&listener.config, shared.process.sockets.clone(), &nodes);
@@ -42,7 +45,7 @@ impl Gateway {
         Ok(Gateway { config, shared, listeners, discovery })
     }
 
-    /// Switches to another configuration, or keeps this one. Open connections stay.
+    /// Switches to another configuration, or keeps this one. Open connections stay unless they lose access.
     pub fn reload(&mut self, mut config: Config) -> Result<(), Error> {
         let needs_restart = keep_startup_settings(&mut config, &self.config);
         let process = self.shared.process.clone();

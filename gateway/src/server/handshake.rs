@@ -6,6 +6,7 @@ use crate::transport::connection::{Connection, plain, set_up, wrapped};
 use crate::transport::{proxy, tls};
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
@@ -25,27 +26,35 @@ pub enum Error {
     Io(#[from] io::Error),
 }
 
-/// Returns the connection, and the node that it names by SNI. A PROXY header replaces `client`, even if TLS then fails.
+/// Who is connecting. A handshake fills in what it learns, even if it then fails.
+pub struct Client {
+    /// A PROXY header replaces it.
+    pub address: SocketAddr,
+    pub certificate: Option<tls::Certificate>,
+}
+
+/// Returns the connection, and the node that it names by SNI.
 pub async fn handshake(
     listener: &Listener,
+    tls: Option<Arc<tls::Acceptor>>,
     mut stream: TcpStream,
-    client: &mut SocketAddr,
+    client: &mut Client,
 ) -> Result<(Connection, Option<i32>), Error> {
     let start = Instant::now();
     let left = || listener.limits().connect().saturating_sub(start.elapsed());
     let first = peek(&stream, left()).await?;
     if listener.config.proxy_protocol {
         let header = timeout(left(), proxy::read_header(&mut stream)).await;
-        *client = header.map_err(|_| Error::TimedOut("PROXY header"))??.unwrap_or(*client);
+        client.address = header.map_err(|_| Error::TimedOut("PROXY header"))??.unwrap_or(client.address);
         peek(&stream, left()).await?;
     } else if proxy::is_header(&first) {
         return Err(proxy::Error::Unexpected.into());
     }
     set_up(&stream)?;
-    let Some(tls) = &listener.tls else { return Ok((plain(stream), None)) };
-    let accepted = timeout(left(), Box::pin(tls.accept(stream))).await;
+    let Some(tls) = tls else { return Ok((plain(stream), None)) };
+    let accepted = timeout(left(), Box::pin(tls.accept(stream, &mut client.certificate))).await;
     let stream = accepted.map_err(|_| Error::TimedOut("TLS handshake"))?.map_err(Error::Tls)?;
-    let node = stream.get_ref().1.server_name().and_then(|name| lock(&listener.endpoint).node_named(name));
+    let node = stream.server_name().and_then(|name| lock(&listener.endpoint).node_named(name));
     Ok((wrapped(stream), node))
 }
 

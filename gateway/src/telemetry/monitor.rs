@@ -8,15 +8,30 @@ use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode, header};
 use hyper_util::rt::TokioIo;
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
-use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::{JoinHandle, yield_now};
 use tracing::warn;
+
+/// A further connection displaces an old one. If it had to wait instead, idle ones would block the health check.
+const MAX_CONNECTIONS: usize = 64;
+
+/// The largest request, with its headers.
+const MAX_REQUEST_LEN: usize = 32 << 10;
+
+/// The time for a request and its response.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Limits the texts of `/metrics` that are in memory at once.
+static SCRAPES: Semaphore = Semaphore::const_new(16);
 
 /// Opens the port for `/metrics` and `/health`.
 pub async fn serve<E: Display, F: Future<Output = Result<(), E>> + Send>(
@@ -24,37 +39,76 @@ pub async fn serve<E: Display, F: Future<Output = Result<(), E>> + Send>(
     metrics: Arc<AllMetrics>,
     health: impl Fn() -> F + Clone + Send + Sync + 'static,
 ) -> io::Result<()> {
-    /// Scrapers that are served at once.
-    const MAX: usize = 16;
     let socket = TcpListener::bind(address).await?;
-    let free = Arc::new(Semaphore::new(MAX));
     spawn_vital(async move {
+        let mut open = VecDeque::new();
         loop {
-            // The semaphore is never closed.
-            let permit = free.clone().acquire_owned().await;
-            let stream = match socket.accept().await {
-                Ok((stream, _)) => stream,
+            match socket.accept().await {
+                Ok((stream, _)) => {
+                    make_room(&mut open);
+                    open.push_back(Connection::spawn(stream, metrics.clone(), health.clone()));
+                    // In a flood, this lets each connection read its request before it is displaced.
+                    yield_now().await;
+                }
                 Err(error) => {
                     warn!("metrics {address}: {error}");
                     tokio::time::sleep(Duration::from_millis(100)).await;
-                    continue;
                 }
-            };
-            let (metrics, health) = (metrics.clone(), health.clone());
-            tokio::spawn(async move {
-                let answer = service_fn(|request| {
-                    let response = answer(request, &metrics, health());
-                    async { Ok::<_, Infallible>(response.await) }
-                });
-                let connection = hyper::server::conn::http1::Builder::new()
-                    .keep_alive(false)
-                    .serve_connection(TokioIo::new(stream), answer);
-                let _ = tokio::time::timeout(Duration::from_secs(5), connection).await;
-                drop(permit);
-            });
+            }
         }
     });
     Ok(())
+}
+
+/// Closes the oldest connection if there are too many. Those that wait for a health check go last.
+fn make_room(open: &mut VecDeque<Connection>) {
+    open.retain(|connection| !connection.task.is_finished());
+    if open.len() >= MAX_CONNECTIONS {
+        let oldest = open.iter().position(|connection| !connection.checks_health.load(Relaxed));
+        open.remove(oldest.unwrap_or_default()).inspect(|connection| connection.task.abort());
+    }
+}
+
+struct Connection {
+    task: JoinHandle<()>,
+    checks_health: Arc<AtomicBool>,
+}
+
+impl Connection {
+    /// Answers one request.
+    fn spawn<E: Display, F: Future<Output = Result<(), E>> + Send>(
+        stream: TcpStream,
+        metrics: Arc<AllMetrics>,
+        health: impl Fn() -> F + Send + Sync + 'static,
+    ) -> Self {
+        let checks_health = Arc::new(AtomicBool::new(false));
+        let flag = checks_health.clone();
+        let task = tokio::spawn(async move {
+            let check = || async {
+                flag.store(true, Relaxed);
+                health().await
+            };
+            let answer = service_fn(|request| async { Ok::<_, Infallible>(answer(request, &metrics, check()).await) });
+            let connection = hyper::server::conn::http1::Builder::new()
+                .keep_alive(false)
+                .max_buf_size(MAX_REQUEST_LEN)
+                .serve_connection(TokioIo::new(stream), answer);
+            let _ = tokio::time::timeout(TIMEOUT, connection).await;
+        });
+        Connection { task, checks_health }
+    }
+}
+
+/// A response body, which keeps its permit until it is sent.
+struct Body {
+    text: String,
+    _scrape: Option<SemaphorePermit<'static>>,
+}
+
+impl AsRef<[u8]> for Body {
+    fn as_ref(&self) -> &[u8] {
+        self.text.as_bytes()
+    }
 }
 
 async fn answer(
@@ -62,8 +116,10 @@ async fn answer(
     metrics: &AllMetrics,
     health: impl Future<Output = Result<(), impl Display>>,
 ) -> Response<Full<Bytes>> {
-    let (status, content_type, body) = match request.uri().path() {
+    let mut scrape = None;
+    let (status, content_type, text) = match request.uri().path() {
         "/metrics" => {
+            scrape = SCRAPES.acquire().await.ok();
             let (status, body) = match metrics.text() {
                 Ok(text) => (StatusCode::OK, text),
                 Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
@@ -76,7 +132,7 @@ async fn answer(
         },
         _ => (StatusCode::NOT_FOUND, "text/plain", "There are /metrics and /health.\n".into()),
     };
-    let mut response = Response::new(Full::new(Bytes::from(body)));
+    let mut response = Response::new(Full::new(Bytes::from_owner(Body { text, _scrape: scrape })));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static(content_type));
     response

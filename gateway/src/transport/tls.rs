@@ -1,29 +1,39 @@
 //! TLS towards clients and towards the cluster.
 
+mod acceptor;
+mod certificate;
+mod clients;
+mod connector;
 mod defect;
 mod handshake;
 mod pem;
 mod repair;
+mod stream;
 
+pub use acceptor::Acceptor;
+pub use certificate::Certificate;
+pub use connector::{Connector, connector};
 pub use handshake::{Peer, explain, late_alert};
 
-use crate::config::{ListenerTls, SecretError, UpstreamTls};
+use crate::config::SecretError;
 use defect::Defect;
 use repair::Files;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use tokio_rustls::rustls;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
-use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use tokio_rustls::rustls::server::VerifierBuilderError;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tokio_rustls::rustls::{self, ClientConfig, RootCertStore, ServerConfig};
-use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::warn;
 
-/// The most that encryption adds to a record: the explicit nonce and the tag of AES-GCM in TLS 1.2.
-const RECORD_EXPANSION: usize = 8 + 16;
+/// The longest wait for an expiry. Timers do not notice when the clock is set.
+pub const CLOCK_CHECK_SECONDS: u64 = 60;
 
-/// The largest record before encryption. rustls counts the header as part of a fragment.
-const MAX_FRAGMENT_SIZE: usize = 5 + (16 << 10);
+/// The most plaintext in a record.
+const MAX_RECORD_LEN: usize = 16 << 10;
+
+/// The number of sessions that can be resumed, for each listener and for the cluster.
+const SESSIONS: usize = 256;
 
 /// Why certificates or keys cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -44,47 +54,15 @@ pub enum Error {
         repair::complete_ec_key(path, *has_password)
     )]
     EcKey { path: PathBuf, has_password: bool },
+    #[error(
+        "{}: a CRL is damaged, is a delta or indirect CRL, or is not version 2, which `openssl ca` writes only if crlnumber is set",
+        .0.display()
+    )]
+    Crl(PathBuf),
     #[error(transparent)]
     Verifier(#[from] VerifierBuilderError),
     #[error(transparent)]
     Rustls(#[from] rustls::Error),
-}
-
-pub type Connector = TlsConnector;
-
-/// For connections to the cluster.
-pub fn connector(config: &UpstreamTls) -> Result<TlsConnector, Error> {
-    let roots = match &config.ca {
-        Some(path) => pem::authorities(path)?,
-        None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
-    };
-    let builder = ClientConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots);
-    let client = match (&config.certificate, &config.key) {
-        (Some(certificate), Some(key)) => {
-            builder.with_client_cert_resolver(identity(certificate, key, config.key_password()?, Peer::Cluster)?)
-        }
-        _ => builder.with_no_client_auth(),
-    };
-    Ok(TlsConnector::from(Arc::new(client)))
-}
-
-/// For connections from clients.
-pub fn acceptor(config: &ListenerTls) -> Result<TlsAcceptor, Error> {
-    let verifier = match &config.client_ca {
-        Some(path) => {
-            WebPkiClientVerifier::builder_with_provider(pem::authorities(path)?.into(), provider()).build()?
-        }
-        None => WebPkiClientVerifier::no_client_auth(),
-    };
-    let mut server = ServerConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()?
-        .with_client_cert_verifier(verifier)
-        .with_cert_resolver(identity(&config.certificate, &config.key, config.key_password()?, Peer::Client)?);
-    server.max_fragment_size =
-        config.max_record_size.map(|size| size.saturating_sub(RECORD_EXPANSION).min(MAX_FRAGMENT_SIZE));
-    Ok(TlsAcceptor::from(Arc::new(server)))
 }
 
 /// Loads what the gateway presents to `peer`. A defect that is for the peer to judge only causes a warning.

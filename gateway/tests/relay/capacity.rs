@@ -3,19 +3,21 @@
 mod cluster;
 mod load;
 
+use super::pki::{Ca, DAY, Wire};
 use crate::all_topics;
-use crate::support::{self, Client, Gateway};
+use crate::support::{self, Client, Gateway, Scratch};
 use kafka_view::frame;
 use kafka_view::messages::fetch::FetchRequest;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::produce::ProduceRequest;
 use load::{Load, Manner, Ports};
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::TcpStream;
 use std::process::Command;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
+use tokio_rustls::rustls::{ClientConfig, version::TLS13};
 
 /// The default of `limits.connections`.
 const CONNECTIONS: usize = 200;
@@ -28,6 +30,17 @@ const PATIENCE: Duration = Duration::from_secs(180);
 #[test]
 #[ignore = "needs the setup of gateway/tests/clients/capacity"]
 fn the_worst_load_fits_into_64_mb() {
+    run(&cluster::start(None), Default::default(), None);
+}
+
+#[test]
+#[ignore = "needs the setup of gateway/tests/clients/capacity"]
+fn the_worst_load_fits_into_64_mb_with_tls() {
+    let (ca, files) = (Ca::new("ca"), Scratch::new());
+    run(&cluster::start(Some(ca.server(DAY))), ca.install(&files), Some(&ca.client(&TLS13, None)));
+}
+
+fn run(cluster: &str, [listener_tls, upstream_tls]: [String; 2], tls: Option<&Arc<ClientConfig>>) {
     let [large_tenant, read_only, compressing] = [(); 3].map(|()| support::free_ports());
     let listener = |port, settings: &str| format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8\n{settings}\n");
     let settings = [
@@ -36,13 +49,14 @@ fn the_worst_load_fits_into_64_mb() {
         listener(read_only, "read_only = true\ncache_seconds = 60"),
         listener(compressing, "compress = 'zstd'"),
     ];
-    let gateway = Gateway::start(&cluster::start(), &settings.concat());
+    let settings = settings.map(|listener| listener + &listener_tls).concat() + &upstream_tls;
+    let gateway = Gateway::start(cluster, &settings);
     let loads = load::all(&Ports { small_tenant: gateway.port, large_tenant, read_only, compressing });
 
     // Clients that stall keep the pool from others, so the first wave has none.
     for manners in [&[Manner::Eager][..], &[Manner::Deaf], &[Manner::Eager, Manner::Deaf, Manner::Stalled]] {
         let (sockets, [list, produce, fetch]) = thread::scope(|scope| {
-            let wave = scope.spawn(|| wave(&gateway, &loads, manners));
+            let wave = scope.spawn(|| wave(&gateway, tls, &loads, manners));
             let mut sockets = 0;
             while !wave.is_finished() {
                 sockets = sockets.max(socket_memory(&gateway));
@@ -72,10 +86,14 @@ fn socket_memory(gateway: &Gateway) -> u32 {
 
 /// Fills all connections, and keeps up the load until the good producer and consumer are done.
 /// Returns the slowest round of each good client.
-fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> [Duration; 3] {
+fn wave(gateway: &Gateway, tls: Option<&Arc<ClientConfig>>, loads: &[Load], manners: &[Manner]) -> [Duration; 3] {
+    let open = |port| {
+        let socket = Client::connect(port).stream;
+        socket.set_read_timeout(Some(PATIENCE))?;
+        Wire::client(socket, tls)
+    };
     let connect = |port| {
-        let mut client = Client::connect(port);
-        client.stream.set_read_timeout(Some(PATIENCE)).unwrap();
+        let mut client = Client::new(open(port).unwrap());
         client.call(&HeartbeatRequest::default(), 4, |_| ());
         client
     };
@@ -88,10 +106,10 @@ fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> [Duration; 3] 
     thread::scope(|scope| {
         for ((load, manner), client) in bad {
             scope.spawn(move || {
-                let mut stream = client.stream;
-                while misbehave(stream, &load.frames, manner, is_over).is_err() {
+                let mut stream = Ok(client.stream);
+                while stream.and_then(|stream| misbehave(stream, &load.frames, manner, is_over)).is_err() {
                     thread::sleep(Duration::from_secs(1));
-                    stream = Client::connect(load.port).stream;
+                    stream = open(load.port);
                 }
             });
         }
@@ -104,7 +122,7 @@ fn wave(gateway: &Gateway, loads: &[Load], manners: &[Manner]) -> [Duration; 3] 
 }
 
 /// Repeats some work on one connection, and returns the time of the slowest round.
-fn behave(work: fn(&mut Client), mut client: Client) -> Duration {
+fn behave(work: fn(&mut Client<Wire>), mut client: Client<Wire>) -> Duration {
     let (end, mut slowest) = (Instant::now() + WAVE, Duration::ZERO);
     while Instant::now() < end {
         thread::sleep(Duration::from_secs(1));
@@ -115,20 +133,20 @@ fn behave(work: fn(&mut Client), mut client: Client) -> Duration {
     slowest
 }
 
-fn list_topics(client: &mut Client) {
+fn list_topics(client: &mut Client<Wire>) {
     client.call(&all_topics(), 12, |response| {
         assert!(response.topics.iter().map(|topic| topic.name.unwrap()).eq(["0", "1", "2"]));
     });
 }
 
-fn produce(client: &mut Client) {
+fn produce(client: &mut Client<Wire>) {
     client.stream.write_all(&load::produce(1, 1, &load::batch(100_000), 13)).unwrap();
     let answer = client.receive();
     let (_, response) = frame::decode_response::<ProduceRequest>(&answer, 13).unwrap();
     assert_eq!(response.throttle_time_ms, cluster::SIGNATURE);
 }
 
-fn fetch(client: &mut Client) {
+fn fetch(client: &mut Client<Wire>) {
     client.stream.write_all(&load::fetch(0..1, 17)).unwrap();
     let answer = client.receive();
     let (_, response) = frame::decode_response::<FetchRequest>(&answer, 17).unwrap();
@@ -137,13 +155,13 @@ fn fetch(client: &mut Client) {
 }
 
 /// Sends the frames again and again until the wave is over. Fails if the gateway closes the connection.
-fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, is_over: &AtomicBool) -> io::Result<()> {
+fn misbehave(mut stream: Wire, frames: &[u8], manner: Manner, is_over: &AtomicBool) -> io::Result<()> {
     let moved = |result: io::Result<usize>| match result {
         Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
         Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(0),
         other => other,
     };
-    stream.set_nonblocking(true)?;
+    stream.socket.set_nonblocking(true)?;
     let (mut unsent, mut received) =
         (&frames[..frames.len() - usize::from(manner == Manner::Stalled)], vec![0; 1 << 20]);
     while !is_over.load(Ordering::Relaxed) {
@@ -152,13 +170,15 @@ fn misbehave(mut stream: TcpStream, frames: &[u8], manner: Manner, is_over: &Ato
         } else if manner != Manner::Stalled {
             unsent = frames;
         }
-        if manner != Manner::Deaf {
+        moved(stream.flush().map(|()| 1))?;
+        // With TLS, a read returns one record.
+        for _ in 0..if manner == Manner::Deaf { 0 } else { 1 + usize::from(stream.tls.is_some()) } {
             moved(stream.read(&mut received))?;
         }
         thread::sleep(Duration::from_millis(100));
     }
     // A reset discards the requests that are still in the socket.
-    socket2::SockRef::from(&stream).set_linger(Some(Duration::ZERO))
+    socket2::SockRef::from(&stream.socket).set_linger(Some(Duration::ZERO))
 }
 
 fn wait_for_connections(gateway: &Gateway, expected: usize) {

@@ -4,6 +4,8 @@ use super::node::{Fault, Node, eventually};
 use crate::support::{Broker, Gateway};
 use kafka_view::ApiKey;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
+use std::io::{ErrorKind, Read, Write};
+use std::net::TcpStream;
 use std::sync::atomic::Ordering;
 
 /// No client helps, and no attempt times out during the test.
@@ -28,6 +30,25 @@ fn health_follows_an_outage() {
             scope.spawn(move || outage(fault, Some("only clients know it")));
         }
     });
+}
+
+#[test]
+fn idle_connections_do_not_block_the_health_check() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    for start in ["", "GET /health HTTP/1.1\r\n"] {
+        let mut idle = [(); 100].map(|()| {
+            let mut stream = TcpStream::connect(("127.0.0.1", gateway.port + 9)).unwrap();
+            stream.write_all(start.as_bytes()).unwrap();
+            stream.set_nonblocking(true).unwrap();
+            stream
+        });
+        assert_eq!((gateway.page("/health").0, gateway.page("/metrics").0), (200, 200));
+        // The answers did not wait for their timeouts, and the oldest have made room.
+        let is_open = |stream: &mut TcpStream| stream.read(&mut [0]).is_err_and(|e| e.kind() == ErrorKind::WouldBlock);
+        let open = idle.each_mut().map(is_open);
+        assert!(open[..30] == [false; 30] && open[50..] == [true; 50], "{open:?}");
+    }
 }
 
 #[test]

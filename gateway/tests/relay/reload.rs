@@ -1,6 +1,6 @@
 //! Reloading the configuration.
 
-use super::node::{Node, log_in, ports};
+use super::node::{Node, eventually, log_in, ports};
 use crate::all_topics;
 use crate::support::{self, Broker, Client, Gateway};
 use kafka_view::ApiKey;
@@ -8,6 +8,7 @@ use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::*;
 use std::io::{Read, Write};
 use std::process::Command;
+use std::sync::atomic::Ordering;
 
 #[test]
 fn a_new_configuration_needs_free_addresses() {
@@ -41,9 +42,28 @@ fn a_new_configuration_keeps_connections() {
     std::fs::write(&gateway.config, support::configuration(&broker.address, gateway.port, new)).unwrap();
     gateway.signal("HUP");
     gateway.wait_for("the old configuration stays: limits.buffer");
-    gateway.reload(&broker.address, "prefix = 'a.'\nread_only = true");
-    assert_eq!(count(&mut gateway.client()), 1);
+    gateway.reload(&broker.address, "cache_seconds = 1");
     assert_eq!(count(&mut old), 2);
+}
+
+#[test]
+fn a_connection_ends_when_a_reload_takes_away_its_rights() {
+    let broker = Broker::start();
+    let gateway = Gateway::start(&broker.address, "");
+    let request = support::content_of(&all_topics(), 12);
+    for (settings, loss) in [
+        ("prefix = 'a.'", Some("prefix")),
+        ("prefix = 'b.'", Some("prefix")),
+        ("prefix = 'b.'\nread_only = true", Some("read_only")),
+        ("prefix = 'b.'", None),
+        ("prefix = 'b.'\napis = 'Metadata'", Some("apis")),
+    ] {
+        let mut old = gateway.client();
+        assert!(old.survives(&request));
+        gateway.reload(&broker.address, settings);
+        assert_eq!(old.survives(&request), loss.is_none(), "{settings}");
+        loss.inspect(|key| gateway.wait_for(&format!("a reload has changed {key}")));
+    }
 }
 
 /// Certificates and passwords can be new although the configuration is the same.
@@ -81,17 +101,41 @@ fn an_old_connection_opens_the_port_of_a_new_node() {
 }
 
 #[test]
-fn a_removed_listener_closes_its_ports_and_keeps_its_connections() {
-    let (node, port) = (Node::start(), support::free_ports());
-    let gateway = Gateway::start(&node.address, &format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8"));
-    let mut old = Client::connect(port);
-    assert_eq!(ports(&mut old), [port + 2]);
-    gateway.reload(&node.address, "");
-    node.state().nodes.push((2, node.address.clone()));
-    assert_eq!(ports(&mut old).len(), 2);
-    for port in [port, port + 2, port + 3] {
+fn a_removed_listener_closes_its_ports_and_drains_its_connections() {
+    let (broker, port) = (Broker::start(), support::free_ports());
+    let second = format!("[[listener]]\nlisten = '127.0.0.1:{port}'\nports = 8");
+    let gateway = Gateway::start(&broker.address, &second);
+    let (mut stays, mut idle) = (gateway.client(), Client::connect(port));
+    assert_eq!((ports(&mut stays).len(), ports(&mut idle)), (1, vec![port + 2]));
+    // Its connections are now from two configurations.
+    gateway.reload(&broker.address, &second);
+    let mut busy = Client::connect(port);
+    broker.delay.store(2000, Ordering::Relaxed);
+    busy.send(&HeartbeatRequest::default(), 4);
+    eventually(|| !broker.requests_to(ApiKey::HEARTBEAT).is_empty());
+
+    gateway.reload(&broker.address, "");
+    busy.receive();
+    broker.delay.store(0, Ordering::Relaxed);
+    let request = support::content_of(&HeartbeatRequest::default(), 4);
+    assert_eq!([stays, idle, busy].map(|mut client| client.survives(&request)), [true, false, false]);
+    assert_eq!(broker.requests_to(ApiKey::HEARTBEAT).len(), 2);
+    for port in [port, port + 2] {
         assert!(std::net::TcpStream::connect(("127.0.0.1", port)).is_err());
     }
+}
+
+#[test]
+fn a_client_cannot_prolong_its_access_with_an_unfinished_request() {
+    let (broker, limits) = (Broker::start(), "[limits]\nshutdown_seconds = 1");
+    let gateway = Gateway::start(&broker.address, limits);
+    let mut client = gateway.client();
+    let request = support::framed(&support::content_of(&HeartbeatRequest::default(), 4));
+    client.stream.write_all(&[&request[..], &request[..9]].concat()).unwrap();
+    client.receive();
+    gateway.reload(&broker.address, &format!("read_only = true\n{limits}"));
+    assert_eq!(support::read_frame(&mut client.stream), None);
+    gateway.wait_for("cut off after limits.shutdown_seconds");
 }
 
 #[test]

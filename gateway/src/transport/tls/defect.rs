@@ -34,6 +34,12 @@ pub enum Defect {
     Expired,
     #[error("is not valid yet: correct this machine's clock")]
     NotValidYet,
+    #[error("is revoked by listener.tls.client_crl, or one of its intermediate certificates is")]
+    Revoked,
+    #[error("cannot be checked for revocation: listener.tls.client_crl needs a CRL from each CA in its chain")]
+    NoCrl,
+    #[error("has a subject that is not in listener.tls.client_subjects")]
+    Subject,
     #[error("is damaged: it is not valid X.509")]
     Damaged,
     #[error("is not valid: {0}")]
@@ -66,6 +72,9 @@ impl From<&CertificateError> for Defect {
         match error {
             UnknownIssuer => Defect::UnknownIssuer,
             BadSignature => Defect::Signature,
+            Revoked => Defect::Revoked,
+            UnknownRevocationStatus => Defect::NoCrl,
+            ApplicationVerificationFailure => Defect::Subject,
             BadEncoding => Defect::Damaged,
             Expired | ExpiredContext { .. } => Defect::Expired,
             NotValidYet | NotValidYetContext { .. } => Defect::NotValidYet,

@@ -29,6 +29,9 @@ pub fn explain(error: &io::Error, peer: Peer) -> String {
             let defect = Defect::from(reason);
             format!("the certificate of {peer} {defect}{}", advice(&defect, peer))
         }
+        Some(Error::InvalidCertRevocationList(reason)) => {
+            format!("the CRL in listener.tls.client_crl is not validly signed by the CA of {peer}: {reason:?}")
+        }
         Some(Error::NoCertificatesPresented) if peer == Peer::Client => {
             "the client has no certificate: give it one, or remove listener.tls.client_ca".into()
         }

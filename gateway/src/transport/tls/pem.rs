@@ -7,7 +7,7 @@ use pkcs8::{EncryptedPrivateKeyInfo, ObjectIdentifier, PrivateKeyInfo, pkcs5};
 use std::path::{Path, PathBuf};
 use tokio_rustls::rustls::RootCertStore;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 
 const BEGIN: &str = "-----BEGIN ";
 
@@ -39,10 +39,10 @@ pub enum Problem {
     WrongPassword,
 }
 
-/// Reads the certificates of trusted CAs.
-pub fn authorities(path: &Path) -> Result<RootCertStore, Error> {
+/// Trusts the certificates from this file as CAs.
+pub fn roots(path: &Path, certificates: Vec<CertificateDer<'_>>) -> Result<RootCertStore, Error> {
     let mut roots = RootCertStore::empty();
-    for certificate in certificates(path)? {
+    for certificate in certificates {
         roots.add(certificate).map_err(|_| Error::Content { path: path.into(), problem: Problem::Damaged })?;
     }
     Ok(roots)
@@ -50,11 +50,12 @@ pub fn authorities(path: &Path) -> Result<RootCertStore, Error> {
 
 /// Reads one or more certificates.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let file = File::read(path, Content::Certificates)?;
-    match CertificateDer::pem_slice_iter(file.text.as_bytes()).collect::<Result<Vec<_>, _>>() {
-        Ok(certificates) if certificates.is_empty() => Err(file.explain(&pem::Error::NoItemsFound)),
-        result => result.map_err(|error| file.explain(&error)),
-    }
+    File::read(path, Content::Certificates)?.sections()
+}
+
+/// Reads one or more CRLs.
+pub fn revocation_lists(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>, Error> {
+    File::read(path, Content::RevocationLists)?.sections()
 }
 
 /// Reads the first unencrypted key, or else decrypts the first encrypted one.
@@ -91,6 +92,13 @@ impl<'a> File<'a> {
             text = text.lines().flat_map(|line| [line.trim(), "\n"]).collect();
         }
         Ok(File { path, content, bytes, text })
+    }
+
+    fn sections<T: PemObject>(&self) -> Result<Vec<T>, Error> {
+        match T::pem_slice_iter(self.text.as_bytes()).collect::<Result<Vec<_>, _>>() {
+            Ok(sections) if sections.is_empty() => Err(self.explain(&pem::Error::NoItemsFound)),
+            result => result.map_err(|error| self.explain(&error)),
+        }
     }
 
     fn decrypt(&self, password: Option<&str>) -> Result<PrivateKeyDer<'static>, Error> {
@@ -132,6 +140,7 @@ impl<'a> File<'a> {
         let wanted = match self.content {
             Content::Certificates => "certificate",
             Content::Key => "private key",
+            Content::RevocationLists => "CRL",
         };
         let label = self.text.lines().find_map(|line| Some(line.strip_prefix(BEGIN)?.split_once('-')?.0));
         match (self.bytes.as_slice(), label, self.content) {

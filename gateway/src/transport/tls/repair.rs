@@ -67,6 +67,7 @@ impl Format {
 pub enum Content {
     Certificates,
     Key,
+    RevocationLists,
 }
 
 /// The command that converts a file to PEM. A key from a store stays encrypted.
@@ -75,6 +76,7 @@ pub fn conversion(path: &Path, format: Format, content: Content) -> String {
     let (tool, only, out) = match content {
         Content::Certificates => ("x509", "-nokeys", format!("-out {path}.pem")),
         Content::Key => ("pkey", "-nocerts", format!("-out {path}.key")),
+        Content::RevocationLists => ("crl", "-nokeys", format!("-out {path}.pem")),
     };
     match format {
         Format::Pkcs12 => format!("openssl pkcs12 -in {path} {only} {out}"),

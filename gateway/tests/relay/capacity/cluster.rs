@@ -1,5 +1,6 @@
 //! A broker with 35,000 topics. Unlike `support::Broker`, it remembers no requests, and prepares its large answers once.
 
+use crate::relay::pki::Wire;
 use crate::support::{answer, read_frame, respond};
 use kafka_view::messages::fetch::{FetchResponse, FetchableTopicResponse, PartitionData};
 use kafka_view::messages::header::RequestHeaderView;
@@ -10,6 +11,7 @@ use std::io::Write;
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::thread;
+use tokio_rustls::rustls::ServerConfig;
 
 pub const TOPICS: usize = 35_000;
 
@@ -27,7 +29,7 @@ pub fn topic_id(index: usize) -> Uuid {
 }
 
 /// Starts the broker, and returns its address.
-pub fn start() -> String {
+pub fn start(tls: Option<Arc<ServerConfig>>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let names = (0..TOPICS).map(|index| format!("{}{index}", if index < 3 { "a." } else { LARGE_TENANT })).collect();
@@ -35,10 +37,11 @@ pub fn start() -> String {
     cluster.listing = cluster.metadata((0..TOPICS).map(topic_id), 12);
     let cluster = Arc::new(cluster);
     thread::spawn(move || {
-        for mut stream in listener.incoming().map(Result::unwrap) {
-            let cluster = cluster.clone();
+        for stream in listener.incoming().map(Result::unwrap) {
+            let (cluster, tls) = (cluster.clone(), tls.clone());
             stream.set_nodelay(true).unwrap();
             thread::spawn(move || {
+                let Ok(mut stream) = Wire::server(stream, tls.as_ref()) else { return };
                 while read_frame(&mut stream).is_some_and(|request| stream.write_all(&cluster.answer(&request)).is_ok())
                 {
                 }

@@ -1,0 +1,90 @@
+//! Which client certificates a listener admits: `client_ca`, `client_crl` and `client_subjects`.
+
+use super::certificate::{Certificate, fields};
+use super::{Error, pem, provider};
+use crate::config::{ListenerTls, Subject};
+use std::cmp::Reverse;
+use std::path::Path;
+use std::sync::Arc;
+use tokio_rustls::rustls::pki_types::{CertificateRevocationListDer, UnixTime};
+use tokio_rustls::rustls::server::danger::ClientCertVerifier;
+use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use tokio_rustls::rustls::{self, CertificateError, DistinguishedName};
+use tracing::warn;
+use x509_cert::certificate::{Raw, TbsCertificateInner};
+use x509_cert::crl::{CertificateList, TbsCertList};
+use x509_cert::der::Decode;
+
+type Authority = TbsCertificateInner<Raw>;
+
+/// The clients of a listener with mTLS.
+#[derive(Debug)]
+pub struct Clients {
+    /// Checks everything but the subject.
+    verifier: Arc<dyn ClientCertVerifier>,
+    /// The names of the CAs, by which a client chooses its certificate.
+    pub(super) hints: Arc<[DistinguishedName]>,
+    authorities: Vec<Authority>,
+    subjects: Option<Vec<Subject>>,
+}
+
+impl Clients {
+    /// Reads the files. `None` if clients need no certificate.
+    pub(super) fn new(config: &ListenerTls) -> Result<Option<Self>, Error> {
+        let Some(path) = &config.client_ca else { return Ok(None) };
+        let certificates = pem::certificates(path)?;
+        let authorities: Vec<_> = certificates.iter().filter_map(fields).collect();
+        let builder = WebPkiClientVerifier::builder_with_provider(pem::roots(path, certificates)?.into(), provider());
+        let verifier = match &config.client_crl {
+            None => builder.build()?,
+            Some(path) => builder.with_crls(revocations(path, &authorities)?).build().map_err(|error| match error {
+                VerifierBuilderError::InvalidCrl(_) => Error::Crl(path.clone()),
+                other => other.into(),
+            })?,
+        };
+        let hints = verifier.root_hint_subjects().into();
+        Ok(Some(Clients { verifier, hints, authorities, subjects: config.client_subjects.clone() }))
+    }
+
+    /// Checks that the listener admits a certificate at this time.
+    pub fn verify(&self, certificate: &Certificate, now: UnixTime) -> Result<(), rustls::Error> {
+        self.verifier.verify_client_cert(&certificate.own, &certificate.intermediates, now)?;
+        let Some(subjects) = &self.subjects else { return Ok(()) };
+        match certificate.subject() {
+            Some(name) if subjects.iter().any(|subject| subject.matches(&name)) => Ok(()),
+            _ => Err(CertificateError::ApplicationVerificationFailure.into()),
+        }
+    }
+
+    /// Whether it admits everyone from one of the other's CAs, because it trusts that CA or its issuer.
+    pub fn include(&self, other: &Clients) -> bool {
+        let covers = |own: &Authority, other: &Authority| {
+            own.subject_public_key_info == other.subject_public_key_info
+                || own.subject == other.issuer && other.issuer != other.subject
+        };
+        self.subjects.is_none()
+            && self.authorities.iter().any(|own| other.authorities.iter().any(|other| covers(own, other)))
+    }
+}
+
+/// Reads the CRLs, and warns of those that are missing or overdue.
+fn revocations(path: &Path, authorities: &[Authority]) -> Result<Vec<CertificateRevocationListDer<'static>>, Error> {
+    let mut lists = Vec::new();
+    for der in pem::revocation_lists(path)?.into_iter().rev() {
+        let list = CertificateList::from_der(&der).map_err(|_| Error::Crl(path.into()))?;
+        let TbsCertList { issuer, this_update, next_update, .. } = list.tbs_cert_list;
+        lists.push((der, issuer, this_update, next_update));
+    }
+    // The verifier takes the first CRL of an issuer, so that has to be the newest, or else the last in the file.
+    lists.sort_by_key(|(_, _, this_update, _)| Reverse(this_update.to_unix_duration()));
+    for Authority { subject, .. } in authorities {
+        match lists.iter().find(|(_, issuer, ..)| issuer == subject) {
+            None => warn!("{}: there is no CRL from {subject}, so the clients of that CA are refused", path.display()),
+            Some((.., Some(due))) if due.to_unix_duration().as_secs() < UnixTime::now().as_secs() => {
+                warn!("{}: the CRL from {subject} was due for an update on {due}, and still applies", path.display())
+            }
+            Some(_) => {}
+        }
+    }
+    Ok(lists.into_iter().map(|(der, ..)| der).collect())
+}

@@ -1,0 +1,227 @@
+//! Which certificates a listener admits, and when their access ends.
+
+use super::node::{Node, eventually};
+use super::pki::{Ca, DAY, Identity, Wire};
+use crate::support::{self, Broker, Client, Gateway, Scratch};
+use std::io::{Read, Write};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio_rustls::rustls::client::ResolvesClientCert;
+use tokio_rustls::rustls::sign::CertifiedKey;
+use tokio_rustls::rustls::version::{TLS12, TLS13};
+use tokio_rustls::rustls::{ClientConfig, HandshakeKind, SignatureScheme};
+
+/// The lifetime of a certificate that expires during a test.
+const SHORT: Duration = Duration::from_secs(6);
+
+/// A CA, and its files.
+struct Site {
+    ca: Ca,
+    files: Scratch,
+    /// The settings of a listener that admits all of the CA's clients.
+    mtls: String,
+    /// The setting for the file `crl.pem`.
+    crl: String,
+}
+
+impl Site {
+    fn new() -> Self {
+        let (ca, files) = (Ca::new("ca"), Scratch::new());
+        let mtls = format!("{}client_ca = {:?}\n", ca.install(&files)[0], files.path("ca.pem"));
+        Site { crl: format!("client_crl = {:?}\n", files.path("crl.pem")), ca, files, mtls }
+    }
+
+    fn connect(&self, port: u16, identity: &Identity) -> Option<Wire> {
+        connect(port, &self.ca.client(&TLS13, Some(identity)))
+    }
+}
+
+/// A new connection, if it is served.
+fn connect(port: u16, config: &Arc<ClientConfig>) -> Option<Wire> {
+    let mut wire = Wire::client(Client::connect(port).stream, Some(config)).ok()?;
+    is_served(&mut wire).then_some(wire)
+}
+
+fn is_served(stream: &mut (impl Read + Write)) -> bool {
+    let (request, mut len) = (support::framed(&support::content_of(&crate::all_topics(), 4)), [0; 4]);
+    let result = stream.write_all(&request).and_then(|()| stream.read_exact(&mut len));
+    result.and_then(|()| stream.read_exact(&mut vec![0; u32::from_be_bytes(len) as usize])).is_ok()
+}
+
+fn is_resumed(wire: &Wire) -> bool {
+    wire.tls.as_ref().unwrap().handshake_kind() == Some(HandshakeKind::Resumed)
+}
+
+#[test]
+fn tenants_with_one_ca_enter_only_their_own_listeners() {
+    let (site, broker, second) = (Site::new(), Broker::start(), support::free_ports());
+    let settings = format!(
+        "prefix = 'a.'\n{0}client_subjects = 'CN=a,O=Acme'\n\
+         [[listener]]\nlisten = {second}\nports = 8\nprefix = 'b.'\n{0}client_subjects = ['CN=*,O=Other', 'CN=b, O=Acme']",
+        site.mtls
+    );
+    let gateway = Gateway::start(&broker.address, &settings);
+    assert_eq!(gateway.count("WARN"), 0);
+    for (name, expected) in [("a", [true, false]), ("b", [false, true])] {
+        for version in [&TLS12, &TLS13] {
+            // The client offers each listener the session of the other.
+            let client = site.ca.client(version, Some(&site.ca.issue(name, DAY)));
+            assert_eq!([gateway.port, second].map(|port| connect(port, &client).is_some()), expected);
+        }
+    }
+    assert!(gateway.line_with("not in listener.tls.client_subjects").contains("subject=\"CN=a,O=Acme\""));
+}
+
+#[test]
+fn logs_name_the_certificate_as_escaped_text() {
+    let (site, broker) = (Site::new(), Broker::start());
+    let gateway = Gateway::start(&broker.address, &site.mtls);
+    let device = site.ca.issue("device", DAY);
+    site.connect(gateway.port, &device).unwrap();
+    let serial = hex::encode_upper(device.serial.to_bytes());
+    let line = gateway.line_with("requests=1");
+    let logged = line.split_once("subject=\"CN=device,O=Acme\" serial=").expect(&line).1.split_once('}').unwrap().0;
+    assert_eq!(logged.trim_start_matches('0'), serial.trim_start_matches('0'));
+
+    assert!(site.connect(gateway.port, &Ca::new("other").issue("x\"\n\u{1b}\u{202e}", DAY)).is_none());
+    let line = gateway.line_with("unknown authority");
+    assert!(line.contains(r#"subject="CN=x\\\"\\0a\\1b\u{202e},O=Acme""#), "{line}");
+}
+
+#[test]
+fn a_shared_ca_causes_a_warning_if_it_widens_access() {
+    let site = Site::new();
+    site.files.write("copy.pem", Ca::new("other").pem() + &site.ca.pem());
+    site.files.write("namesake.pem", Ca::new("ca").pem());
+    site.files.write("intermediate.pem", site.ca.intermediate("plant", DAY).pem());
+    for (first, second, file, subjects, warned) in [
+        ("prefix = 'a.'", "prefix = 'b.'", "ca.pem", "", [true, true]),
+        ("prefix = 'a.'", "prefix = 'b.'", "copy.pem", "", [true, true]),
+        ("prefix = 'a.'", "prefix = 'b.'", "ca.pem", "client_subjects = 'CN=b'", [true, false]),
+        ("prefix = 'a.'", "prefix = 'b.'", "intermediate.pem", "", [true, false]),
+        ("prefix = 'a.'", "prefix = 'b.'", "namesake.pem", "", [false, false]),
+        ("prefix = 'a.'", "prefix = 'a.'", "ca.pem", "", [false, false]),
+        ("read_only = true", "", "ca.pem", "", [false, true]),
+    ] {
+        let tls = site.mtls.replace("ca.pem", file);
+        let settings = format!("{first}\n{}[[listener]]\nlisten = 9200\n{second}\n{tls}{subjects}", site.mtls);
+        let log = site.files.check(&settings).unwrap().1;
+        assert_eq!([9092, 9200].map(|port| log.contains(&format!(":{port} admits"))), warned, "{settings}\n{log}");
+    }
+}
+
+/// A client's certificate, which can change while the client keeps its sessions.
+#[derive(Debug)]
+struct Renewable(Mutex<Arc<CertifiedKey>>);
+
+impl ResolvesClientCert for Renewable {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.lock().unwrap().clone())
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
+}
+
+#[test]
+fn expiry_ends_connections_and_their_sessions() {
+    let (site, broker) = (Site::new(), Broker::start());
+    let gateway = Gateway::start(&broker.address, &site.mtls);
+    let lasting = site.ca.issue("lasting", DAY);
+    let expiring = [site.ca.issue("short", SHORT), site.ca.intermediate("short", SHORT).issue("long", DAY)];
+    let mut clients = Vec::new();
+    for identity in &expiring {
+        for version in [&TLS12, &TLS13] {
+            let client = site.ca.client(version, Some(identity));
+            let open = [(); 2].map(|()| connect(gateway.port, &client).unwrap());
+            assert_eq!(open.each_ref().map(is_resumed), [false, true]);
+            clients.push((client, open));
+        }
+    }
+    let renewable = Arc::new(Renewable(expiring[0].key.clone().into()));
+    let mut renewing = site.ca.client(&TLS13, None);
+    Arc::make_mut(&mut renewing).client_auth_cert_resolver = renewable.clone();
+    connect(gateway.port, &renewing).unwrap();
+    let mut stays = site.connect(gateway.port, &lasting).unwrap();
+
+    for (client, open) in clients {
+        for mut wire in open {
+            assert!(!matches!(wire.read(&mut [0]), Ok(1)) && !is_served(&mut wire));
+        }
+        assert!(connect(gateway.port, &client).is_none());
+    }
+    assert!(gateway.line_with("has expired").contains("subject="));
+    assert!(is_served(&mut stays));
+
+    // Its old session must not lock out a client that has a new certificate.
+    *renewable.0.lock().unwrap() = lasting.key;
+    assert!(!is_resumed(&connect(gateway.port, &renewing).unwrap()));
+}
+
+#[test]
+fn a_broker_does_not_outlast_its_certificate_by_resumption() {
+    let (site, node) = (Site::new(), Node::start());
+    node.state().tls = Some(site.ca.server(DAY));
+    let gateway = Gateway::start(&node.address, &site.ca.install(&site.files)[1]);
+    node.state().tls = Some(site.ca.server(SHORT));
+    eventually(|| is_served(&mut gateway.client().stream));
+    std::thread::sleep(SHORT + Duration::from_secs(1));
+    assert!(!is_served(&mut gateway.client().stream));
+    gateway.wait_for("the certificate of the cluster has expired");
+    node.state().tls = Some(site.ca.server(DAY));
+    eventually(|| is_served(&mut gateway.client().stream));
+}
+
+#[test]
+fn a_reload_ends_only_the_connections_whose_certificates_it_refuses() {
+    let (site, broker, old_ca) = (Site::new(), Broker::start(), Ca::new("old"));
+    let [stays, unlisted, revoked] = ["stays", "unlisted", "revoked"].map(|name| site.ca.issue(name, DAY));
+    site.files.write("ca.pem", site.ca.pem() + &old_ca.pem());
+    let gateway = Gateway::start(&broker.address, &site.mtls);
+    let identities = [&stays, &revoked, &unlisted, &old_ca.issue("stays", DAY)];
+    let clients = identities.map(|identity| site.ca.client(&TLS13, Some(identity)));
+    let mut open = clients.each_ref().map(|client| connect(gateway.port, client).unwrap());
+    let mut reload = |more: &str, admitted: usize, cause: &str| {
+        gateway.reload(&broker.address, &format!("{}{more}", site.mtls));
+        let expected = [0, 1, 2, 3].map(|index| index < admitted);
+        assert_eq!(open.each_mut().map(is_served), expected, "{cause}");
+        gateway.wait_for(cause);
+        assert_eq!(clients.each_ref().map(|client| connect(gateway.port, client).is_some()), expected, "{cause}");
+    };
+    reload("", 4, "");
+    site.files.write("ca.pem", site.ca.pem());
+    reload("", 3, "unknown authority");
+    let subjects = "client_subjects = ['CN=stays,O=Acme', 'CN=revoked,O=Acme']\n";
+    reload(subjects, 2, "client_subjects");
+    // The newest CRL counts, wherever it is in the file.
+    site.files.write("crl.pem", site.ca.crl(2020, &[]) + &site.ca.crl(2022, &[&revoked]) + &site.ca.crl(2021, &[]));
+    reload(&format!("{subjects}{}", site.crl), 1, "is revoked");
+    reload("client_subjects = []", 0, "client_subjects");
+}
+
+#[test]
+fn a_missing_or_forged_crl_admits_no_client() {
+    let (site, broker) = (Site::new(), Broker::start());
+    for (signer, cause) in [("other", "cannot be checked for revocation"), ("ca", "is not validly signed")] {
+        site.files.write("crl.pem", Ca::new(signer).crl(2020, &[]));
+        let gateway = Gateway::start(&broker.address, &format!("{}{}", site.mtls, site.crl));
+        assert!(site.connect(gateway.port, &site.ca.issue("device", DAY)).is_none());
+        gateway.wait_for(cause);
+    }
+}
+
+#[test]
+fn a_check_says_what_is_wrong_with_a_crl() {
+    let site = Site::new();
+    let check = |content: &str| {
+        site.files.write("crl.pem", content);
+        site.files.check(&format!("{}{}", site.mtls, site.crl)).map(|(_, log)| log)
+    };
+    assert_eq!(check(&site.ca.crl(2200, &[])).unwrap(), "");
+    assert!(check(&site.ca.crl(2020, &[])).unwrap().contains("was due for an update on 2021-01-01"));
+    assert!(check(&Ca::new("other").crl(2200, &[])).unwrap().contains("no CRL from CN=ca,O=Acme"));
+    assert!(check("").unwrap_err().contains("no CRL in PEM format"));
+    assert!(check(&site.ca.pem()).unwrap_err().contains("but a section \"CERTIFICATE\""));
+    assert!(check(&site.ca.pem().replace("CERTIFICATE", "X509 CRL")).unwrap_err().contains("a CRL is damaged"));
+}
