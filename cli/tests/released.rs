@@ -20,6 +20,11 @@ fn command_lines_of_fc2d489() {
     replay(include_str!("released/fc2d489.jsonl"));
 }
 
+#[test]
+fn command_lines_of_56b516f() {
+    replay(include_str!("released/56b516f.jsonl"));
+}
+
 /// `tap` runs until it is stopped, so its flags are only parsed. It shares its JSON with `pcap`.
 #[test]
 fn flags_of_tap() {

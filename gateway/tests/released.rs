@@ -1,19 +1,24 @@
-//! Pins the interface of release `fc2d489`: flags, configuration keys, metrics and HTTP routes. It may grow, but nothing
-//! here may change.
+//! Pins the interface of the releases `fc2d489` and `56b516f`: the crate, flags, configuration keys, metrics and HTTP
+//! routes. It may grow, but nothing here may change.
 
 #[allow(dead_code, unused_imports, reason = "other test programs use the rest")]
 mod support;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{Encode, ErrorCode};
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 use support::{Broker, Gateway};
+use toml::Value;
 
-/// Version 1 of the configuration, with every key but `password_env`, which excludes `password_file`.
+/// The whole API of the crate, apart from the fuzz target's.
+const _: fn() -> ExitCode = kafka_view_gateway::main;
+
+/// Version 1 of the configuration, with every key of `fc2d489` but `password_env`, which excludes `password_file`.
 const EVERY_KEY: &str = r#"
 threads = 2
 metrics = "127.0.0.1:9404"
@@ -63,12 +68,84 @@ stall_seconds = 600
 shutdown_seconds = 10
 "#;
 
+/// The keys and the forms of values that `56b516f` adds.
+const KEYS_OF_56B516F: &str = r#"
+threads = "2"
+metrics = ":9404"
+
+[upstream]
+bootstrap = "SSL://a.test:9093, SASL_SSL://[::1]:9093; b.test"
+addresses = { "a.test:9093" = "127.0.0.1:19093" }
+
+[upstream.tls]
+certificate = "56b516f.pem"
+key = "56b516f.key"
+key_password_file = "56b516f.secret"
+server_name = "brokers.test"
+
+[upstream.login]
+mechanism = "oauth-bearer"
+token_file = "56b516f.secret"
+extensions = { cluster = "a" }
+
+[listener]
+listen = 9092
+advertise = "gateway.test:443"
+nodes = "1, 2"
+apis = "fetch, init_producer_id"
+bytes_per_second = "2MB"
+cache_seconds = "5s"
+compress = "ZSTD"
+proxy_protocol = true
+
+[listener.tls]
+certificate = "56b516f.pem"
+key = "56b516f.key"
+key_password_file = "56b516f.secret"
+max_record_size = "1KiB"
+
+[limits]
+buffer = "1MiB"
+memory = "24 mib"
+message = "10MB"
+stall_seconds = "60s"
+"#;
+
+/// What `--check` makes of them.
+const EFFECTIVE: &str = r#"
+threads = 2
+metrics = "0.0.0.0:9404"
+limits = { buffer = 1048576, memory = 25165824, message = 10000000, stall_seconds = 60 }
+
+[upstream]
+bootstrap = ["a.test:9093", "[::1]:9093", "b.test:9092"]
+addresses = { "a.test:9093" = "127.0.0.1:19093" }
+tls = { key_password_file = "56b516f.secret", server_name = "brokers.test" }
+login = { mechanism = "OAUTHBEARER", token_file = "56b516f.secret", extensions = { cluster = "a" } }
+
+[[listener]]
+listen = "127.0.0.1:9092"
+advertise = "gateway.test:443"
+ports = 100
+nodes = [1, 2]
+read_only = false
+apis = ["Fetch", "InitProducerId"]
+bytes_per_second = 2000000
+cache_seconds = 5
+compress = "zstd"
+proxy_protocol = true
+tls = { key_password_file = "56b516f.secret", max_record_size = 1024 }
+"#;
+
 /// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
 fn check(args: &str, status: i32) -> String {
+    run(&format!("--check {args}"), status)
+}
+
+fn run(args: &str, status: i32) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_kafka-view-gateway"))
         .current_dir(env!("CARGO_TARGET_TMPDIR"))
         .env("PASSWORD", "secret")
-        .arg("--check")
         .args(args.split_whitespace())
         .output()
         .unwrap();
@@ -76,10 +153,28 @@ fn check(args: &str, status: i32) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+fn write(name: &str, text: &str) {
+    fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).unwrap();
+}
+
+/// Whether `current` differs from `released` only by new keys.
+fn extends(current: &Value, released: &Value) -> bool {
+    match (current, released) {
+        (_, Value::Table(released)) => {
+            released.iter().all(|(key, old)| current.get(key).is_some_and(|new| extends(new, old)))
+        }
+        (Value::Array(new), Value::Array(old)) => {
+            new.len() == old.len() && new.iter().zip(old).all(|(new, old)| extends(new, old))
+        }
+        _ => current == released,
+    }
+}
+
 #[test]
 fn flags_and_exit_statuses() {
     check("--upstream a.test:9092,b.test:9092 --upstream [::1]:9092", 0);
     check("--upstream a.test:9092 --listen 0.0.0.0:9092 --advertise gateway.test", 0);
+    check("--upstream PLAINTEXT://a.test:9092 b.test --listen localhost:9092 --advertise gateway.test:443", 0);
     for level in ["error", "warn", "info", "debug", "trace"] {
         check(&format!("--upstream a.test:9092 --log {level}"), 0);
     }
@@ -96,8 +191,38 @@ fn flags_and_exit_statuses() {
 }
 
 #[test]
+fn subcommands() {
+    for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
+        assert!(run(&format!("completions {shell}"), 0).contains("upstream"), "{shell}");
+    }
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released-gateway-man");
+    run("man released-gateway-man", 0);
+    assert!(folder.join("kafka-view-gateway.1").is_file());
+    fs::remove_dir_all(folder).unwrap();
+}
+
+#[test]
+fn keys_and_forms_of_56b516f() {
+    let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
+    let key = certificate.signing_key.serialize_der();
+    let scheme = pkcs8::pkcs5::pbes2::Parameters::pbkdf2_sha256_aes256cbc(10, &[1; 8], &[2; 16]).unwrap();
+    let key = pkcs8::PrivateKeyInfo::try_from(&key[..]).unwrap().encrypt_with_params(scheme, "secret").unwrap();
+    let (key, label) = (BASE64_STANDARD.encode(key.as_bytes()), "ENCRYPTED PRIVATE KEY");
+    write("56b516f.pem", &certificate.cert.pem());
+    write("56b516f.key", &format!("-----BEGIN {label}-----\n{key}\n-----END {label}-----\n"));
+    write("56b516f.secret", "secret\n");
+
+    for password in [r#"key_password_file = "56b516f.secret""#, r#"key_password_env = "PASSWORD""#] {
+        let with_password = |text: &str| text.replace(r#"key_password_file = "56b516f.secret""#, password);
+        write("56b516f.toml", &with_password(KEYS_OF_56B516F));
+        let output = check("--config 56b516f.toml", 0);
+        let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+        assert!(extends(&current, &toml::from_str(&with_password(EFFECTIVE)).unwrap()), "{output}");
+    }
+}
+
+#[test]
 fn configuration_keys_and_values() {
-    let write = |name, text: &str| fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).unwrap();
     let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
     write("released.pem", &certificate.cert.pem());
     write("released.key", &certificate.signing_key.serialize_pem());
