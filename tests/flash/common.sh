@@ -3,15 +3,8 @@
 
 fail() { echo "$script: $*" >&2; exit 1; }
 
-# Installs the targets, and sets $toolchain and $rustc.
-find_toolchain() { # TARGET...
-  toolchain=${TOOLCHAIN:-}
-  if [ -z "$toolchain" ] && ! rustup target add "$@" >/dev/null 2>&1; then
-    bash ../../.ci/setup "$@" >&2
-    toolchain=+debian-web
-  fi
-  rustc=$(rustup run "${toolchain#+}" rustc --version 2>/dev/null || rustc --version)
-}
+# shellcheck source=.ci/toolchain
+. ../../.ci/toolchain
 
 # Prints the size of .text and .rodata, without the mem* functions, which every program has.
 flash() { # ELF
@@ -25,11 +18,7 @@ flash() { # ELF
 
 # Compares every number in a table with the row of the same name in the page.
 compare() { # TABLE
-  local same=no
-  [ -f "../../$page" ] || fail "$page is missing: run $script update"
-  grep -qF "with $rustc." "../../$page" && same=yes
-  [ $same = yes ] || echo "$page was written with another rustc than $rustc, so differences are not a failure"
-  awk -v script="$script" -v same=$same '
+  awk -v script="$script" '
     !/^\|/ || /^\|-/ { next }
     { n = split($0, cell, / *[|] */) }
     NR == FNR { for (i = 3; i < n; i++) was[cell[2], i] = cell[i] + 0; next }
@@ -45,7 +34,7 @@ compare() { # TABLE
       }
     }
     END {
-      if (!bad || same == "no") exit 0
+      if (!bad) exit 0
       print "A number grew by over 3 %, or is new. Fix it, or run " script " update and give the reason in the commit."
       exit 1
     }' "../../$page" "$1"
