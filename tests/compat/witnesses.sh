@@ -2,6 +2,9 @@
 # Functions for `record` and `check`, which set $work to a folder for builds.
 export LC_ALL=C
 
+# array NAMES: prints names that are separated by commas as a TOML array.
+array() { echo "[${1:+\"${1//,/\", \"}\"}]"; }
+
 # dependant LIBRARY FEATURES: makes a crate that depends on the library in this folder, with features separated by commas.
 dependant() {
   mkdir -p "${work:?}/dependant/src"
@@ -17,7 +20,7 @@ edition = "2024"
 defmt = "1"
 embedded-io = "0.7"
 embedded-io-async = "0.7"
-kafka-view = { path = "$1", default-features = false, features = [${2:+\"${2//,/\", \"}\"}] }
+kafka-view = { path = "$1", default-features = false, features = $(array "$2") }
 END
 }
 
@@ -32,6 +35,16 @@ jiff = { version = "1", default-features = false }
 kafka-view-cli = { path = "$1/cli" }
 ratatui = { version = "0.30", default-features = false }
 serde_json = "1"
+END
+}
+
+# add_client LIBRARY FEATURES: the same for the client.
+add_client() {
+  cat >>"$work/dependant/Cargo.toml" <<END
+embedded-nal-async = "0.9"
+kafka-view-client = { path = "$1/client", default-features = false, features = $(array "$2") }
+mio = { version = "1", default-features = false, features = ["net", "os-poll"] }
+tokio = { version = "1", default-features = false, features = ["net", "rt", "time"] }
 END
 }
 
@@ -52,4 +65,4 @@ broken() {
 }
 
 # labels <WITNESSES: prints the items that these witnesses are for.
-labels() { sed 's,.* // ,,; s/kafka_view:://g; s/kafka_view_cli::/cli::/g' | sort -u; }
+labels() { sed 's,.* // ,,; s/kafka_view:://g; s/kafka_view_cli::/cli::/g; s/kafka_view_client::/client::/g' | sort -u; }

@@ -59,6 +59,7 @@ impl<'a> Paths<'a> {
         match item.path.iter().map(String::as_str).collect::<Vec<_>>()[..] {
             [.., "Freeze" | "StructuralPartialEq" | "TrivialClone" | "UnsafeUnpin"] => None, // unstable
             ["core" | "alloc" | "std", module, .., name] => Some(format!("std::{module}::{name}")),
+            [package @ ("mio" | "tokio"), module, .., name] => Some(format!("{package}::{module}::{name}")),
             [package, .., name] => Some(format!("{package}::{name}")),
             _ => None,
         }

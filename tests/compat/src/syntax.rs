@@ -141,6 +141,15 @@ impl Scope<'_> {
         )
     }
 
+    /// Prints the default of a type or constant parameter.
+    pub fn default(self, param: &GenericParamDef) -> Option<String> {
+        match &param.kind {
+            Kind::Lifetime { .. } => None,
+            Kind::Type { default, .. } => default.as_ref().map(|ty| self.ty(ty)),
+            Kind::Const { default, .. } => default.clone(),
+        }
+    }
+
     /// Adds `generics` to the parameters of the surrounding item.
     pub fn params(self, mut params: Params, generics: &Generics) -> Params {
         for GenericParamDef { name, kind } in &generics.params {

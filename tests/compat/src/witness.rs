@@ -3,7 +3,7 @@
 use crate::paths::Paths;
 use crate::syntax::{Params, Scope, join};
 use rustdoc_types::{
-    Attribute, Crate, Enum, Function, Id, Impl, Item, ItemEnum, Struct, StructKind, Trait, Type, VariantKind,
+    Attribute, Crate, Enum, Function, Generics, Id, Impl, Item, ItemEnum, Struct, StructKind, Trait, Type, VariantKind,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,10 +55,12 @@ impl<'a> Program<'a> {
     fn item(&mut self, item: &'a Item, name: &str) {
         let impls: &[Id] = match &item.inner {
             ItemEnum::Struct(of) => {
+                self.defaults(&of.generics, name);
                 self.structure(of, name, is_exhaustive(item));
                 &of.impls
             }
             ItemEnum::Enum(of) => {
+                self.defaults(&of.generics, name);
                 self.enumeration(of, name, is_exhaustive(item));
                 &of.impls
             }
@@ -68,6 +70,7 @@ impl<'a> Program<'a> {
                 &of.implementations
             }
             ItemEnum::TypeAlias(alias) => {
+                self.defaults(&alias.generics, name);
                 let params = self.scope.params(Params::default(), &alias.generics);
                 let signature = format!("(x: {name}{}) -> {}", params.arguments(), self.scope.ty(&alias.type_));
                 return self.add_fn(name, &params, &signature, "x");
@@ -80,6 +83,21 @@ impl<'a> Program<'a> {
                 _ => {}
             }
         }
+    }
+
+    /// Names a type without the parameters that have defaults.
+    fn defaults(&mut self, generics: &Generics, name: &str) {
+        let defaults: Vec<_> = generics.params.iter().filter_map(|param| self.scope.default(param)).collect();
+        if defaults.is_empty() {
+            return;
+        }
+        let mut required = generics.clone();
+        required.params.retain(|param| self.scope.default(param).is_none());
+        let params = self.scope.params(Params::default(), &required);
+        let mut all = params.clone();
+        all.names.extend(defaults);
+        let signature = format!("(x: {name}{}) -> {name}{}", params.arguments(), all.arguments());
+        self.add_fn(&format!("{name}: defaults"), &params, &signature, "x");
     }
 
     /// Calls a function, or reads a constant.
@@ -259,23 +277,31 @@ impl<'a> Program<'a> {
     }
 
     /// Implements a trait twice: with the required items, and with all.
+    ///
+    /// The implementing type and its associated types meet only the released bounds, so a new bound fails.
     fn trait_implementation(&mut self, of: &'a Trait, name: &str) {
         let scope = self.scope;
         let params = scope.params(Params::default(), &of.generics);
         let bound = format!("{name}{}", params.arguments());
         let mut params = params.with_type("Inner", &bound);
         params.predicates.push(format!("Self: {}", scope.bounds(&of.bounds)));
-        let (mut required, mut provided) = (String::new(), String::new());
+        let (mut required, mut provided, mut parts) = (String::new(), String::new(), "Inner,".to_owned());
         for (member, item) in self.members(&of.items) {
             let (is_provided, code) = match &item.inner {
-                ItemEnum::Function(Function { sig, generics, has_body, .. }) => {
+                ItemEnum::Function(Function { sig, generics, has_body, header }) => {
                     let own = scope.params(Params::default(), generics);
                     let inputs = join(sig.inputs.iter().map(|(name, ty)| format!("{name}: {}", scope.ty(ty))), ", ");
                     let output = scope.output(sig.output.as_ref()) + &own.clause();
-                    (*has_body, format!("fn {member}{}({inputs}){output} {{ loop {{}} }} ", own.declaration()))
+                    let keyword = if header.is_async { "async fn" } else { "fn" };
+                    (*has_body, format!("{keyword} {member}{}({inputs}){output} {{ loop {{}} }} ", own.declaration()))
                 }
                 ItemEnum::AssocConst { type_, value } => {
                     (value.is_some(), format!("const {member}: {} = panic!(); ", scope.ty(type_)))
+                }
+                ItemEnum::AssocType { generics, bounds, .. } if generics.params.is_empty() => {
+                    params = params.with_type(&format!("Own{member}"), &scope.bounds(bounds));
+                    parts += &format!(" *const Own{member},");
+                    (false, format!("type {member} = Own{member}; "))
                 }
                 ItemEnum::AssocType { generics, .. } => {
                     let own = scope.params(Params::default(), generics);
@@ -285,9 +311,10 @@ impl<'a> Program<'a> {
             };
             if is_provided { &mut provided } else { &mut required }.push_str(&code);
         }
-        let header = format!("impl{} {bound} for Own<Inner>{}", params.declaration(), params.clause());
+        let header = format!("impl{} {bound} for Own<({parts})>{}", params.declaration(), params.clause());
         for items in [required.clone(), required + &provided] {
-            self.add(&format!("impl {name}"), &format!("struct Own<T>(T); {header} {{ {items}}}"));
+            // The pointer keeps the type from being `Send` or `Sync` by itself.
+            self.add(&format!("impl {name}"), &format!("struct Own<T>(*const T); {header} {{ {items}}}"));
         }
     }
 }

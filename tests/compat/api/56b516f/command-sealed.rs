@@ -1,0 +1,4 @@
+// Witnesses that `record` cannot write, because a type is unsized or has only a hidden name. One per line.
+const _: () = { fn f<'a, 'e>(x: &'a mut kafka_view_cli::conversation::Each<'e>) -> &'a mut (dyn FnMut(kafka_view_cli::conversation::Entry<'_>) -> std::io::Result<()> + 'e) { x } }; // kafka_view_cli::conversation::Each
+const _: () = { fn f(x: kafka_view_cli::explain::rows::Rows) -> kafka_view_cli::explain::rows::Rows { kafka_view_cli::explain::rows::Rows::within(x.budget) } }; // kafka_view_cli::explain::rows::Rows::within
+const _: () = { fn f(x: kafka_view_cli::explain::rows::Rows, input: &[u8], start: usize, what: kafka_view_cli::explain::What, starts_with: kafka_view_cli::explain::StartsWith) -> kafka_view_cli::explain::Explained { kafka_view_cli::explain::explain_within(&x.budget, input, start, what, starts_with) } }; // kafka_view_cli::explain::explain_within
