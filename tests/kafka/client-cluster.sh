@@ -2,8 +2,13 @@
 # The cluster for the client's tests. Source it after harness.sh, from the root of the repository.
 
 # start_client_cluster PORT: starts three nodes until clean_up, and exports the path of their KAFKA_CERTIFICATE.
-# They offer plaintext from PORT, every SASL mechanism from PORT + 10, and PLAIN over TLS from PORT + 20.
+# They offer plaintext from PORT, every SASL mechanism from PORT + 10, and PLAIN over TLS from PORT + 20. kfake has only
+# plaintext.
 start_client_cluster() {
+  if [ "$(tests/kafka/cluster version)" = kfake ]; then
+    start_cluster "$1" 3
+    return
+  fi
   local keys mechanism security=org.apache.kafka.common.security host=127.0.0.1
   local plain="$security.plain.PlainLoginModule required user_device=\"device-secret\";"
   keys=$(mktemp -d)

@@ -3,8 +3,10 @@
 use super::setup::{Listener::*, *};
 use client_simulation::model::Topic;
 use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use kafka_view::records::{Batches, RecordHeader};
+use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, IsolationLevel};
+use kafka_view::records::RecordHeader;
 use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::cluster::Target;
 use kafka_view_client::consumer::{self, ConsumeError, ConsumerConfig, Start};
 use kafka_view_client::producer::{self, Compression, ProduceError, ProducerConfig, Record};
 use kafka_view_client::{Error, blocking};
@@ -85,11 +87,15 @@ fn codecs_and_partitioner_agree_with_the_java_client() {
     assert_eq!(stored_codecs(ours), BTreeSet::from([0, 1, 2, 3, 4]));
 }
 
-/// The codecs in a partition's segment file.
+/// The codecs of the batches in a topic's first partition.
 fn stored_codecs(topic: &str) -> BTreeSet<u8> {
-    let cluster = test_support::java::cluster(&["dir", &port().to_string()]);
-    let segment = std::fs::read(format!("{}/1/data/{topic}-0/{:020}.log", cluster.trim(), 0)).unwrap();
-    Batches::new(&segment).map(|batch| batch.unwrap().codec().id()).collect()
+    let mut cluster = any_broker();
+    let partitions = [FetchPartition::new(0, 0)];
+    let topics = [FetchTopic { topic: topic.into(), partitions: (&partitions).into(), ..Default::default() }];
+    let request = FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &topics);
+    let response = cluster.call(Target::Leader(topic, 0), &request).unwrap();
+    let partition = response.responses.iter().flat_map(|topic| topic.partitions).next().unwrap();
+    partition.records.unwrap().batches().map(|batch| batch.unwrap().codec().id()).collect()
 }
 
 #[test]
@@ -144,7 +150,7 @@ fn a_topic_recreated_between_two_calls_is_read_from_its_start() {
     let [mut reader, mut committer] = [(); 2].map(|()| consumer(tcp(), config(Plain), topic));
     expect(&mut reader, 0..3);
     expect(&mut committer, 0..3);
-    let mut admin = connection(tcp(), config(Plain));
+    let mut admin = controller();
     let topics = [DeleteTopicState { name: Some(topic.into()), ..Default::default() }];
     admin.call(&DeleteTopicsRequest { topics: (&topics).into(), timeout_ms: 30_000, ..Default::default() }).unwrap();
     create_with(10..16);

@@ -5,9 +5,11 @@ use kafka_view::ErrorCode;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::offset_commit::OffsetCommitRequest;
 use kafka_view_client::Config;
 use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
-use kafka_view_client::blocking::{Connection, Consumer, Producer};
+use kafka_view_client::blocking::{Cluster, Connection, Consumer, Producer};
+use kafka_view_client::cluster::{self, Target};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::producer::{self, ProducerConfig, Record};
 use std::collections::BTreeMap;
@@ -57,18 +59,42 @@ pub fn producer<N: Network + Blocking>(
     Producer::new(network, config, Box::leak(producer::Memory::on_heap(4 << 20))).unwrap()
 }
 
-/// A consumer of a whole topic, in the group of the same name.
+/// A consumer of a whole topic, in a group that is named after it.
 pub fn consumer<N: Network + Blocking>(
     network: N,
     client: Config<'static>,
     topic: &'static str,
 ) -> Consumer<'static, N> {
-    let config = leak(ConsumerConfig::new(""));
-    (config.client, config.group, config.read_committed) = (client, Some(topic), true);
+    let (config, group) = (leak(ConsumerConfig::new("")), &*format!("{topic}-readers").leak());
+    if std::env::var("KAFKA_VERSION").is_ok_and(|broker| broker == "kfake") {
+        create_group(group);
+    }
+    (config.client, config.group, config.read_committed) = (client, Some(group), true);
     let mut consumer = Consumer::new(network, config, Box::leak(consumer::Memory::on_heap(4 << 20))).unwrap();
     consumer.set_decompressor(leak(Decompressor::new(vec![0; 8 << 20].leak(), 1 << 30)));
     consumer.assign_all(topic, Start::Committed).unwrap();
     consumer
+}
+
+/// Commits no offsets. For a group that has never committed, Kafka reports no offsets, but kfake an error.
+fn create_group(group: &str) {
+    let request = OffsetCommitRequest { group_id: group.into(), ..Default::default() };
+    any_broker().call(Target::Coordinator(group), &request).unwrap();
+}
+
+pub fn any_broker() -> Cluster<'static, StdNetwork> {
+    Cluster::new(tcp(), leak(config(Listener::Plain)), Box::leak(cluster::Memory::on_heap(16 << 20))).unwrap()
+}
+
+/// A connection for creating and deleting topics. Kafka forwards such requests to its controller, but kfake does not.
+pub fn controller() -> Connection<'static, StdNetwork> {
+    let mut any = connection(tcp(), config(Listener::Plain));
+    let address = eventually(|| {
+        let response = any.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name("none")])).unwrap();
+        let broker = response.brokers.iter().find(|broker| broker.node_id == response.controller_id)?;
+        Some(format!("{}:{}", broker.host, broker.port))
+    });
+    connection(tcp(), Config::new(address.leak()))
 }
 
 /// Creates a topic, waits for its leaders, and returns its name, which is unique to this run.
@@ -93,8 +119,8 @@ pub fn create(topic: Topic) -> &'static str {
         configs: (&configs).into(),
         ..Default::default()
     }];
-    let mut connection = connection(tcp(), config(Listener::Plain));
-    let response = connection.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() }).unwrap();
+    let mut controller = controller();
+    let response = controller.call(&CreateTopicsRequest { topics: (&topics).into(), ..Default::default() }).unwrap();
     assert_eq!(response.topics.iter().next().unwrap().error_code, ErrorCode::NONE);
     let mut consumer = consumer(tcp(), config(Listener::Plain), name);
     let empty = vec![Some(0); topic.partitions as usize];
@@ -122,7 +148,7 @@ fn eventually<T>(mut ask: impl FnMut() -> Option<T>) -> T {
             None => std::thread::sleep(std::time::Duration::from_millis(100)),
         }
     }
-    panic!("the topic has no leader");
+    panic!("the cluster has named no leader");
 }
 
 /// Sends numbers as keys and values.
