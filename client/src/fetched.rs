@@ -14,6 +14,7 @@ mod consume_error;
 mod fetch;
 mod fetcher;
 mod field;
+mod heap_extras;
 #[cfg(feature = "legacy")]
 mod legacy;
 mod progress;
@@ -23,11 +24,10 @@ mod tests;
 mod unreadable;
 
 pub(crate) use aborted::Aborted;
-#[cfg(feature = "std")]
-pub(crate) use codecs::HeapCodecs;
 pub(crate) use consume_error::Problem;
 pub use consume_error::{ConsumeError, TopicName};
 pub(crate) use fetch::{BY_ID, FETCH_PARTITION_LEN, Limits};
-pub(crate) use fetcher::{Cursor, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_LEN};
+pub(crate) use fetcher::{Cursor, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_LEN, report_refusal};
+pub(crate) use heap_extras::HeapExtras;
 pub(crate) use selection::{MAX_PARTITIONS, Selection, signed};
 pub use unreadable::Unreadable;

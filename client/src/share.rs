@@ -8,6 +8,7 @@
 
 mod acknowledge;
 mod config;
+mod locks;
 mod membership;
 mod memory;
 mod pace;

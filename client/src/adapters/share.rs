@@ -11,9 +11,6 @@ use core::fmt;
 use core::time::Duration;
 use kafka_view::compression::Decompressor;
 
-/// How often the sockets are served while records come from the buffer.
-const SERVICE_INTERVAL_MS: u64 = 10;
-
 /// An async member of a share group.
 ///
 /// It sends heartbeats and acknowledgements only during its calls. Wait with [`run_for`](Self::run_for) instead of sleeping,
@@ -23,8 +20,21 @@ pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
     machine: share::ShareConsumer<'m>,
     network: N,
     handler: H,
-    /// The first failed acknowledgement since the last flush.
-    failure: Option<Error>,
+    failures: Failures,
+}
+
+/// The first failed acknowledgements since the last flush.
+#[derive(Default)]
+struct Failures {
+    /// It is kept apart, because `renew` returns its own result.
+    renewal: Option<Error>,
+    other: Option<Error>,
+}
+
+impl Failures {
+    fn take(&mut self) -> Option<Error> {
+        self.other.take().or(self.renewal.take())
+    }
 }
 
 /// What a call waits for.
@@ -44,12 +54,12 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
     ) -> Result<Self, Error> {
         Resource::Sockets.check(N::SOCKETS, S)?;
         let machine = share::ShareConsumer::new(config, memory, network.entropy())?;
-        Ok(ShareConsumer { machine, network, handler: |_| (), failure: None })
+        Ok(ShareConsumer { machine, network, handler: |_| (), failures: Failures::default() })
     }
 
     /// Passes the result of every acknowledgement to `handler`.
     pub fn on_acknowledged<H: FnMut(&Acknowledged<'_>)>(self, handler: H) -> ShareConsumer<'m, N, H> {
-        ShareConsumer { machine: self.machine, network: self.network, handler, failure: self.failure }
+        ShareConsumer { machine: self.machine, network: self.network, handler, failures: self.failures }
     }
 }
 
@@ -79,12 +89,12 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// The lock has expired, the session has ended, the broker refuses, or the batch is unreadable.
+    /// The session has ended, the broker refuses or throttles until the lock has expired, or the batch is unreadable.
     pub async fn read_in_pieces(&mut self, receipt: Receipt, sink: impl FnMut(Piece<'_>)) -> Result<(), ConsumeError> {
-        let ShareConsumer { machine, network, handler, failure } = self;
+        let ShareConsumer { machine, network, handler, failures } = self;
         let mut reader = PieceReader::new(machine, receipt, sink);
         drive(network, &mut reader, NEVER, |reader| {
-            take_results(reader.consumer(), handler, failure);
+            take_results(reader.consumer(), handler, failures);
             reader.result().map(drop)
         })
         .await;
@@ -106,17 +116,23 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.acknowledge(receipt, AcknowledgeType::REJECT)
     }
 
-    /// Starts the lock of a record again (KIP-1222), and [flushes](Self::flush).
+    /// Starts the lock of a record again (KIP-1222), after sending the queued acknowledgements.
     ///
     /// # Errors
     ///
-    /// The broker cannot renew, or those of `flush`.
+    /// This lock is not renewed: it has expired, its session has ended, or the broker cannot renew. Failures of other
+    /// records are kept for [`flush`](Self::flush).
     pub async fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
+        // A broker fails all acknowledgements of a partition together, so the renewal travels alone.
+        self.await_results().await;
+        self.failures.other = self.failures.take();
         self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
-        self.flush().await
+        self.await_results().await;
+        self.failures.renewal.take().map_or(Ok(()), Err)
     }
 
-    /// Queues an acknowledgement, and waits only while the queue is full. A later call sends it.
+    /// Queues an acknowledgement, and waits only while the queue is full. The next `recv` sends it before it returns a record,
+    /// unless recent jobs took under a millisecond. So [`flush`](Self::flush) before a job that may be much slower.
     ///
     /// It is queued if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
@@ -126,10 +142,9 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     pub async fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
         loop {
             match self.machine.acknowledge(receipt, kind) {
-                Err(Error::Full) => self.machine.flush(),
+                Err(Error::Full) => self.await_results().await,
                 result => return result,
-            }
-            self.run(NEVER, |machine| machine.is_flushed()).await;
+            };
         }
     }
 
@@ -139,9 +154,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// An acknowledgement has failed since the last flush, so its records may be delivered again.
     pub async fn flush(&mut self) -> Result<(), Error> {
-        self.machine.flush();
-        self.run(NEVER, |machine| machine.is_flushed()).await;
-        self.failure.take().map_or(Ok(()), Err)
+        self.await_results().await;
+        self.failures.take().map_or(Ok(()), Err)
     }
 
     /// Sends heartbeats and acknowledgements for a time, and asks for no records. Canceling it loses nothing.
@@ -164,7 +178,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.machine.close();
         let timeout_ms = 2 * u64::from(self.machine.fetcher.cluster.config.request_timeout_ms);
         self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.fetcher.cluster.cause())?;
-        self.failure.take().map_or(Ok(()), Err)
+        self.failures.take().map_or(Ok(()), Err)
     }
 
     /// Takes the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
@@ -192,21 +206,24 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         if self.machine.is_closing {
             return false;
         }
-        let is_served = self.network.now().uptime() < self.machine.fetcher.cluster.now() + SERVICE_INTERVAL_MS;
-        let mut is_ready = self.machine.is_ready();
-        if is_ready && !is_served {
-            // One round is not enough: acknowledgements leave only after the previous results have been taken.
+        // The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
+        if self.network.now().uptime() > self.machine.fetcher.cluster.now() {
+            self.machine.wants_records = true;
             self.run(0, |_| false).await;
-            is_ready = self.machine.is_ready();
         }
-        is_ready || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+        self.machine.is_ready() || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+    }
+
+    fn await_results(&mut self) -> impl Future<Output = Option<()>> {
+        self.machine.flush();
+        self.run(NEVER, |machine| machine.is_flushed())
     }
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
-        let ShareConsumer { machine, network, handler, failure } = self;
+        let ShareConsumer { machine, network, handler, failures } = self;
         let deadline = network.now().uptime_ms.saturating_add(timeout_ms);
         drive(network, machine, deadline, move |machine| {
-            take_results(machine, handler, failure);
+            take_results(machine, handler, failures);
             goal(machine).then_some(())
         })
     }
@@ -221,9 +238,11 @@ impl<N, H> fmt::Debug for ShareConsumer<'_, N, H> {
 fn take_results(
     machine: &mut share::ShareConsumer<'_>,
     handler: &mut impl FnMut(&Acknowledged<'_>),
-    failure: &mut Option<Error>,
+    failures: &mut Failures,
 ) {
     while let Some(acknowledged) = machine.acknowledged() {
+        let failure =
+            if acknowledged.kind == AcknowledgeType::RENEW { &mut failures.renewal } else { &mut failures.other };
         *failure = failure.or(acknowledged.result.err());
         handler(&acknowledged);
     }

@@ -77,6 +77,9 @@ impl Connection<'_> {
         if self.in_flight == 1 {
             self.restart_timeout();
         }
+        if wait_ms > 0 {
+            self.next_poll_at = self.now + u64::from(wait_ms.min(self.config.backoff_ms));
+        }
         if self.phase == Phase::Ready {
             self.idle_at = self.now + u64::from(wait_ms.saturating_add(self.config.max_idle_ms));
         }

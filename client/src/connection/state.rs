@@ -45,6 +45,8 @@ pub struct Connection<'m> {
     pub(super) timeout_at: u64,
     pub(super) idle_at: u64,
     pub(super) throttled_until: u64,
+    /// The earliest time for a request after the latest long poll, if that has no records.
+    pub(super) next_poll_at: u64,
     pub(super) login_started_at: u64,
     pub(super) reauthenticate_at: u64,
     /// A ring, indexed by correlation ID.
@@ -116,6 +118,7 @@ impl<'m> Connection<'m> {
             timeout_at: 0,
             idle_at: 0,
             throttled_until: 0,
+            next_poll_at: 0,
             login_started_at: 0,
             reauthenticate_at: 0,
             sent: [Sent::NONE; MAX_IN_FLIGHT.next_power_of_two()],

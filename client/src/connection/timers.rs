@@ -14,6 +14,18 @@ impl Connection<'_> {
         }
     }
 
+    /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
+    pub(crate) fn end_long_poll(&mut self, has_records: bool) {
+        if !has_records {
+            self.throttled_until = self.throttled_until.max(self.next_poll_at);
+        }
+    }
+
+    /// Holds off the idle timer, until the next request restarts it.
+    pub(crate) fn keep_open_until(&mut self, time: u64) {
+        self.idle_at = self.idle_at.max(time);
+    }
+
     #[inline(never)]
     pub(super) fn restart_timeout(&mut self) {
         let timeout = match self.phase {

@@ -4,7 +4,7 @@ use super::config::ConsumerConfig;
 use super::state::{Assigned, Consumer, WholeTopic};
 use crate::cluster::{Backoff, Coordinator, Tables, Ticket};
 use crate::error::{Error, Invalid};
-use crate::fetched::{Aborted, Cursor, Fetcher};
+use crate::fetched::{Aborted, Cursor, Fetcher, HeapExtras};
 use kafka_view::{ApiKey, Uuid};
 
 /// The bytes and tables of one [`Consumer`].
@@ -25,8 +25,7 @@ pub struct Memory<
     topics: [WholeTopic; TOPICS],
     requests: [Option<(Ticket, ApiKey)>; SOCKETS],
     bytes: B,
-    #[cfg(feature = "std")]
-    codecs: crate::fetched::HeapCodecs<'m>,
+    extras: HeapExtras<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -40,8 +39,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             topics: [WholeTopic { start: None, count: 0, commits_start: false, id: Uuid::ZERO }; T],
             requests: [None; S],
             bytes,
-            #[cfg(feature = "std")]
-            codecs: Default::default(),
+            extras: HeapExtras::default(),
         }
     }
 }
@@ -49,17 +47,16 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     /// Memory on the heap: tables for a host, and `len` bytes. With default settings, 4 MiB suit batches of 1 MiB.
-    /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
-    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
+    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled. From
+    /// 2 MiB on, it also adds 1 MiB to each window, so that any batch within a broker's default limit fits as one compressed
+    /// block.
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        alloc::boxed::Box::new(Memory {
-            #[cfg(feature = "std")]
-            codecs: crate::fetched::HeapCodecs::new(len),
-            ..Self::new(alloc::vec![0; len])
-        })
+        let extras = HeapExtras::new(len);
+        let bytes = alloc::vec![0; len.saturating_add(8 * extras.window_len())];
+        alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) })
     }
 }
 
@@ -78,12 +75,10 @@ impl<'m> Consumer<'m> {
         if config.group.is_some_and(str::is_empty) {
             return Err(Invalid::Group.into());
         }
-        #[cfg(feature = "std")]
-        let codecs = memory.codecs.lend();
-        #[cfg(not(feature = "std"))]
-        let codecs = None;
+        let (window_len, codecs) =
+            (config.window_len.saturating_add(memory.extras.window_len()), memory.extras.codecs());
         let Memory { tables, cursors, partitions, topics, requests, bytes, .. } = memory;
-        let [for_sockets, _, for_records] = Fetcher::split(&config.client, config.window_len, S, 0, bytes.as_mut())?;
+        let [for_sockets, _, for_records] = Fetcher::split(&config.client, window_len, S, 0, bytes.as_mut())?;
         let group = config.group.unwrap_or_default();
         Ok(Consumer {
             config,

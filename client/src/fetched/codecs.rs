@@ -40,28 +40,3 @@ impl Codecs for Decompressor<'_> {
         Ok(self.unread())
     }
 }
-
-/// The decompressor that `Memory::on_heap` brings along.
-#[cfg(feature = "std")]
-#[derive(Default)]
-pub(crate) struct HeapCodecs<'m> {
-    bytes: alloc::vec::Vec<u8>,
-    decompressor: Option<Decompressor<'m>>,
-}
-
-#[cfg(feature = "std")]
-impl<'m> HeapCodecs<'m> {
-    /// Bounds the work for one batch.
-    const LIMIT: u64 = 1 << 30;
-
-    pub fn new(len: usize) -> Self {
-        HeapCodecs { bytes: alloc::vec![0; len], decompressor: None }
-    }
-
-    pub fn lend(&'m mut self) -> Option<&'m mut dyn Codecs> {
-        if self.bytes.is_empty() {
-            return None;
-        }
-        Some(self.decompressor.insert(Decompressor::new(&mut self.bytes, Self::LIMIT)))
-    }
-}

@@ -2,7 +2,7 @@
 
 use super::aborted::Aborted;
 use super::consume_error::Problem;
-use super::fetcher::Fetcher;
+use super::fetcher::{Fetcher, report_refusal};
 use super::field::{Destination, Verdict};
 use super::selection::{Selection, signed};
 use crate::cluster::{Backoff, Ticket};
@@ -131,17 +131,21 @@ impl Fetcher<'_> {
             let next = self.events.as_mut()?.next_part(connection.window());
             let (event, records_len) = match &next {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
-                Ok((Next::End, _)) => return Some(Ok(())),
+                Ok((Next::End, _)) => {
+                    connection.end_long_poll(self.has_records);
+                    return Some(Ok(()));
+                }
                 Ok(_) => return None,
                 Err(error) => return Some(Err(Error::reading(API, error))),
             };
             self.field.start(records_len);
+            self.has_records |= records_len > 0;
             match event {
                 Event::FetchResponse(part) if part.is_start() => {
                     let (throttle_time_ms, code) = (part.throttle_time_ms()?, part.error_code()?);
                     connection.throttle(throttle_time_ms);
                     if !code.is_ok() {
-                        self.cluster.report(Error::Broker(API, code));
+                        report_refusal(&mut self.cluster, Error::Broker(API, code));
                         self.cluster.refresh(); // the topic IDs may be out of date
                         return Some(Ok(()));
                     }

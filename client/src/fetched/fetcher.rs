@@ -29,6 +29,8 @@ pub(crate) struct Fetcher<'m> {
     /// The slots of its current topic and partition.
     pub(super) topic: Option<usize>,
     pub slot: Option<usize>,
+    /// Whether it has had any records.
+    pub(super) has_records: bool,
     /// The bytes for the topics of a request, and of a response that is read as a whole.
     budget: usize,
     /// When to report a topic or partition that does not exist.
@@ -79,16 +81,13 @@ impl Cursor {
     /// Takes the error of a partition in a response. The position stays. Returns whether it will be reported.
     #[inline(never)]
     pub fn refused(&mut self, cluster: &mut Cluster<'_>, api: ApiKey, code: ErrorCode) -> bool {
-        self.socket = None;
-        cluster.refresh();
+        cluster.refused(self.socket.take(), code, &self.backoff);
         if code == ErrorCode::OFFSET_OUT_OF_RANGE && api == ApiKey::FETCH {
             self.problem = Some(Problem::OutOfRange);
             return true;
         }
-        // The Java consumer makes the same two exceptions.
         let error = Error::Broker(api, code);
-        let may_pass =
-            code == ErrorCode::UNKNOWN_SERVER_ERROR || error.is_retriable() && code != ErrorCode::CORRUPT_MESSAGE;
+        let may_pass = may_pass(error);
         cluster.note(error);
         if !may_pass {
             self.problem = Some(Problem::Refused(code));
@@ -96,6 +95,21 @@ impl Cursor {
         cluster.backoff(&mut self.backoff);
         !may_pass
     }
+}
+
+/// Whether a consumer retries without a report. The Java consumer makes the same two exceptions for a partition.
+fn may_pass(error: Error) -> bool {
+    match error {
+        Error::Broker(_, ErrorCode::UNKNOWN_SERVER_ERROR) => true,
+        Error::Broker(_, ErrorCode::CORRUPT_MESSAGE) => false,
+        _ => error.is_retriable(),
+    }
+}
+
+/// Takes a broker's error for a whole request, which the consumer repeats after a backoff.
+#[inline(never)]
+pub(crate) fn report_refusal(cluster: &mut Cluster<'_>, error: Error) {
+    if may_pass(error) { cluster.note(error) } else { cluster.report(error) }
 }
 
 impl<'m> Fetcher<'m> {
@@ -131,6 +145,7 @@ impl<'m> Fetcher<'m> {
             reading: None,
             topic: None,
             slot: None,
+            has_records: false,
             budget: shortest.saturating_sub(REQUEST_LEN + config.client_id.len() + group.len()),
             missing_at: NEVER,
             cluster: Cluster::with_tables(config, tables, for_sockets, entropy)?,
@@ -209,7 +224,7 @@ impl<'m> Fetcher<'m> {
         if let Some(owner) = self.reading.filter(|owner| self.cluster.status(*owner) != Status::Lost) {
             return (owner == ticket).then_some(false);
         }
-        (self.reading, self.topic, self.slot) = (Some(ticket), None, None);
+        (self.reading, self.topic, self.slot, self.has_records) = (Some(ticket), None, None, false);
         self.field.start(0);
         Some(true)
     }

@@ -7,9 +7,9 @@ use kafka_view::share::AcknowledgeType;
 
 /// The result of acknowledging a range of offsets, which may include some without a record.
 ///
-/// The consumer adds its own: gaps for offsets without a record, and releases for records that have left their broker, or
-/// whose locks would not last at the pace of the application.
-/// Records whose locks expired before they were handed over appear as a failed release.
+/// The consumer adds its own: gaps for offsets without a record, and releases for first deliveries that have left their
+/// broker, or whose locks would not last at the pace of the application. If such a lock has expired, the release is a
+/// failed one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -25,11 +25,13 @@ pub struct Acknowledged<'a> {
     /// How they were acknowledged.
     pub kind: AcknowledgeType,
     /// After an error, expect the records to be delivered again. If only the response was lost, they are not.
+    /// A broker's error names ShareFetch, whichever request carried the acknowledgement.
     pub result: Result<(), Error>,
 }
 
 impl ShareConsumer<'_> {
-    /// Queues an acknowledgement. It is sent with the next fetch, or after at most 200 ms if none is in flight.
+    /// Queues an acknowledgement. It is sent before the next record is handed over. If recent jobs took under a
+    /// millisecond, it waits for the next fetch instead, or for at most 200 ms if none is in flight.
     ///
     /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
     /// replaces one for the same offset that is still queued, and only the later one gets a result.
@@ -54,7 +56,7 @@ impl ShareConsumer<'_> {
             return Ok(());
         };
         let renews = kind == AcknowledgeType::RENEW;
-        if renews && session.version < 2 {
+        if renews && !session.can_renew {
             return Err(Error::Unsupported(ApiKey::SHARE_FETCH));
         }
         partition.queued.add(receipt.first_offset..=receipt.last_offset, kind).map_err(|_| Error::Full)?;

@@ -5,6 +5,7 @@ use super::state::{Member, ShareConsumer, SharePartition};
 use crate::cluster::{Backoff, Cluster, Coordinator, Partition, Ticket, Topics};
 use crate::connection::Status;
 use crate::error::{Error, Resource};
+use crate::fetched::report_refusal;
 use kafka_view::messages::share_group_heartbeat::{AssignmentView, ShareGroupHeartbeatRequest};
 use kafka_view::{ApiKey, ErrorCode, Str};
 
@@ -142,7 +143,7 @@ impl ShareConsumer<'_> {
             member.epoch = 0;
             cluster.note(error);
         } else if !code.is_ok() {
-            cluster.report(error);
+            report_refusal(cluster, error);
             member.coordinator.forget(cluster);
         } else {
             member.epoch = epoch;
@@ -191,7 +192,8 @@ fn find_slot(topics: &mut Topics<'_>, partitions: &[SharePartition], topic: usiz
     if let Ok(slot) = topics.add_partition(topic, index) {
         return Some(slot);
     }
-    let slot = partitions.iter().position(|old| !old.is_assigned && old.socket.is_none() && old.is_flushed())?;
+    let is_done = |old: &SharePartition| old.socket.is_none() && old.unread.is_empty() && old.is_flushed();
+    let slot = partitions.iter().position(|old| !old.is_assigned && is_done(old))?;
     *topics.partition_mut(slot).filter(|_| index >= 0)? = Partition { topic, index, leader: -1, leader_epoch: -1 };
     Some(slot)
 }

@@ -6,9 +6,12 @@ use super::request::MIN_REQUEST_LEN;
 use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
 use crate::cluster::Tables;
 use crate::error::{Error, Invalid, Resource};
-use crate::fetched::{Cursor, Fetcher};
+use crate::fetched::{Cursor, Fetcher, HeapExtras};
 use kafka_view::Uuid;
 use zerocopy::FromBytes;
+
+/// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
+const RANGES_SHARE: usize = 4;
 
 /// The bytes and tables of one [`ShareConsumer`]. `PARTITIONS` counts those that are assigned at one time.
 ///
@@ -29,8 +32,7 @@ pub struct Memory<
     partitions: [SharePartition; PARTITIONS],
     sessions: [Session; SOCKETS],
     bytes: B,
-    #[cfg(feature = "std")]
-    codecs: crate::fetched::HeapCodecs<'m>,
+    extras: HeapExtras<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -43,8 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: core::array::from_fn(|_| SharePartition::new()),
             sessions: [Session::default(); S],
             bytes,
-            #[cfg(feature = "std")]
-            codecs: Default::default(),
+            extras: HeapExtras::default(),
         }
     }
 }
@@ -52,16 +53,18 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     /// Memory on the heap: tables for a host, and `len` bytes. With default settings, 4 MiB suit batches of 1 MiB.
-    /// A snappy batch from librdkafka also has to fit into `window_len`.
     ///
-    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled.
+    /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled. From
+    /// 2 MiB on, it also adds 1 MiB to each window, so that any batch within a broker's default limit fits as one compressed
+    /// block, and room for the offset ranges of a broker that exceeds `max_records`.
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        let extras = HeapExtras::new(len);
+        let spare_len = extras.window_len();
         alloc::boxed::Box::new(Memory {
-            #[cfg(feature = "std")]
-            codecs: crate::fetched::HeapCodecs::new(len),
-            ..Self::new(alloc::vec![0; len])
+            extras,
+            ..Self::new(alloc::vec![0; len.saturating_add(8 * (spare_len + spare_len / RANGES_SHARE))])
         })
     }
 }
@@ -99,14 +102,12 @@ impl<'m> ShareConsumer<'m> {
         }
         let needed = MIN_REQUEST_LEN + config.client.client_id.len() + config.group.len();
         Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
-        #[cfg(feature = "std")]
-        let codecs = memory.codecs.lend();
-        #[cfg(not(feature = "std"))]
-        let codecs = None;
+        let (spare_len, codecs) = (memory.extras.window_len(), memory.extras.codecs());
         let Memory { tables, cursors, partitions, sessions, bytes, .. } = memory;
-        let reserved = config.ranges_per_session().saturating_mul(S * size_of::<AcquiredRange>());
+        let ranges = config.ranges_per_session().saturating_add(spare_len / RANGES_SHARE / size_of::<AcquiredRange>());
+        let reserved = ranges.saturating_mul(S * size_of::<AcquiredRange>());
         let [for_sockets, ranges, for_records] =
-            Fetcher::split(&config.client, config.window_len, S, reserved, bytes.as_mut())?;
+            Fetcher::split(&config.client, config.window_len.saturating_add(spare_len), S, reserved, bytes.as_mut())?;
         let mut fetcher =
             Fetcher::new(&config.client, config.group, tables, cursors, [for_sockets, for_records], codecs, entropy)?;
         for topic in config.topics {
@@ -114,20 +115,28 @@ impl<'m> ShareConsumer<'m> {
         }
         Ok(ShareConsumer {
             wants_records: false,
+            is_held_back: false,
             is_flushing: false,
             is_closing: false,
             config,
             partitions,
             sessions,
             ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
-            pace: Pace::new(config.max_records),
+            pace: Pace::NEW,
             lock_ms: 0,
             member: Member::new(&mut fetcher.cluster),
             fetcher,
             unreadable: None,
             next_unreadable: None,
             unsent: None,
-            response: Response { topic_id: Uuid::ZERO, free: 0..0, last_offset: -1, events: None },
+            response: Response {
+                topic_id: Uuid::ZERO,
+                free: 0..0,
+                last_offset: -1,
+                locked_until: 0,
+                has_acquired: false,
+                events: None,
+            },
         })
     }
 }

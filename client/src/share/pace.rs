@@ -1,56 +1,127 @@
-//! Adapts prefetching to the time that the application takes for a record.
+//! Measures the time that the application takes for a record, and decides how many to acquire.
 
 pub(super) struct Pace {
-    /// How many records to acquire from a broker.
-    pub record_limit: u32,
     /// The socket after the one that acquired last.
-    pub next_socket: usize,
-    /// The number of records since the latest request to acquire.
-    handed_over: u32,
-    /// The time for the latest record, plus a margin of a quarter.
+    next_socket: usize,
+    /// How many records to acquire from a broker. It starts at 1 and grows with each record, like TCP's slow start.
+    record_limit: u32,
+    /// The average time for the latest records, plus a margin of a quarter. It is 0 below a millisecond.
     job_ms: u32,
-    /// When that record was handed over, until the application waits for another.
-    busy_since: Option<u64>,
+    /// Whether no record has been handed over since locks were last acquired or renewed.
+    has_new_locks: bool,
+    activity: Activity,
+}
+
+#[derive(Clone, Copy)]
+enum Activity {
+    /// A round has found the application waiting for a record.
+    Waiting,
+    /// It has taken `records` since the round at `since`.
+    Busy { since: u64, records: u32 },
 }
 
 impl Pace {
-    pub const fn new(record_limit: u32) -> Self {
-        Pace { record_limit, next_socket: 0, handed_over: 0, job_ms: 0, busy_since: None }
-    }
+    pub const NEW: Self =
+        Pace { next_socket: 0, record_limit: 1, job_ms: 0, has_new_locks: true, activity: Activity::Waiting };
 
+    /// Starts a round.
     pub fn update(&mut self, now: u64, is_waiting: bool) {
-        if let Some(since) = self.busy_since {
+        if let Activity::Busy { since, records } = self.activity {
             let elapsed = u32::try_from(now.saturating_sub(since)).unwrap_or(u32::MAX);
-            self.job_ms = elapsed.saturating_add(elapsed / 4);
-            self.busy_since = (!is_waiting).then_some(since);
+            let average = elapsed.checked_div(records).unwrap_or(elapsed);
+            self.job_ms = average.saturating_add(average / 4);
+            if is_waiting {
+                self.activity = Activity::Waiting;
+            }
         }
     }
 
-    pub fn acquire(&mut self, socket: usize) {
-        (self.handed_over, self.next_socket) = (0, socket + 1);
-    }
-
     pub fn hand_over(&mut self, now: u64) {
-        (self.handed_over, self.job_ms, self.busy_since) = (self.handed_over.saturating_add(1), 0, Some(now));
+        let earlier = match self.activity {
+            Activity::Busy { since, records } if since == now => records,
+            _ => 0,
+        };
+        self.activity = Activity::Busy { since: now, records: earlier.saturating_add(1) };
+        (self.record_limit, self.has_new_locks) = (self.record_limit.saturating_add(1), false);
     }
 
-    /// How much of its lock the next record needs. The first always gets its chance, since the application can renew it.
-    pub fn needed_ms(&self, lock_ms: u32) -> u64 {
+    /// Returns how many records to ask for, so that those of all `sessions` take half a lock at most.
+    pub fn acquire(&mut self, socket: usize, sessions: u32, lock_ms: u32, max_records: u32) -> u32 {
+        let fitting = (lock_ms / 2).checked_div(self.job_ms.saturating_mul(sessions)).unwrap_or(u32::MAX);
+        self.record_limit = self.record_limit.min(fitting).min(max_records).max(1);
+        (self.has_new_locks, self.next_socket) = (true, socket + 1);
+        self.record_limit
+    }
+
+    pub fn renew(&mut self) {
+        self.has_new_locks = true;
+    }
+
+    /// The socket that may acquire first, so that brokers take turns.
+    pub fn next_socket(&self) -> usize {
+        self.next_socket
+    }
+
+    /// Whether jobs take long enough to send their acknowledgements one by one.
+    pub fn is_slow(&self) -> bool {
+        self.job_ms > 0
+    }
+
+    /// Whether the application is slow, and no round has prepared its next job.
+    pub fn needs_round(&self) -> bool {
+        self.is_slow() && matches!(self.activity, Activity::Busy { .. })
+    }
+
+    /// How much of its lock the next record needs. A new lock always gets its chance, since the application can renew it.
+    pub fn needed_ms(&self, lock_ms: u32) -> u32 {
         // A lock may have started early in a long poll, and the acknowledgement takes time too.
-        if self.handed_over == 0 { 0 } else { self.job_ms.saturating_add(lock_ms / 16).into() }
+        if self.has_new_locks { 0 } else { self.job_ms.saturating_add(lock_ms / 16) }
     }
 
-    /// Whether even one record from each session is too much for a lock.
-    pub fn needs_turns(&self, sessions: usize, lock_ms: u32) -> bool {
-        (self.job_ms as usize).saturating_mul(sessions) > lock_ms as usize
+    /// Whether the application needs more than a lock for this number of records.
+    pub fn outlasts(&self, records: u32, lock_ms: u32) -> bool {
+        self.job_ms.saturating_mul(records) > lock_ms
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Pace;
+
+    const LOCK_MS: u32 = 30_000;
+
+    /// The limits of successive requests, if each brings that many records and each record takes `job_ms`.
+    fn limits<const N: usize>(job_ms: u64, sessions: u32) -> [u32; N] {
+        let (mut pace, mut now) = (Pace::NEW, 0);
+        core::array::from_fn(|_| {
+            let limit = pace.acquire(0, sessions, LOCK_MS, 20);
+            for _ in 0..limit {
+                pace.hand_over(now);
+                now += job_ms;
+                pace.update(now, true);
+            }
+            limit
+        })
     }
 
-    /// Acquires half of what the application has managed.
-    pub fn slow_down(&mut self) {
-        self.record_limit = self.record_limit.min(self.handed_over / 2).max(1);
+    #[test]
+    fn the_limit_doubles_up_to_half_a_lock_or_the_setting() {
+        assert_eq!(limits(0, 1), [1, 2, 4, 8, 16, 20, 20]);
+        assert_eq!(limits(1000, 1), [1, 2, 4, 8, 12, 12]);
+        assert_eq!(limits(1000, 3), [1, 2, 4, 4]);
+        assert_eq!(limits(60_000, 1), [1, 1, 1]);
     }
 
-    pub fn speed_up(&mut self, max_records: u32) {
-        self.record_limit = self.record_limit.saturating_add(1).min(max_records);
+    #[test]
+    fn a_tick_of_the_clock_does_not_make_quick_jobs_slow() {
+        let mut pace = Pace::NEW;
+        (0..10).for_each(|_| pace.hand_over(7));
+        pace.update(8, true);
+        assert!(!pace.is_slow());
+        pace.hand_over(8);
+        pace.update(9, false);
+        assert!(pace.needs_round());
+        pace.update(9, true);
+        assert!(pace.is_slow() && !pace.needs_round());
     }
 }

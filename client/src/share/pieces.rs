@@ -95,8 +95,8 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
     fn send(&mut self) -> Option<Ticket> {
         let (state, cluster) = (self.consumer.partitions.get(self.receipt.slot)?, &mut self.consumer.fetcher.cluster);
         let session = self.consumer.sessions.get(state.socket?)?;
-        // This also ends the retries for a batch that a quota never admits.
-        if cluster.is_due(session.held_until) {
+        // This ends the retries for a batch that a quota never admits.
+        if self.search.throttle_time_ms > 0 && cluster.is_due(session.held_until) {
             self.result = Some(Err(Failure::Client(EXPIRED)));
             return None;
         }

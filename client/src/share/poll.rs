@@ -1,6 +1,7 @@
 //! Matches the buffered records with the acquired offsets, and hands them over.
 
-use super::state::{ACK_RANGES, AcquiredRange, EXPIRED, Receipt, ShareConsumer};
+use super::locks::Locks;
+use super::state::{ACK_RANGES, AcquiredRange, EXPIRED, Receipt, ShareConsumer, SharePartition};
 use crate::fetched::{ConsumeError, Problem, Unreadable};
 use core::ops::Deref;
 use kafka_view::records::Record;
@@ -42,7 +43,7 @@ enum Step {
 
 impl ShareConsumer<'_> {
     /// Takes the next record. Unless you acknowledge it before its lock expires, it is delivered again.
-    /// After `None`, advance the consumer.
+    /// After `None`, advance the consumer. It may have records, but first send what must not wait for another job.
     ///
     /// # Errors
     ///
@@ -55,7 +56,8 @@ impl ShareConsumer<'_> {
     /// Whether [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
     #[inline(never)]
     pub fn is_ready(&mut self) -> bool {
-        self.wants_records = !(self.prepare() || self.fetcher.has_error());
+        let has_record = self.prepare() && !self.is_held_back && !self.pace.needs_round();
+        self.wants_records = !(has_record || self.fetcher.has_error());
         !self.wants_records
     }
 
@@ -117,23 +119,22 @@ impl ShareConsumer<'_> {
     #[inline(never)]
     fn step(&mut self, slot: usize, is_buffered: bool) -> Option<Step> {
         self.check_cursor(slot)?;
-        let Some(first) = self.next_range(slot).map(|range| range.first.get()) else {
+        let Some(&range) = self.next_range(slot) else {
             self.fetcher.field.buffer.discard(slot);
             return is_buffered.then_some(Step::Again);
         };
         let partition = self.partitions.get(slot)?;
-        let locked_until = self.sessions.get(partition.socket?)?.unread_until;
-        if self.fetcher.cluster.is_due(locked_until) {
+        let gives_up = matches!(partition.locks, Locks::Ending | Locks::Lost) && !range.is_redelivered();
+        if gives_up && partition.locks == Locks::Ending && self.fetcher.cluster.is_due(partition.locked_until) {
             self.expire(slot)
-        } else if !partition.queued.has_room() {
+        } else if partition.locks.await_renewal() || !partition.queued.has_room() {
             None
-        } else if self.fetcher.cluster.now() + self.pace.needed_ms(self.lock_ms) >= locked_until {
-            self.pace.slow_down();
-            self.release(slot)
+        } else if gives_up {
+            self.pass(slot, i64::MAX, AcknowledgeType::RELEASE)
         } else if is_buffered {
-            self.match_record(slot, first)
+            self.match_record(slot, range.first.get())
         } else {
-            self.find_record(slot, first)
+            self.find_record(slot, range)
         }
     }
 
@@ -164,9 +165,9 @@ impl ShareConsumer<'_> {
         }
     }
 
-    /// Decides on the acquired offset `first`, for which the buffer has no record.
-    fn find_record(&mut self, slot: usize, first: i64) -> Option<Step> {
-        let is_at_leader = self.is_at_leader(slot);
+    /// Decides on the first offset of a range, for which the buffer has no record.
+    fn find_record(&mut self, slot: usize, range: AcquiredRange) -> Option<Step> {
+        let (first, is_at_leader) = (range.first.get(), self.is_at_leader(slot));
         let cursor = self.fetcher.cursors.get_mut(slot)?;
         let next = cursor.progress.offset;
         if next > first {
@@ -174,8 +175,9 @@ impl ShareConsumer<'_> {
         } else if let Some((cause, last)) = cursor.progress.failure.filter(|(_, last)| *last >= first) {
             // Like any record, it waits for the end of the current job, when its lock is checked again.
             if self.wants_records { self.fail(slot, cause, last) } else { None }
-        } else if cursor.problem.take().is_some() || !is_at_leader {
-            self.release(slot) // the records have left this broker
+        } else if cursor.problem.take().is_some() || !(is_at_leader || range.is_redelivered()) {
+            // The record is deleted, or has a new leader. Redelivered ones after it may still be there.
+            self.pass(slot, if range.is_redelivered() { first } else { i64::MAX }, AcknowledgeType::RELEASE)
         } else {
             cursor.restart(first, -1); // for a Fetch
             None
@@ -191,11 +193,6 @@ impl ShareConsumer<'_> {
         }
     }
 
-    /// Gives the next range back to the group.
-    fn release(&mut self, slot: usize) -> Option<Step> {
-        self.pass(slot, i64::MAX, AcknowledgeType::RELEASE)
-    }
-
     /// Takes the offsets of the next range, through `last` at most.
     #[inline(never)]
     fn take_offsets(&mut self, slot: usize, last: i64) -> Option<Receipt> {
@@ -206,7 +203,7 @@ impl ShareConsumer<'_> {
         partition.unread.start += usize::from(last_offset == range.last.get());
         Some(Receipt {
             slot,
-            lease: partition.lease,
+            lease: partition.lease.wrapping_sub((partition.locks == Locks::Lost).into()),
             topic: found.topic,
             partition: found.index,
             delivery_count: range.delivery_count.get(),
@@ -218,9 +215,11 @@ impl ShareConsumer<'_> {
     /// Takes offsets that the application has to acknowledge.
     fn hand_over(&mut self, slot: usize, last: i64) -> Option<Receipt> {
         let partition = self.partitions.get_mut(slot)?;
-        let session = self.sessions.get_mut(partition.socket?)?;
-        (partition.held, session.held_until) =
-            (partition.held.saturating_add(1), session.held_until.max(session.unread_until));
+        if partition.locks != Locks::Lost {
+            let session = self.sessions.get_mut(partition.socket?)?;
+            (partition.held, session.held_until) =
+                (partition.held.saturating_add(1), session.held_until.max(partition.locked_until));
+        }
         self.pace.hand_over(self.fetcher.cluster.now());
         self.take_offsets(slot, last)
     }
@@ -228,7 +227,10 @@ impl ShareConsumer<'_> {
     /// Acknowledges offsets that the application does not see.
     fn pass(&mut self, slot: usize, last: i64, mut kind: AcknowledgeType) -> Option<Step> {
         let Receipt { first_offset, last_offset, .. } = self.take_offsets(slot, last)?;
-        let queued = &mut self.partitions.get_mut(slot)?.queued;
+        let SharePartition { queued, locks, .. } = self.partitions.get_mut(slot)?;
+        if *locks == Locks::Lost {
+            return Some(Step::Again);
+        }
         // There can be a gap after every record. Accepting one affects no record, and lets its neighbors merge.
         if kind == AcknowledgeType::GAP && queued.len() > ACK_RANGES / 2 {
             kind = AcknowledgeType::ACCEPT;
@@ -249,11 +251,10 @@ impl ShareConsumer<'_> {
         None
     }
 
-    /// Reports a range whose locks have expired, and which another member may have by now.
+    /// Reports first deliveries whose locks have expired, and which another member may have by now.
     fn expire(&mut self, slot: usize) -> Option<Step> {
         self.unsent.is_none().then_some(())?;
         self.unsent = Some((self.take_offsets(slot, i64::MAX)?, AcknowledgeType::RELEASE, EXPIRED));
-        self.pace.slow_down();
         Some(Step::Again)
     }
 }

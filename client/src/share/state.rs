@@ -1,6 +1,7 @@
 //! The state of a share consumer.
 
 use super::config::ShareConfig;
+use super::locks::Locks;
 use super::pace::Pace;
 use crate::cluster::{Backoff, Coordinator, Ticket};
 use crate::config::IS_HOST;
@@ -32,7 +33,9 @@ pub(super) const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::
 #[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub struct ShareConsumer<'m> {
     /// Whether the last poll found nothing. Only then are records acquired, because their locks start to run.
-    pub(super) wants_records: bool,
+    pub(crate) wants_records: bool,
+    /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
+    pub(super) is_held_back: bool,
     pub(super) is_flushing: bool,
     pub(crate) is_closing: bool,
     pub(super) config: &'m ShareConfig<'m>,
@@ -40,7 +43,7 @@ pub struct ShareConsumer<'m> {
     pub(super) partitions: &'m mut [SharePartition],
     /// Indexed by socket, because a session ends with its connection.
     pub(super) sessions: &'m mut [Session],
-    /// Each session has an equal part.
+    /// Each socket has an equal part. Unread ranges stay there when their partition leaves the session.
     pub(super) ranges: &'m mut [AcquiredRange],
     pub(super) pace: Pace,
     pub(super) lock_ms: u32,
@@ -77,6 +80,9 @@ pub(super) struct Response {
     pub free: Range<usize>,
     /// The last acquired offset of the current partition, or -1.
     pub last_offset: i64,
+    /// When the locks of its records expire.
+    pub locked_until: u64,
+    pub has_acquired: bool,
     pub events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
 }
 
@@ -86,22 +92,29 @@ pub(super) struct Session {
     pub peer: Option<(i32, u32)>,
     /// The epoch of the next request.
     pub epoch: i32,
-    pub version: i16,
+    pub can_renew: bool,
     pub request: Option<(Ticket, Purpose)>,
     /// Whether another broker was waiting for the socket when records were last acquired.
     pub must_yield: bool,
-    /// When the latest ShareFetch was sent.
+    /// When the latest ShareFetch or ShareAcknowledge was sent.
     pub sent_at: u64,
-    /// When the locks of the unread records expire, and the last one of those that the application holds.
-    pub unread_until: u64,
+    /// When the last of the locks that the application holds expires.
     pub held_until: u64,
+}
+
+impl Session {
+    /// Takes the epoch for a request. After the largest comes 1, because 0 opens a session.
+    pub fn next_epoch(&mut self, now: u64) -> i32 {
+        let next = self.epoch.checked_add(1).unwrap_or(1);
+        self.sent_at = now;
+        core::mem::replace(&mut self.epoch, next)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Purpose {
     Acquire,
-    /// A ShareFetch that only acknowledges, or changes the partitions of the session.
-    Update,
+    Acknowledge,
     Close,
     /// A Fetch for acquired records that found no room.
     Reread,
@@ -114,6 +127,7 @@ pub(super) struct SharePartition {
     pub is_in_session: bool,
     /// Whether the queue may renew a lock.
     pub renews: bool,
+    pub locks: Locks,
     /// The session from which its records come, and to which they are acknowledged.
     pub socket: Option<usize>,
     /// Changes when it leaves that session, which voids its receipts.
@@ -122,6 +136,8 @@ pub(super) struct SharePartition {
     pub held: u32,
     /// The acquired ranges that have not been handed over, as indices.
     pub unread: Range<usize>,
+    /// When their locks expire.
+    pub locked_until: u64,
     /// Where the next acquired records probably start, so that the start of a large batch need not be stored. It is 0 while
     /// all records fit, and after a wrong guess.
     pub guess: i64,
@@ -139,10 +155,12 @@ impl SharePartition {
             is_assigned: false,
             is_in_session: false,
             renews: false,
+            locks: Locks::Lost,
             socket: None,
             lease: 0,
             held: 0,
             unread: 0..0,
+            locked_until: 0,
             guess: 0,
             result: None,
             reported: 0,
@@ -167,7 +185,10 @@ impl SharePartition {
     /// Takes the result of the acknowledgements in flight, if there are any.
     #[inline(never)]
     pub fn settle(&mut self, result: Result<(), Error>) {
-        if !self.sent.is_empty() && self.result.is_none() {
+        if self.locks == Locks::Renewing {
+            self.locks = if result.is_ok() { Locks::Held } else { Locks::Ending };
+            self.sent.clear(); // the application did not ask for this
+        } else if !self.sent.is_empty() && self.result.is_none() {
             (self.result, self.reported) = (Some(result), 0);
         }
     }
@@ -179,6 +200,13 @@ pub(super) struct AcquiredRange {
     pub first: I64,
     pub last: I64,
     pub delivery_count: I16,
+}
+
+impl AcquiredRange {
+    /// Whether this may be the last delivery of its records.
+    pub fn is_redelivered(&self) -> bool {
+        self.delivery_count.get() > 1
+    }
 }
 
 /// Identifies a delivery to the consumer that made it. Unlike the record, it borrows nothing.
@@ -228,6 +256,19 @@ impl<'m> ShareConsumer<'m> {
 
     pub(super) fn len(&self) -> usize {
         self.fetcher.cluster.topics.partitions().len()
+    }
+
+    /// The part of `ranges` that a response on the socket can fill.
+    #[inline(never)]
+    pub(super) fn free_ranges(&self, socket: usize) -> Range<usize> {
+        let count = self.ranges.len().checked_div(self.sessions.len()).unwrap_or(0);
+        let mut free = socket * count..(socket + 1) * count;
+        for SharePartition { unread, .. } in self.used() {
+            if !unread.is_empty() && free.contains(&unread.start) {
+                free.start = unread.end;
+            }
+        }
+        free
     }
 
     /// The partitions that have a slot.

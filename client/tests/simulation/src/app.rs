@@ -1,11 +1,13 @@
 //! Applications that use a client and check all that it reports. The schedules and the named cases share them.
 
 mod consumer;
+mod fleet;
 mod producer;
 mod run;
 mod share;
 
 pub use consumer::ConsumerApp;
+pub use fleet::Fleet;
 pub use producer::{ProducerApp, Sent};
 pub use run::{App, Size};
 pub use share::ShareApp;

@@ -2,6 +2,7 @@
 //! and allows no error.
 
 mod consumer;
+mod fleet;
 pub mod hostile;
 mod producer;
 mod runner;

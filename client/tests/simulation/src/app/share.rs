@@ -93,6 +93,12 @@ impl ShareApp<'_, '_> {
         self.run_until("every acknowledgement has a result", |app| app.pending().is_none());
     }
 
+    /// Acknowledges a held record, and sends that without a fetch.
+    pub fn accept_and_flush(&mut self) {
+        assert!(self.acknowledge());
+        self.consumer.flush();
+    }
+
     pub fn start_closing(&mut self) {
         self.held.clear();
         self.consumer.close();

@@ -82,6 +82,7 @@ impl Connection {
             ApiKey::OFFSET_COMMIT => cluster.offset_commit(&request),
             ApiKey::SHARE_GROUP_HEARTBEAT => cluster.heartbeat(&request),
             ApiKey::SHARE_FETCH => cluster.share_fetch(&request, &mut current.acknowledged),
+            ApiKey::SHARE_ACKNOWLEDGE => cluster.share_acknowledge(&request),
             _ => unreachable!("no profile offers {api}"),
         };
         let response = match reply {

@@ -28,6 +28,10 @@ pub enum Fault {
     ErrorAfterAppend(ErrorCode),
     /// A byte of the fetched records changes on the way.
     Corrupt,
+    /// A long poll without records returns at once.
+    NoWait,
+    /// A ShareFetch also acquires records of this partition, whether or not its session has it.
+    Unrequested(usize),
 }
 
 /// Errors of `ReplicaManager` and `DelayedProduce` that can follow an append.
@@ -88,6 +92,9 @@ impl Faults {
             7 | 8 => Fault::Error(self.code(api)),
             9 | 10 => Fault::PartitionError(self.rng.below(partitions), self.code(api)),
             _ if api == ApiKey::PRODUCE => Fault::ErrorAfterAppend(self.rng.choose(&AFTER_APPEND)),
+            _ if api == ApiKey::SHARE_FETCH && self.rng.one_in(2) => {
+                [Fault::NoWait, Fault::Unrequested(self.rng.below(partitions))][self.rng.below(2)]
+            }
             _ => Fault::Corrupt,
         };
         match fault {
@@ -113,6 +120,7 @@ impl Faults {
             ApiKey::METADATA => &[E::LEADER_NOT_AVAILABLE, E::UNKNOWN_TOPIC_OR_PARTITION],
             ApiKey::FETCH | ApiKey::LIST_OFFSETS => &[E::UNKNOWN_LEADER_EPOCH, E::OFFSET_NOT_AVAILABLE],
             ApiKey::SHARE_FETCH => &[E::SHARE_SESSION_LIMIT_REACHED, E::INVALID_SHARE_SESSION_EPOCH],
+            ApiKey::SHARE_ACKNOWLEDGE => &[E::INVALID_RECORD_STATE, E::INVALID_SHARE_SESSION_EPOCH],
             _ => &[E::COORDINATOR_LOAD_IN_PROGRESS, E::COORDINATOR_NOT_AVAILABLE, E::NOT_COORDINATOR],
         })
     }

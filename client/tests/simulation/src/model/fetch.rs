@@ -50,7 +50,7 @@ impl Cluster {
             })
         });
         let deadline = request.started_at + view.max_wait_ms as u64;
-        if !is_urgent && total < view.min_bytes as usize && self.now < deadline {
+        if !is_urgent && total < view.min_bytes as usize && self.now < deadline && request.fault != Fault::NoWait {
             return Reply::Wait(deadline);
         }
         let partitions = each(&reads, |reads| {

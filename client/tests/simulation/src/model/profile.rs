@@ -30,8 +30,8 @@ impl Profile {
             ApiKey::INIT_PRODUCER_ID => (0..=5, Some(1), 2),
             ApiKey::SASL_AUTHENTICATE => (0..=2, Some(1), 0),
             ApiKey::SHARE_GROUP_HEARTBEAT => (1..=1, None, 1),
-            ApiKey::SHARE_FETCH if self == Profile::EarlyShareGroups => return Some(1..=1),
-            ApiKey::SHARE_FETCH => (1..=2, None, 1),
+            ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE if self == Profile::EarlyShareGroups => return Some(1..=1),
+            ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE => (1..=2, None, 1),
             _ => return None,
         };
         match self {

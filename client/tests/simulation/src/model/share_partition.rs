@@ -1,4 +1,4 @@
-//! The delivery state of each offset, as in `SharePartition`. There is no delivery limit, which could hide a lost record.
+//! The delivery state of each offset, as in `SharePartition`.
 
 use super::request::require;
 use kafka_view::ErrorCode;
@@ -18,6 +18,11 @@ pub struct SharePartition {
     /// Every acknowledgement of a simulated member that succeeded.
     pub acknowledged: Vec<(i64, AcknowledgeType)>,
     pub expired_locks: usize,
+    /// After this many deliveries, a record that is not finished is archived. By default there is no limit.
+    pub delivery_limit: i16,
+    pub archived: Vec<i64>,
+    /// The group's `share.renew.acknowledge.enable`.
+    pub allows_renewal: bool,
 }
 
 #[derive(Clone, PartialEq)]
@@ -35,6 +40,9 @@ impl Default for SharePartition {
             acquired: Vec::new(),
             acknowledged: Vec::new(),
             expired_locks: 0,
+            delivery_limit: i16::MAX,
+            archived: Vec::new(),
+            allows_renewal: true,
         }
     }
 }
@@ -70,16 +78,20 @@ impl SharePartition {
     pub fn acknowledge(&mut self, member: &str, acks: &[(i64, AcknowledgeType)], now: u64) -> Result<(), ErrorCode> {
         let start = self.start();
         let effective = acks.iter().filter(|(offset, _)| *offset >= start);
-        for (offset, _) in effective.clone() {
+        for (offset, kind) in effective.clone() {
+            require(self.allows_renewal || *kind != AcknowledgeType::RENEW, ErrorCode::INVALID_RECORD_STATE)?;
             let (state, _) = self.states.get(*offset as usize).ok_or(ErrorCode::INVALID_REQUEST)?;
             require(state.is_held_by(member), ErrorCode::INVALID_RECORD_STATE)?;
         }
         for (offset, kind) in effective {
-            self.states[*offset as usize].0 = match *kind {
-                AcknowledgeType::RELEASE => State::Available,
-                AcknowledgeType::RENEW => State::Acquired { member: member.into(), until: now + LOCK_MS },
-                _ => State::Finished,
-            };
+            let offset = *offset as usize;
+            match *kind {
+                AcknowledgeType::RELEASE => self.end_delivery(offset),
+                AcknowledgeType::RENEW => {
+                    self.states[offset].0 = State::Acquired { member: member.into(), until: now + LOCK_MS }
+                }
+                _ => self.states[offset].0 = State::Finished,
+            }
         }
         if member != RIVAL {
             self.acknowledged.extend(acks);
@@ -88,8 +100,21 @@ impl SharePartition {
     }
 
     pub fn release(&mut self, member: &str) {
-        for (state, _) in self.states.iter_mut().filter(|(state, _)| state.is_held_by(member)) {
-            *state = State::Available;
+        for offset in 0..self.states.len() {
+            if self.states[offset].0.is_held_by(member) {
+                self.end_delivery(offset);
+            }
+        }
+    }
+
+    /// Makes an offset available again, or archives it after its last delivery.
+    fn end_delivery(&mut self, offset: usize) {
+        let (state, count) = &mut self.states[offset];
+        *state = State::Available;
+        if *count >= self.delivery_limit {
+            event!("archived", "offset {offset}");
+            *state = State::Finished;
+            self.archived.push(offset as i64);
         }
     }
 
@@ -102,12 +127,12 @@ impl SharePartition {
 
     pub(super) fn expire_locks(&mut self, now: u64) {
         self.deadline = u64::MAX;
-        for (offset, (state, _)) in self.states.iter_mut().enumerate() {
-            let State::Acquired { until, .. } = *state else { continue };
+        for offset in 0..self.states.len() {
+            let State::Acquired { until, .. } = self.states[offset].0 else { continue };
             if until <= now {
                 event!("lock expired", "offset {offset}");
                 self.expired_locks += 1;
-                *state = State::Available;
+                self.end_delivery(offset);
             } else {
                 self.deadline = self.deadline.min(until);
             }

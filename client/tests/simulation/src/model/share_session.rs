@@ -1,12 +1,17 @@
-//! ShareFetch and its sessions, as in `SharePartitionManager` and `KafkaApis`.
+//! ShareFetch, ShareAcknowledge and their sessions, as in `SharePartitionManager` and `KafkaApis`.
 
 use super::cluster::{Cluster, Partition};
+use super::fault::Fault;
 use super::fetch::transmit;
 use super::request::{Reply, Request, code, each, require};
 use super::share_partition::LOCK_MS;
+use kafka_view::messages::share_acknowledge::{self, ShareAcknowledgeRequestView, ShareAcknowledgeResponse};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::{ErrorCode, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// As long as Kafka's messages for a failed acknowledgement.
+const ERROR_MESSAGE: &str = "This acknowledgement failed, because its member does not hold all of these records now.";
 
 pub struct ShareSession {
     node: i32,
@@ -67,12 +72,15 @@ impl Cluster {
             },
         };
         let mut reads = BTreeMap::new();
-        if let Some(session) = self.session(request.node, member).filter(|_| view.max_records > 0) {
-            let wanted = self.share_sessions[session].partitions.clone();
+        if let Some(session) = self.session(request.node, member) {
+            let mut wanted = self.share_sessions[session].partitions.clone();
+            if let Fault::Unrequested(at) = request.fault {
+                wanted.insert(at);
+            }
             let mut room = (view.max_records, view.max_bytes);
             reads.extend(wanted.iter().filter_map(|at| Some((*at, self.acquire(request, &view, *at, &mut room)?))));
             let deadline = request.started_at + view.max_wait_ms as u64;
-            if reads.is_empty() && !wanted.is_empty() && self.now < deadline {
+            if reads.is_empty() && !wanted.is_empty() && self.now < deadline && request.fault != Fault::NoWait {
                 return Reply::Wait(deadline);
             }
         }
@@ -116,7 +124,9 @@ impl Cluster {
         request.check()?;
         let (epoch, node, connection) = (view.share_session_epoch, request.node, request.connection);
         let limits = [view.max_wait_ms, view.min_bytes, view.max_bytes, view.max_records];
-        assert!(!view.is_renew_ack || limits == [0; 4], "a renewal must not fetch");
+        // With limits of 0, Kafka 4.1 logs an exception, and other brokers acquire records all the same.
+        assert!(view.max_bytes > 0 && view.max_records > 0, "a ShareFetch should ask for records");
+        assert!(!view.is_renew_ack && epoch != FINAL_EPOCH, "a ShareFetch that renews or closes must not fetch");
         if epoch == INITIAL_EPOCH {
             self.share_sessions.retain(|session| session.node != node || session.member != member);
             self.share_sessions.push(ShareSession {
@@ -127,12 +137,7 @@ impl Cluster {
                 partitions: BTreeSet::new(),
             });
         }
-        let session = self.session(node, member).ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
-        require(
-            [FINAL_EPOCH, self.share_sessions[session].next_epoch].contains(&epoch),
-            ErrorCode::INVALID_SHARE_SESSION_EPOCH,
-        )?;
-        self.share_sessions[session].next_epoch += 1;
+        let session = self.continue_session(node, member, epoch)?;
 
         let mut results = AcknowledgeResults::new();
         for (topic, partition) in
@@ -142,13 +147,8 @@ impl Cluster {
             self.share_sessions[session].partitions.insert(at);
             if !partition.acknowledgement_batches.is_empty() {
                 assert_ne!(epoch, INITIAL_EPOCH, "the first request of a session must not acknowledge");
-                let result = self.check_leader(request, at, -1).and_then(|()| {
-                    let acks = acknowledgements(&partition, view.is_renew_ack)?;
-                    trace!("  p{at}: acknowledges {:?}", each(&acks, |(offset, kind)| (offset, kind.0)));
-                    self.partitions[at].share.acknowledge(member, &acks, self.now)
-                });
+                let result = self.acknowledge(request, member, at, partition.acknowledgement_batches, false);
                 assert_eq!(results.insert(at, code(&result)), None, "a request should name a partition once");
-                self.changes += 1;
             }
         }
         for topic in view.forgotten_topics_data {
@@ -161,10 +161,73 @@ impl Cluster {
             "  c{connection} epoch {epoch} of {:?}, limits {limits:?}: {results:?}",
             self.share_sessions[session].partitions
         );
+        Ok(results)
+    }
+
+    /// Checks the epoch of a request, and returns its session.
+    fn continue_session(&mut self, node: i32, member: &str, epoch: i32) -> Result<usize, ErrorCode> {
+        let session = self.session(node, member).ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
+        let next_epoch = &mut self.share_sessions[session].next_epoch;
+        require([FINAL_EPOCH, *next_epoch].contains(&epoch), ErrorCode::INVALID_SHARE_SESSION_EPOCH)?;
+        *next_epoch += 1;
+        Ok(session)
+    }
+
+    pub(super) fn share_acknowledge(&mut self, request: &Request<'_>) -> Reply {
+        let view: ShareAcknowledgeRequestView = request.decode();
+        let (member, epoch) = (view.member_id.unwrap().to_str().unwrap(), view.share_session_epoch);
+        assert_ne!(epoch, INITIAL_EPOCH, "ShareAcknowledge cannot open a session");
+        let session = match request.check().and_then(|()| self.continue_session(request.node, member, epoch)) {
+            Ok(session) => session,
+            Err(error_code) => {
+                event!("share session refused", "epoch {epoch}: {error_code:?}");
+                return request.reply(&ShareAcknowledgeResponse { error_code, ..Default::default() });
+            }
+        };
+        let results = each(view.topics, |topic| {
+            each(topic.partitions, |partition| {
+                let result = self.find_by_id(topic.topic_id, partition.partition_index).and_then(|at| {
+                    self.acknowledge(request, member, at, partition.acknowledgement_batches, view.is_renew_ack)
+                });
+                share_acknowledge::PartitionData {
+                    partition_index: partition.partition_index,
+                    error_code: code(&result),
+                    error_message: result.is_err().then_some(ERROR_MESSAGE.into()),
+                    ..Default::default()
+                }
+            })
+        });
         if epoch == FINAL_EPOCH {
             self.close_session(session);
         }
-        Ok(results)
+        let topics = each(view.topics.iter().zip(&results), |(topic, partitions)| {
+            share_acknowledge::ShareAcknowledgeTopicResponse {
+                topic_id: topic.topic_id,
+                partitions: partitions.into(),
+                ..Default::default()
+            }
+        });
+        request.reply(&ShareAcknowledgeResponse {
+            throttle_time_ms: request.throttle_ms(),
+            acquisition_lock_timeout_ms: LOCK_MS as i32,
+            responses: (&topics).into(),
+            ..Default::default()
+        })
+    }
+
+    fn acknowledge<'a>(
+        &mut self,
+        request: &Request<'_>,
+        member: &str,
+        at: usize,
+        batches: impl IntoIterator<Item = AcknowledgementBatchView<'a>>,
+        may_renew: bool,
+    ) -> Result<(), ErrorCode> {
+        self.changes += 1;
+        self.check_leader(request, at, -1)?;
+        let acks = acknowledgements(batches, may_renew)?;
+        trace!("  p{at}: acknowledges {:?}", each(&acks, |(offset, kind)| (offset, kind.0)));
+        self.partitions[at].share.acknowledge(member, &acks, self.now)
     }
 
     /// Acquires offsets while the response has room for records and bytes. It carries whole batches all the same.
@@ -218,14 +281,14 @@ impl Cluster {
 }
 
 /// Validates acknowledgement batches, and returns the type for each offset.
-fn acknowledgements(
-    partition: &FetchPartitionView<'_>,
+fn acknowledgements<'a>(
+    batches: impl IntoIterator<Item = AcknowledgementBatchView<'a>>,
     may_renew: bool,
 ) -> Result<Vec<(i64, AcknowledgeType)>, ErrorCode> {
     /// More offsets than any simulated log has.
     const MAX_OFFSET: i64 = 10_000;
     let mut acks = Vec::new();
-    for batch in partition.acknowledgement_batches {
+    for batch in batches {
         let (first, last, kinds) =
             (batch.first_offset, batch.last_offset, each(batch.acknowledge_types, AcknowledgeType));
         let is_valid = acks.last().map_or(-1, |(offset, _)| *offset) < first

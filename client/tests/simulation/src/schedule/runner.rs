@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, hostile, producer, setting, share};
+use super::{consumer, fleet, hostile, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -36,6 +36,7 @@ impl Client {
         match self {
             Client::Producer => producer::run(world),
             Client::Consumer => consumer::run(world),
+            Client::Share if world.rng.one_in(8) => fleet::run(world),
             Client::Share => share::run(world),
             Client::Hostile => hostile::run(&hostile::random_input(&mut world.rng)),
         }

@@ -3,6 +3,7 @@
 mod embassy;
 mod embedded;
 mod host;
+mod large_blocks;
 mod large_records;
 mod retries;
 mod slow_worker;

@@ -31,7 +31,15 @@ fn partition_consumer() {
 fn share_consumer() {
     run(
         Client::Share,
-        &["acknowledged", "acknowledgement failed", "lock expired", "share session refused", "batch corrupted"],
+        &[
+            "acknowledged",
+            "acknowledgement failed",
+            "lock expired",
+            "share session refused",
+            "batch corrupted",
+            "job",
+            "archived",
+        ],
     );
 }
 

@@ -356,3 +356,13 @@ fn an_unassigned_topic_is_forgotten() {
         assert_eq!((&app.received[..], &app.errors[..]), (&[(0, 2)][..], &[][..]));
     });
 }
+
+#[test]
+fn instant_empty_responses_cause_no_busy_loop() {
+    consume(&mut world(1), ONE_SOCKET, |app| {
+        app.assign(0, Start::Offset(0));
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::NoWait; 20]);
+        app.run_until("they have passed", |app| app.world.cluster.faults.is_script_finished());
+        assert!(requests(app.world, ApiKey::FETCH).windows(2).all(|pair| pair[1].1 - pair[0].1 >= 99));
+    });
+}

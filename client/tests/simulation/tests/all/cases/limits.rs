@@ -2,7 +2,7 @@
 
 use super::{ONE_SOCKET, ROOMY, world};
 use client_simulation::app::{ConsumerApp, ShareApp, Size};
-use client_simulation::model::LOCK_MS;
+use client_simulation::model::{LOCK_MS, Profile};
 use client_simulation::{App, BOOTSTRAP};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -58,8 +58,9 @@ fn an_oversized_record_costs_its_neighbors_no_delivery() {
 }
 
 #[test]
-fn a_record_whose_lock_has_expired_is_not_handed_over() {
+fn a_first_delivery_whose_lock_has_expired_is_not_handed_over() {
     share(1, ROOMY, Codec::None, |app| {
+        app.world.cluster.profile = Profile::EarlyShareGroups; // it acquires the whole batch
         app.writer.write(app.world, 0, 3);
         while !app.consumer.is_ready() {
             app.world.advance(&mut app.consumer);

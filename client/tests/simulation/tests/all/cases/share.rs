@@ -2,7 +2,7 @@
 
 use super::{ROOMY, every_error, requests, world};
 use client_simulation::app::ShareApp;
-use client_simulation::model::{Fault, LOCK_MS, Profile};
+use client_simulation::model::{Fault, LOCK_MS, Profile, RIVAL};
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -136,15 +136,124 @@ fn the_share_consumer_recovers_from_every_error_code() {
 }
 
 #[test]
+fn every_error_code_fails_an_acknowledgement_and_the_record_returns() {
+    for (api, code) in every_error(&[ApiKey::SHARE_ACKNOWLEDGE]) {
+        for fault in [Fault::Error(code), Fault::PartitionError(0, code)] {
+            join(&mut world(1), |app| {
+                app.holds = true;
+                app.writer.write(app.world, 0, 1);
+                app.run_until("the record arrives", |app| app.received.len() == 1);
+                app.world.cluster.faults.script(api, [fault]);
+                app.accept_and_flush();
+                app.holds = false;
+                app.catch_up();
+                let results = Vec::from_iter(app.acks.iter().map(|ack| ack.result));
+                assert_eq!(results, [Some(Err(Error::Broker(ApiKey::SHARE_FETCH, code))), Some(Ok(()))]);
+            });
+        }
+    }
+}
+
+#[test]
 fn acquired_offsets_are_not_fetched_from_a_recreated_topic() {
     join(&mut world(1), |app| {
+        app.world.cluster.profile = Profile::EarlyShareGroups; // it acquires the whole batch
         app.holds = true;
-        app.writer.write(app.world, 0, 100);
+        app.writer.write(app.world, 0, 60);
         app.run_until("the records that fit arrive", |app| !app.received.is_empty());
         let count = app.received.len();
         app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
         app.run_for(1000);
         assert!(!requests(app.world, ApiKey::FETCH).is_empty());
         assert_eq!(app.received.len(), count);
+    });
+}
+
+#[test]
+fn an_unknown_server_error_is_retried_without_a_report() {
+    for api in [ApiKey::SHARE_FETCH, ApiKey::SHARE_GROUP_HEARTBEAT] {
+        join(&mut world(1), |app| {
+            app.world.cluster.faults.script(api, [Fault::Error(ErrorCode::UNKNOWN_SERVER_ERROR); 5]);
+            app.writer.write(app.world, 0, 1);
+            app.catch_up();
+            let times = requests(app.world, api);
+            assert!(app.errors.is_empty() && times[5].1 - times[0].1 > 1000, "{:?} at {times:?}", app.errors);
+        });
+    }
+}
+
+#[test]
+fn instant_empty_responses_cause_no_busy_loop() {
+    join(&mut world(1), |app| {
+        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::NoWait; 20]);
+        app.run_until("they have passed", |app| app.world.cluster.faults.is_script_finished());
+        assert!(requests(app.world, ApiKey::SHARE_FETCH).windows(2).all(|pair| pair[1].1 - pair[0].1 >= 99));
+    });
+}
+
+#[test]
+fn unrequested_records_leave_the_session_open() {
+    join(&mut world(4), |app| {
+        app.world.cause(Incident::Rebalance(3)); // its leader is that of partition 0
+        app.world.cluster.group.withheld.extend([1, 2]);
+        app.run_for(2000);
+        let connections = app.world.network.attempts.len();
+        app.writer.write(app.world, 3, 1);
+        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Unrequested(3)]);
+        app.run_for(2000);
+        assert_eq!(app.world.cluster.partitions[3].share.acquired, [(0, 1)]);
+        assert_eq!((app.world.network.attempts.len(), app.consumer.last_error()), (connections, None));
+    });
+}
+
+/// Only a few records fit into the buffer, so the others are read again, from the leader at that time.
+#[test]
+fn last_deliveries_are_handed_over_whatever_becomes_of_their_locks() {
+    let incidents = [
+        Incident::Reset(0),
+        Incident::EvictShareSessions,
+        Incident::EvictMembers,
+        Incident::Rebalance(0),
+        Incident::MoveLeader { partition: 0, node: 1, lag_ms: 500 },
+        Incident::Stop(0),
+    ];
+    for incident in incidents {
+        join(&mut world(1), |app| {
+            app.world.cluster.profile = Profile::EarlyShareGroups; // it acquires the whole batch
+            app.writer.write(app.world, 0, 60);
+            let share = &mut app.world.cluster.partitions[0].share;
+            share.delivery_limit = 2;
+            (0..60).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
+            share.release(RIVAL);
+            while !app.consumer.is_ready() {
+                app.world.advance(&mut app.consumer);
+                app.wait(app.world.now() + 10);
+            }
+            app.world.sleep(LOCK_MS + 1000);
+            assert_eq!(app.world.cluster.partitions[0].share.archived.len(), 60);
+            app.world.cause(incident);
+            app.run_for(60_000);
+            app.world.cause(Incident::Start(0));
+            app.run_for(10_000);
+            assert_eq!(app.received, Vec::from_iter((0..60).map(|offset| (0, offset, 2))), "{incident:?}");
+        });
+    }
+}
+
+#[test]
+fn records_that_wait_for_their_leader_hold_up_no_other_partition() {
+    join(&mut world(2), |app| {
+        app.world.cluster.profile = Profile::EarlyShareGroups;
+        app.writer.write(app.world, 0, 60);
+        let share = &mut app.world.cluster.partitions[0].share;
+        (0..60).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
+        share.release(RIVAL);
+        app.run_until("the first records arrive", |app| !app.received.is_empty());
+        app.world.cause(Incident::Stop(0));
+        app.run_for(5000);
+        let count = app.received.len();
+        app.writer.write(app.world, 1, 1);
+        app.run_for(5000);
+        assert!(count < 60 && app.received[count..] == [(1, 0, 1)], "{:?}", app.received);
     });
 }
