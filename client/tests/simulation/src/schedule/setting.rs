@@ -96,7 +96,7 @@ pub fn pass_time(app: &mut impl App) {
 pub fn disturb(world: &mut World) {
     let (partition, node) = (any_partition(world), any_node(world));
     let lag_ms = world.rng.duration(3000);
-    let port = world.cluster.nodes[node as usize].port;
+    let (to, port) = (any_node(world), world.cluster.nodes[node as usize].port);
     let incident = match world.rng.below(19) {
         _ if !world.cluster.nodes[node as usize].is_up => Incident::Start(node),
         0 => Incident::Stop(node),
@@ -112,6 +112,7 @@ pub fn disturb(world: &mut World) {
         7 => Incident::MoveLeader { partition, node: -1, lag_ms },
         // A client would accept another cluster at a bootstrap address.
         8..=10 if node == 2 || port != 9092 => Incident::Retire(node),
+        11 => Incident::Misroute { node, to, ms: 500 + lag_ms },
         12 if world.cluster.nodes.len() > 1 => Incident::KeepFailing(node),
         13 if world.cluster.profile != Profile::EventHubs => Incident::RequireRebootstrap,
         14 | 15 => Incident::Restore { partition, node },

@@ -177,6 +177,19 @@ fn a_connection_to_the_wrong_broker_is_replaced() {
         app.world.cause(misroute);
         store(app, 2, 10_000);
     });
+    consume(&mut world(3), ROOMY, |app| {
+        app.world.cause(misroute);
+        app.writer.write(app.world, 2, 3);
+        app.assign(2, Start::Offset(0));
+        app.consumer.commit().unwrap();
+        assert!(app.run(10_000, |app| app.received.len() == 3 && app.commit_result == Some(Ok(()))));
+    });
+    ShareApp::with(&mut world(3), &ShareConfig::new(BOOTSTRAP, "group", &["t"]), ROOMY, Codec::None, |app| {
+        app.run_for(5000);
+        app.world.cause(misroute);
+        app.writer.write(app.world, 2, 3);
+        assert!(app.run(15_000, |app| app.received.len() == 3));
+    });
 }
 
 #[test]
