@@ -22,6 +22,7 @@ mod relay {
     mod telemetry;
     mod tenants;
     mod tls;
+    mod tls_memory;
     mod upstream;
 }
 

@@ -318,7 +318,7 @@ impl Buffer {
         let mut len = self.message;
         while len > 0 {
             if self.len == 0 {
-                self.receive(reader, 1, len).await?;
+                self.receive(reader, 1, streaming_len(reader, 1, len)).await?;
             }
             let n = self.len.min(len);
             let bytes = self.bytes().get(..n).unwrap_or_default();
@@ -385,9 +385,15 @@ impl Buffer {
             if room > 0 {
                 self.grow_out(room).await?;
             }
-            self.receive(reader, wanted, message.left()).await?;
+            self.receive(reader, wanted, streaming_len(reader, wanted, message.left())).await?;
         }
     }
+}
+
+/// How many of the `left` bytes of a message to make room for. With TLS, a read yields only one record.
+fn streaming_len(reader: &Input, wanted: usize, left: usize) -> usize {
+    const RECORD_LEN: usize = 16 << 10;
+    if matches!(reader, Input::Right(_)) && wanted <= RECORD_LEN { left.min(RECORD_LEN) } else { left }
 }
 
 /// Charges received bytes to the task's budget, so that a busy connection yields to others after about 64 KB.
