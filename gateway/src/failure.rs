@@ -55,13 +55,17 @@ pub enum Failure {
     Unreachable(Source),
     #[error("re-authentication failed: {0}")]
     Reauthentication(Source),
+    #[error("the cluster names no node {0}")]
+    UnknownNode(i32),
+    #[error("the client logged in before the address of node {0} was known: its next connection will reach that node")]
+    LoginElsewhere(i32),
 
     #[error("other connections use all the memory for large messages: raise limits.memory")]
     Memory,
-    #[error("other connections use up bytes_per_second: raise it")]
-    Quota,
     #[error("a message that has to be seen whole needs more than {0} bytes: raise limits.buffer")]
     Buffer(usize),
+    #[error("a tenant's entries in a list exceed the listener's {0} bytes of memory: raise limits.memory")]
+    List(usize),
     #[error("a refusal of {0} bytes exceeds the listener's memory: raise limits.memory")]
     Answer(usize),
     #[error("a message has more than the {0} bytes of limits.message")]
@@ -147,8 +151,9 @@ impl Failure {
         use Failure::*;
         let side = match self {
             Cut(side) | Stalled(side) | Slow(side) | Io(side, _) => side,
-            Unanswered | Unreachable(_) | Reauthentication(_) => Side::Cluster,
-            Memory | Quota | Buffer(_) | Answer(_) | Message(_) | Refusal(RefusalError::TooLarge) => Side::Gateway,
+            Unanswered | Unreachable(_) | Reauthentication(_) | UnknownNode(_) => Side::Cluster,
+            LoginElsewhere(_) => Side::Gateway,
+            Memory | Buffer(_) | List(_) | Answer(_) | Message(_) | Refusal(RefusalError::TooLarge) => Side::Gateway,
             Silent | Protocol(_) | Correlation(_) | Decode(_) | Rewrite(_) | Refusal(_) => sender,
         };
         SessionError { side, failure: self }

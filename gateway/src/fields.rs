@@ -1,5 +1,7 @@
 //! Single fields of a message that no [`Entity`](kafka_view::schema::Entity) describes, by their names.
 
+pub mod edit;
+
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::schema::{Entity, Event, FieldInfo, MessageKind, Select, Value, Walk};
@@ -104,4 +106,10 @@ pub fn errors(api: ApiKey, version: i16, content: &[u8]) -> impl Iterator<Item =
         Value::Int(code) if code != 0 => i16::try_from(code).ok().map(ErrorCode),
         _ => None,
     })
+}
+
+/// An unsigned varint of at least `width` bytes.
+pub fn varint(value: usize, width: usize) -> impl Iterator<Item = u8> {
+    let width = width.max((usize::BITS - value.leading_zeros()).div_ceil(7) as usize).max(1);
+    (0..width).map(move |index| (value >> (7 * index)) as u8 & 0x7f | if index + 1 < width { 0x80 } else { 0 })
 }

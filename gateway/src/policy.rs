@@ -18,19 +18,31 @@ use std::ops::RangeInclusive;
 /// Adding the tenant's prefix would not do: by default, brokers require these names to start with `dlq.`.
 pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
+/// The first version of Metadata with `AllowAutoTopicCreation`.
+pub const FIRST_WITH_AUTO_CREATE_FLAG: i16 = 4;
+
 /// Whether a listener limits what its clients may do.
 pub fn is_restricted(listener: &Listener) -> bool {
     listener.prefix.is_some() || listener.read_only || listener.apis.is_some()
 }
 
 /// Whether a request is buffered whole before the guards run. `fits` tells whether it is within `limits.buffer`.
-pub fn needs_whole(listener: &Listener, api: ApiKey, fits: bool) -> bool {
+pub fn needs_whole(listener: &Listener, api: ApiKey, version: i16, fits: bool) -> bool {
+    match api {
+        // It has to be encoded anew, in a version that can forbid the creation of topics.
+        ApiKey::METADATA if version < FIRST_WITH_AUTO_CREATE_FLAG => listener.read_only,
+        // The replica ID may come last. If the request streams, a follower is cut off without an answer.
+        ApiKey::FETCH => listener.read_only && fits,
+        _ => needs_every_value(listener, api) && fits,
+    }
+}
+
+/// Whether values after the last name of a request are guarded or changed, in a way that [`Values`] cannot do.
+pub fn needs_every_value(listener: &Listener, api: ApiKey) -> bool {
     match api {
         ApiKey::ALTER_CONFIGS | ApiKey::INCREMENTAL_ALTER_CONFIGS => listener.prefix.is_some(),
         // The flag that creates topics comes after them.
         ApiKey::METADATA => listener.read_only,
-        // The replica ID may come last. If the request streams, a follower is cut off without an answer.
-        ApiKey::FETCH => listener.read_only && fits,
         _ => false,
     }
 }

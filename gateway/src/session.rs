@@ -4,17 +4,21 @@
 //!
 //! | phase | request | response |
 //! |---|---|---|
-//! | `admit.rs` | runs the guards | counts it, applies the quota, and learns from it |
+//! | `admit.rs` | runs the guards | counts it, and learns from it |
 //! | `transform.rs` | compresses it, limits it, and adds a tenant's prefix | replaces addresses, names and versions |
 //! | `route.rs` | answers it locally, or sends it upstream | matches it to its request, which may be the gateway's own |
+//!
+//! `piecewise.rs` changes messages that exceed `limits.buffer`. `stand_in.rs` handles a node whose address is unknown.
 //!
 //! The phases move the bytes, and choose what applies. The rules are in `policy/`, `tenant/` and `transform/`, which do no I/O.
 
 mod admit;
 mod broker;
+mod piecewise;
 mod requests;
 mod responses;
 mod route;
+mod stand_in;
 mod state;
 #[cfg(test)]
 mod tests;

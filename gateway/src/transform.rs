@@ -3,3 +3,4 @@
 pub mod addresses;
 pub mod auto_create;
 pub mod compress;
+pub mod piecewise;

@@ -15,6 +15,7 @@ mod relay {
     mod health;
     mod memory;
     mod node;
+    mod oversized;
     mod pki;
     mod policies;
     mod protocol;

@@ -5,11 +5,11 @@ use kafka_view::frame::PREFIX;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
 use kafka_view::schema::{Entity, Field, FieldType, MessageKind, Schema, Value};
-use kafka_view::{ApiKey, DecodeError, DecodeErrorKind as Kind, varint};
+use kafka_view::{ApiKey, DecodeError, DecodeErrorKind as Kind, FieldId, Uuid, varint};
 
 /// Reads a request of any size by its schema, and tells which bytes may go upstream.
 ///
-/// It clears the last byte only if the whole request is valid, and `guard` allows each string, 32-bit number and error code. A broker discards a
+/// It clears the last byte only if the whole request is valid, and `guard` allows each [value](Token::Value). A broker discards a
 /// frame that is cut short.
 pub struct Check<G> {
     schema: &'static Schema,
@@ -28,13 +28,47 @@ pub struct Check<G> {
 enum Part {
     /// The fields of a struct from this index on, and its tag section.
     Struct(u8, usize),
-    Field(&'static Field),
+    Field(FieldId, &'static Field),
     /// This many elements of an array.
-    Elements(&'static Field, usize),
+    Elements(FieldId, &'static Field, usize),
     /// This many tagged fields of a struct.
     Tags(u8, usize),
     /// The end of a known tag's value, with the end of what contains it.
     TagEnd(usize),
+}
+
+/// What one step has read.
+#[derive(Clone, Copy)]
+pub enum Token<'a> {
+    /// A count, a marker, or a number that identifies nothing.
+    Other,
+    Value(FieldId, Value<'a>),
+    /// The length of opaque bytes, and what they are. That many follow, and count as read.
+    Payload(usize, Option<Entity>),
+    /// The number of tagged fields at the end of the message itself.
+    LastTags(usize),
+    /// The tag and size of a known tagged field.
+    Tag(usize),
+    TagEnd,
+}
+
+/// How many fields of some kind are in the unread part of a message.
+#[derive(Clone, Copy, Default)]
+pub struct Ahead {
+    /// Those that the counts so far promise.
+    pub certain: usize,
+    /// Whether there may be more.
+    pub is_open: bool,
+}
+
+impl Ahead {
+    pub fn is_possible(self) -> bool {
+        self.certain > 0 || self.is_open
+    }
+
+    fn and(self, other: Self) -> Self {
+        Ahead { certain: self.certain.saturating_add(other.certain), is_open: self.is_open || other.is_open }
+    }
 }
 
 /// Why a part was not read.
@@ -71,67 +105,84 @@ impl<G: Guard> Check<G> {
     ///
     /// Records and other opaque bytes are cleared as soon as their length is known, so that they can be spliced.
     pub fn clear(&mut self, received: &[u8], left: usize) -> Result<usize, Denied> {
-        while let Some(part) = self.parts.pop() {
-            let cleared = left.saturating_sub(self.body_len - self.at);
-            let mut input = Input { bytes: received.get(cleared..).unwrap_or_default(), at: self.at, end: self.end };
-            match self.read(part, &mut input) {
-                Ok(next) => self.parts.extend(next.into_iter().rev().flatten()),
-                Err(Halt::NeedsInput) => {
-                    self.parts.push(part);
-                    return Ok(cleared);
-                }
-                Err(Halt::Denied(denied)) => {
-                    self.parts.push(part);
-                    return Err(denied);
-                }
+        while !self.is_done() {
+            let cleared = left.saturating_sub(self.left());
+            if self.step(received.get(cleared..).unwrap_or_default())?.is_none() {
+                return Ok(cleared);
             }
-            (self.at, self.end) = (input.at, input.end);
         }
         // Kafka ignores bytes after the body.
         Ok(left)
+    }
+
+    /// Reads on in `unread`, which starts [`left`](Self::left) bytes before the end. `None` if it needs more bytes, or is done.
+    #[inline]
+    pub fn step<'a>(&mut self, unread: &'a [u8]) -> Result<Option<Token<'a>>, Denied> {
+        let Some(&part) = self.parts.last() else { return Ok(None) };
+        let mut input = Input { bytes: unread, at: self.at, end: self.end, token: Token::Other };
+        let next = match self.read(part, &mut input) {
+            Ok(next) => next,
+            Err(Halt::NeedsInput) => return Ok(None),
+            Err(Halt::Denied(denied)) => return Err(denied),
+        };
+        self.parts.pop();
+        self.parts.extend(next.into_iter().rev().flatten());
+        (self.at, self.end) = (input.at, input.end);
+        Ok(Some(input.token))
     }
 
     /// Reads the start of a part. Returns what remains of it, in wire order.
     fn read(&self, part: Part, input: &mut Input<'_>) -> Result<[Option<Part>; 3], Halt> {
         Ok(match part {
             Part::Struct(id, next) => {
-                let mut fields = self.schema.fields(id).iter().enumerate().skip(next);
+                let mut fields = self.fields(id).skip(next);
                 match fields.find(|(_, field)| field.is_in(self.version) && field.tag().is_none()) {
-                    Some((index, field)) => [self.field(field, input)?, Some(Part::Struct(id, index + 1)), None],
+                    Some((at, field)) => {
+                        [self.field(at, field, input)?, Some(Part::Struct(id, usize::from(at.field) + 1)), None]
+                    }
                     None if self.schema.is_flexible(self.version) => {
-                        [Some(Part::Tags(id, input.varint()?)), None, None]
+                        let count = input.varint()?;
+                        if id == 0 {
+                            input.token = Token::LastTags(count);
+                        }
+                        [Some(Part::Tags(id, count)), None, None]
                     }
                     None => [None; 3],
                 }
             }
-            Part::Field(field) => [self.field(field, input)?, None, None],
-            Part::Elements(_, 0) | Part::Tags(_, 0) => [None; 3],
-            Part::Elements(field, n) => [self.value(field, false, input)?, Some(Part::Elements(field, n - 1)), None],
+            Part::Field(id, field) => [self.field(id, field, input)?, None, None],
+            Part::Elements(_, _, 0) | Part::Tags(_, 0) => [None; 3],
+            Part::Elements(id, field, n) => {
+                [self.value(id, field, false, input)?, Some(Part::Elements(id, field, n - 1)), None]
+            }
             Part::Tags(id, n) => {
                 let (tag, size, others) = (input.varint()?, input.varint()?, Some(Part::Tags(id, n - 1)));
                 let has_tag =
-                    |field: &&Field| field.is_in(self.version) && field.tag().is_some_and(|t| t as usize == tag);
-                let Some(field) = self.schema.fields(id).iter().find(has_tag) else {
+                    |field: &Field| field.is_in(self.version) && field.tag().is_some_and(|t| t as usize == tag);
+                let Some((id, field)) = self.fields(id).find(|(_, field)| has_tag(field)) else {
+                    input.token = Token::Payload(size, None);
                     return input.skip(size).map(|()| [others, None, None]);
                 };
                 // The library shows guards a tagged field only when all of it has arrived.
                 input.clone().take(size)?;
                 let outer_end = std::mem::replace(&mut input.end, input.at + size);
-                [Some(Part::Field(field)), Some(Part::TagEnd(outer_end)), others]
+                input.token = Token::Tag(tag);
+                [Some(Part::Field(id, field)), Some(Part::TagEnd(outer_end)), others]
             }
             Part::TagEnd(_) if input.at != input.end => return Err(input.error(Kind::TagSize)),
             Part::TagEnd(outer_end) => {
-                input.end = outer_end;
+                (input.end, input.token) = (outer_end, Token::TagEnd);
                 [None; 3]
             }
         })
     }
 
     /// Reads a field, up to the elements or the struct that it holds.
-    fn field(&self, field: &'static Field, input: &mut Input<'_>) -> Result<Option<Part>, Halt> {
+    fn field(&self, id: FieldId, field: &'static Field, input: &mut Input<'_>) -> Result<Option<Part>, Halt> {
         let is_nullable = field.is_nullable_in(self.version);
         if field.is_array() {
-            return Ok(Some(Part::Elements(field, self.length(size_of::<i32>(), is_nullable, input)?)));
+            let count = self.length(size_of::<i32>(), is_nullable, input)?;
+            return Ok(Some(Part::Elements(id, field, count.unwrap_or(0))));
         }
         let is_null = match (field.struct_id(), field.tag()) {
             (Some(_), Some(_)) => field.nullable_versions().is_some() && input.varint()? == 0,
@@ -139,42 +190,56 @@ impl<G: Guard> Check<G> {
             (None, _) => false,
         };
         match is_null {
-            false => self.value(field, is_nullable, input),
+            false => self.value(id, field, is_nullable, input),
             true if is_nullable => Ok(None),
             true => Err(input.error(Kind::UnexpectedNull)),
         }
     }
 
     /// Reads one value of the field's type, unless that is a struct.
-    fn value(&self, field: &Field, is_nullable: bool, input: &mut Input<'_>) -> Result<Option<Part>, Halt> {
+    fn value(
+        &self,
+        id: FieldId,
+        field: &Field,
+        is_nullable: bool,
+        input: &mut Input<'_>,
+    ) -> Result<Option<Part>, Halt> {
         let value = match field.field_type() {
             FieldType::Struct => return Ok(field.struct_id().map(|id| Part::Struct(id, 0))),
             FieldType::Bytes | FieldType::Records => {
-                let len = self.length(size_of::<i32>(), is_nullable, input)?;
+                let Some(len) = self.length(size_of::<i32>(), is_nullable, input)? else { return Ok(None) };
+                input.token = Token::Payload(len, field.entity());
                 return input.skip(len).map(|()| None);
             }
-            FieldType::String => {
-                let len = self.length(size_of::<i16>(), is_nullable, input)?;
-                Value::String(input.take(len)?.into())
-            }
+            FieldType::String => match self.length(size_of::<i16>(), is_nullable, input)? {
+                Some(len) => Value::String(input.take(len)?.into()),
+                None => Value::Null,
+            },
+            FieldType::Bool => Value::Bool(input.int(1)? != 0),
+            FieldType::Uuid => Value::Uuid(Uuid(input.take(size_of::<Uuid>())?.try_into().unwrap_or_default())),
+            FieldType::Uint16 => Value::Int(input.int(size_of::<u16>())? & 0xffff),
+            FieldType::Int8 => Value::Int(input.int(size_of::<i8>())?),
             FieldType::Int32 => Value::Int(input.int(size_of::<i32>())?),
             FieldType::ErrorCode => Value::Int(input.int(size_of::<i16>())?),
             fixed if fixed.width() > 0 => return input.take(fixed.width()).map(|_| None),
             // No request has a field of another type.
             _ => return Err(input.error(Kind::UnsupportedVersion)),
         };
+        input.token = Token::Value(id, value);
         self.guard.value(field.entity(), value).map(|Allowed| None).map_err(Halt::Denied)
     }
 
-    /// Reads a length or count, which has `width` bytes unless it is compact. Null counts as 0.
-    fn length(&self, width: usize, is_nullable: bool, input: &mut Input<'_>) -> Result<usize, Halt> {
+    /// Reads a length or count, which has `width` bytes unless it is compact. `None` for null.
+    fn length(&self, width: usize, is_nullable: bool, input: &mut Input<'_>) -> Result<Option<usize>, Halt> {
         let length = match self.schema.is_flexible(self.version) {
             true => input.varint()?.checked_sub(1),
             false => usize::try_from(input.int(width)?).ok(),
         };
-        let length = length.or(is_nullable.then_some(0)).ok_or_else(|| input.error(Kind::UnexpectedNull))?;
+        if length.is_none() && !is_nullable {
+            return Err(input.error(Kind::UnexpectedNull));
+        }
         // An element has at least one byte.
-        input.clone().skip(length).map(|()| length)
+        input.clone().skip(length.unwrap_or(0)).map(|()| length)
     }
 }
 
@@ -184,24 +249,53 @@ impl<G> Check<G> {
         self.parts.is_empty()
     }
 
-    /// Whether the unread part of the request may have a name or an ID.
-    pub fn expects_names(&self) -> bool {
-        self.parts.iter().any(|part| match *part {
-            Part::Elements(_, 0) | Part::Tags(_, 0) | Part::TagEnd(_) => false,
-            Part::Field(field) | Part::Elements(field, _) => self.has_names(field),
-            Part::Struct(id, next) => self.schema.fields(id).iter().skip(next).any(|field| self.has_names(field)),
-            Part::Tags(id, _) => {
-                self.schema.fields(id).iter().any(|field| field.tag().is_some() && self.has_names(field))
-            }
-        })
+    /// The bytes of the frame that have not been read.
+    pub fn left(&self) -> usize {
+        self.body_len - self.at
     }
 
-    fn has_names(&self, field: &Field) -> bool {
-        field.is_in(self.version)
-            && match field.struct_id() {
-                Some(id) => self.schema.fields(id).iter().any(|field| self.has_names(field)),
-                None => field.entity().is_some_and(|entity| entity != Entity::Records),
+    /// Whether the unread part of the request may have a name or an ID.
+    pub fn expects_names(&self) -> bool {
+        self.ahead(&|entity| entity != Entity::Records).is_possible()
+    }
+
+    /// Counts the unread fields with some entities.
+    pub fn ahead(&self, counts: &impl Fn(Entity) -> bool) -> Ahead {
+        let all = |fields: &mut dyn Iterator<Item = &Field>| {
+            fields.map(|field| self.in_field(field, counts)).fold(Ahead::default(), Ahead::and)
+        };
+        let parts = self.parts.iter().map(|part| match *part {
+            Part::Elements(_, _, 0) | Part::Tags(_, 0) | Part::TagEnd(_) => Ahead::default(),
+            Part::Field(_, field) => self.in_field(field, counts),
+            Part::Elements(_, field, n) => {
+                let each = self.in_value(field, counts);
+                Ahead { certain: each.certain.saturating_mul(n), ..each }
             }
+            Part::Struct(id, next) => all(&mut self.schema.fields(id).iter().skip(next)),
+            Part::Tags(id, _) => all(&mut self.schema.fields(id).iter().filter(|field| field.tag().is_some())),
+        });
+        parts.fold(Ahead::default(), Ahead::and)
+    }
+
+    fn in_field(&self, field: &Field, counts: &impl Fn(Entity) -> bool) -> Ahead {
+        if !field.is_in(self.version) {
+            return Ahead::default();
+        }
+        let each = self.in_value(field, counts);
+        let may_be_absent = field.tag().is_some() || field.struct_id().is_some() && field.is_nullable_in(self.version);
+        if field.is_array() || may_be_absent { Ahead { certain: 0, is_open: each.is_possible() } } else { each }
+    }
+
+    fn in_value(&self, field: &Field, counts: &impl Fn(Entity) -> bool) -> Ahead {
+        let Some(id) = field.struct_id() else {
+            return Ahead { certain: field.entity().is_some_and(counts).into(), is_open: false };
+        };
+        self.schema.fields(id).iter().map(|field| self.in_field(field, counts)).fold(Ahead::default(), Ahead::and)
+    }
+
+    fn fields(&self, struct_id: u8) -> impl Iterator<Item = (FieldId, &'static Field)> {
+        let fields = self.schema.fields(struct_id).iter().enumerate();
+        fields.map(move |(index, field)| (FieldId { struct_id, field: index as u8 }, field))
     }
 }
 
@@ -211,6 +305,7 @@ struct Input<'a> {
     bytes: &'a [u8],
     at: usize,
     end: usize,
+    token: Token<'a>,
 }
 
 impl<'a> Input<'a> {

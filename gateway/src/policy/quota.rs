@@ -1,27 +1,21 @@
 //! Bytes per second, limited in Kafka's way: the response says how long to pause, and the next request waits that long.
 
-use crate::failure::Failure;
 use crate::fields::{self, field};
 use crate::sync::lock;
+use crate::telemetry::metrics::Traffic;
 use kafka_view::ApiKey;
 use kafka_view::messages::fetch::FetchResponse;
+use std::sync::Mutex;
 use std::time::Duration;
-use tokio::sync::Mutex;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 /// After a pause, the bytes of this much time may pass at once.
 const BURST: Duration = Duration::from_secs(1);
 
-/// The longest pause. Clients give up requests after 30 seconds.
-const MAX_PAUSE: Duration = Duration::from_secs(10);
-
-/// The longest wait before a message, for the same reason.
-const PATIENCE: Duration = Duration::from_secs(20);
-
 /// A limit that all connections of a listener share.
 pub struct Quota {
     bytes_per_second: u64,
-    /// The time at which all counted bytes would have passed at exactly this speed. At most `BURST + MAX_PAUSE` from now.
+    /// The time at which all counted bytes would have passed at exactly this speed.
     done: Mutex<Instant>,
 }
 
@@ -35,27 +29,47 @@ impl Quota {
         i64::try_from(self.bytes_per_second).unwrap_or(i64::MAX)
     }
 
-    /// Counts the bytes of a message, and returns how long its connection has to pause. With so many connections that pauses are not
-    /// enough, messages wait for their turn.
-    pub async fn pass(&self, bytes: usize) -> Result<Duration, Failure> {
-        let time = Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64).min(MAX_PAUSE);
-        let pass = async {
-            let mut done = self.done.lock().await;
-            let end = done.saturating_duration_since(Instant::now()) + time;
-            if end > BURST + MAX_PAUSE {
-                sleep(end - BURST - MAX_PAUSE).await;
-            }
-            let now = Instant::now();
-            *done = (*done).max(now) + time;
-            done.duration_since(now).saturating_sub(BURST)
-        };
-        timeout(PATIENCE, pass).await.map_err(|_| Failure::Quota)
+    /// The pause that is due if this many more bytes pass now.
+    pub fn pause_after(&self, bytes: usize) -> Duration {
+        let debt = lock(&self.done).saturating_duration_since(Instant::now());
+        (debt + self.time(bytes as u64)).saturating_sub(BURST)
+    }
+
+    /// Starts on a message of `len` bytes. Its connection pauses for them at once, so that the response can say so. Other
+    /// connections pay only for what `traffic` counts until the result is dropped.
+    pub fn meter<'m>(&'m self, len: usize, traffic: &'m Traffic, pause: &'m Pause) -> Meter<'m> {
+        pause.extend(self.pause_after(len));
+        Meter { quota: self, traffic, pause, bytes_before: traffic.bytes(), since: Instant::now() }
+    }
+
+    fn time(&self, bytes: u64) -> Duration {
+        Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64)
+    }
+}
+
+/// Charges a quota for as much of a message as has passed, however the message ends.
+pub struct Meter<'m> {
+    quota: &'m Quota,
+    traffic: &'m Traffic,
+    pause: &'m Pause,
+    bytes_before: u64,
+    since: Instant,
+}
+
+impl Drop for Meter<'_> {
+    fn drop(&mut self) {
+        let time = self.quota.time(self.traffic.bytes() - self.bytes_before);
+        let mut done = lock(&self.quota.done);
+        // A slow message has paid with the time that it took.
+        *done = (*done).max(self.since) + time;
+        drop(done);
+        self.pause.extend(self.quota.pause_after(0));
     }
 }
 
 /// The time until which a quota keeps one connection from sending.
 #[derive(Default)]
-pub struct Pause(std::sync::Mutex<Option<Instant>>);
+pub struct Pause(Mutex<Option<Instant>>);
 
 impl Pause {
     /// Makes the pause last at least this much longer.
@@ -67,7 +81,7 @@ impl Pause {
     /// Raises the throttle time in a response to what is left of the pause.
     pub fn announce(&self, response: &mut [u8], api: ApiKey, version: i16) {
         if let Some(left) = self.left() {
-            let left = i64::try_from(left.as_millis()).unwrap_or(i64::MAX);
+            let left = i32::try_from(left.as_millis()).unwrap_or(i32::MAX).into();
             fields::change_response(response, api, version, field!(FetchResponse.throttle_time_ms), |time| {
                 time.max(left)
             });
@@ -92,12 +106,30 @@ mod tests {
     use std::sync::Arc;
     use tokio::task::JoinSet;
 
+    /// Announces `len` bytes, of which `passed` pass in `time`. Returns the connection's pause.
+    async fn pass(quota: &Quota, len: usize, passed: usize, time: Duration) -> Pause {
+        let (traffic, pause) = Default::default();
+        let meter = quota.meter(len, &traffic, &pause);
+        sleep(time).await;
+        traffic.add(passed);
+        drop(meter);
+        pause
+    }
+
     #[tokio::test(start_paused = true)]
     async fn only_what_is_too_much_pauses() {
         let quota = Quota::new(1000);
-        assert_eq!(quota.pass(900).await.unwrap(), Duration::ZERO);
-        assert_eq!(quota.pass(2100).await.unwrap(), Duration::from_secs(2));
-        assert_eq!(quota.pass(1 << 30).await.unwrap(), MAX_PAUSE);
+        for (len, seconds) in [(500, None), (2500, Some(2)), (1_000_000, Some(1002))] {
+            assert_eq!(pass(&quota, len, len, Duration::ZERO).await.left(), seconds.map(Duration::from_secs));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn others_pay_only_for_bytes_that_passed_too_quickly() {
+        let quota = Quota::new(1000);
+        assert_eq!(pass(&quota, 50_000, 50_000, Duration::from_secs(50)).await.left(), None);
+        pass(&quota, 50_000, 3000, Duration::ZERO).await;
+        assert_eq!(quota.pause_after(0), Duration::from_secs(2));
     }
 
     #[tokio::test(start_paused = true)]
@@ -108,16 +140,12 @@ mod tests {
             let quota = quota.clone();
             connections.spawn(async move {
                 for _ in 0..8 {
-                    sleep(quota.pass(1000).await.unwrap()).await;
+                    pass(&quota, 1000, 1000, Duration::ZERO).await.end().await;
                 }
             });
         }
         connections.join_all().await;
-        let seconds = start.elapsed().as_secs();
-        assert!((185..=201).contains(&seconds), "{seconds}");
-        // Afterwards, others do not wait for what has passed.
-        let start = Instant::now();
-        quota.pass(1).await.unwrap();
-        assert!(start.elapsed() < Duration::from_secs(1));
+        assert_eq!(start.elapsed().as_secs(), 199);
+        assert_eq!(quota.pause_after(0), Duration::ZERO);
     }
 }

@@ -28,6 +28,11 @@ impl<'a> Request<'a> {
         if check.expects_names() {
             return Self::whole(content);
         }
+        Self::head(content)
+    }
+
+    /// Any start of a request. All of its values have to be guarded again while it is sent.
+    pub fn head(content: &'a [u8]) -> Result<Self, DecodeError> {
         Ok(Request { is_partial: true, ..Self::split(content)? })
     }
 

@@ -22,6 +22,21 @@ fn each_restriction_refuses_its_apis() {
     }
 }
 
+/// Java's producer is idempotent by default, and fails for good if it gets no producer ID.
+#[test]
+fn the_examples_for_producers_allow_idempotence() {
+    for file in ["docs/gateway/isolation.md", "gateway/example.toml"] {
+        let text = std::fs::read_to_string(test_support::project(file)).unwrap();
+        let lists: Vec<_> = text.split("apis = [").skip(1).map(|rest| rest.split(']').next().unwrap()).collect();
+        assert!(!lists.is_empty(), "{file}");
+        for list in lists.into_iter().filter(|list| list.contains("Produce")) {
+            for api in [ApiKey::METADATA, ApiKey::INIT_PRODUCER_ID, ApiKey::PRODUCE] {
+                assert_eq!(guard_api(&listener(&format!("apis = [{list}]")), api), Ok(Allowed), "{file}: {api}");
+            }
+        }
+    }
+}
+
 #[test]
 fn only_the_first_handshake_is_listed_but_not_accepted() {
     for listener in RESTRICTIONS.map(listener) {

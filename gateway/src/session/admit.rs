@@ -2,19 +2,21 @@
 
 use super::broker::Broker;
 use super::state::{Context, Matched, Pending, Session};
+use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side, Violation};
 use crate::policy::guard::Denied;
 use crate::policy::request::Request;
 use crate::policy::{self, Values, check::Check};
 use crate::sync::lock;
-use crate::tenant::{Listing, Lookup, Step};
+use crate::tenant::{Exchange, Listing, Lookup, Step, TopicIdCheck};
 use crate::transport::frame::Frame;
 use crate::upstream::principal::Principal;
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
-use kafka_view::{ApiKey, DecodeError, ErrorCode};
+use kafka_view::schema::Entity;
+use kafka_view::{ApiKey, DecodeError, ErrorCode, Uuid};
 use tokio::sync::oneshot;
 use tracing::debug;
 
@@ -28,21 +30,40 @@ pub enum Admission {
 pub struct Admitted {
     /// The request as the client sent it.
     pub request: RequestPreamble,
-    /// The check of a request that streams, until it has cleared the last byte.
-    rest: Option<Check<Values>>,
+    rest: Rest,
+}
+
+/// What the guards have yet to do while a request is sent.
+enum Rest {
+    Nothing,
+    /// Its names have been checked. This checks the other values, until it has cleared the last byte.
+    Check(Check<Values>),
+    /// Only its start has been checked. No byte is cleared as it is.
+    Piecewise,
 }
 
 impl Admitted {
     /// Whether all of the request may be sent.
     pub fn is_cleared(&self) -> bool {
-        self.rest.is_none()
+        matches!(self.rest, Rest::Nothing)
+    }
+
+    /// Whether the request may only be sent by [`Session::send_request_piecewise`], which guards each value.
+    pub fn is_piecewise(&self) -> bool {
+        matches!(self.rest, Rest::Piecewise)
     }
 
     /// Continues where the guards stopped. See [`Check::clear`].
     pub fn clear(&mut self, received: &[u8], left: usize) -> Result<usize, Failure> {
-        let Some(check) = &mut self.rest else { return Ok(left) };
+        let check = match &mut self.rest {
+            Rest::Nothing => return Ok(left),
+            Rest::Check(check) => check,
+            Rest::Piecewise => return Ok(0),
+        };
         let cleared = check.clear(received, left).map_err(|denied| denied.failure(self.request))?;
-        self.rest.take_if(|check| check.is_done());
+        if check.is_done() {
+            self.rest = Rest::Nothing;
+        }
         Ok(cleared)
     }
 }
@@ -93,28 +114,56 @@ impl Session<'_> {
         policy::guard_api(config, api)?;
         policy::guard_login(self.listener.shared.upstream.has_login(), api)?;
         if !policy::is_restricted(config) {
-            return Ok(Admitted { request, rest: None });
+            return Ok(Admitted { request, rest: Rest::Nothing });
         }
-        if policy::needs_whole(config, api, len <= self.listener.limits().buffer) {
+        let fits = len <= self.listener.limits().buffer;
+        if policy::needs_whole(config, api, request.api_version, fits) {
             frame.receive_all().await?;
         }
         let mut check = Check::new(frame.content(), len, Values::new(config, api))?;
-        while check.clear(frame.bytes(), len)? < len && self.listener.tenant.is_some() && check.expects_names() {
+        let lacks_names = |check: &Check<Values>| self.tenant.is_some() && check.expects_names();
+        while check.clear(frame.bytes(), len)? < len
+            && lacks_names(&check)
+            && (fits || frame.bytes().len() < DEFAULT_BUFFER_LEN)
+        {
             frame.receive_more().await?;
+        }
+        if !fits && (lacks_names(&check) || policy::needs_every_value(config, api)) {
+            if let Some(tenant) = &self.tenant {
+                let has_ids = check.ahead(&|entity| entity == Entity::TopicId).is_possible();
+                if let Some(lookup) = has_ids.then(|| tenant.lookup_of_all()).flatten() {
+                    frame
+                        .wait(Side::Cluster, Box::pin(self.ask_owners(lookup, request.correlation_id, broker)))
+                        .await??;
+                }
+                let head = Request::head(frame.content())?;
+                context.exchange = Box::pin(self.check_ids(tenant.admit_head(&head)?, frame, request, broker)).await?;
+            }
+            return Ok(Admitted { request, rest: Rest::Piecewise });
         }
         if let Some(tenant) = &self.tenant {
             let content = frame.content();
             let fields = if frame.is_whole() { Request::whole(content) } else { Request::start(content, &check) }?;
-            let mut admission = tenant.admit(&fields)?;
-            context.exchange = loop {
-                let owners = match admission.step()? {
-                    Step::Done(exchange) => break exchange,
-                    Step::LookUp(lookup) => Box::pin(self.ask_owners(lookup, request.correlation_id, broker)),
-                };
-                admission.record(&frame.wait(Side::Cluster, owners).await??)?;
-            };
+            context.exchange = self.check_ids(tenant.admit(&fields)?, frame, request, broker).await?;
         }
-        Ok(Admitted { request, rest: (!check.is_done()).then_some(check) })
+        Ok(Admitted { request, rest: if check.is_done() { Rest::Nothing } else { Rest::Check(check) } })
+    }
+
+    /// Sorts out the topic IDs of a tenant's request.
+    async fn check_ids(
+        &self,
+        mut check: TopicIdCheck<'_, impl Iterator<Item = Result<Uuid, DecodeError>>>,
+        frame: &Frame<'_>,
+        request: RequestPreamble,
+        broker: &mut Broker<'_>,
+    ) -> Result<Exchange, NotAdmitted> {
+        loop {
+            let owners = match check.step()? {
+                Step::Done(exchange) => return Ok(exchange),
+                Step::LookUp(lookup) => Box::pin(self.ask_owners(lookup, request.correlation_id, broker)),
+            };
+            check.record(&frame.wait(Side::Cluster, owners).await??)?;
+        }
     }
 
     /// Asks the broker which of some topics are the tenant's.
@@ -132,12 +181,11 @@ impl Session<'_> {
         answered.await.map_err(|_| Failure::Cut(Side::Cluster))
     }
 
-    /// Drops the foreign entries of a long list. Counts the response, learns what it says about the client and the cluster, and
-    /// applies the quota.
+    /// Drops the foreign entries of a long list. Counts the response, and learns what it says about the client and the cluster.
     pub(super) async fn admit_response(&self, frame: &mut Frame<'_>, response: &mut Matched) -> Result<(), Failure> {
         let Matched { api, version, ref mut context } = *response;
         let len = frame.len();
-        if let Some(tenant) = self.tenant.as_ref().filter(|_| !frame.is_whole())
+        if let Some(tenant) = self.tenant.as_ref().filter(|_| !frame.is_whole() && context.exchange.may_list_others())
             && let Some(mut listing) = Listing::new(tenant, api, version, frame.bytes())?
         {
             frame.filter(|received| listing.filter(received)).await?;
@@ -154,10 +202,6 @@ impl Session<'_> {
         {
             *lock(&self.principal) = Principal::User(**credentials);
         }
-        if let (ApiKey::FETCH | ApiKey::SHARE_FETCH, Some([_, received])) = (api, self.listener.quotas().as_deref()) {
-            self.pause.extend(received.pass(frame.len()).await?);
-        }
-        self.pause.announce(frame.content_mut(), api, version);
         Ok(())
     }
 

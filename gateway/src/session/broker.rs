@@ -41,6 +41,34 @@ impl<'s> Broker<'s> {
         self.open.as_ref().is_some_and(|(_, link)| link.is_misrouted())
     }
 
+    /// Whether the connection was opened for a node whose address was unknown, and may lead to any broker.
+    pub fn is_stand_in(&self) -> bool {
+        self.open.as_ref().is_some_and(|(_, link)| link.is_stand_in())
+    }
+
+    /// Makes sure that the next request reaches the node. Asks the stand-in where that is, if necessary.
+    pub async fn find_node(&mut self) -> Result<(), Failure> {
+        let Some(node) = self.session.node else { return Ok(()) };
+        if self.is_stand_in()
+            && !self.is_misrouted()
+            && let Some((connection, link)) = self.detach().await
+        {
+            let asked = link.ask_nodes(connection).await;
+            let (nodes, connection) = asked.map_err(|error| Failure::Unreachable(error.into()))?;
+            self.attach(connection, link);
+            for (id, address) in nodes {
+                self.session.listener.node(id, Some(address));
+            }
+        }
+        self.follow_node().await;
+        self.ready().await?;
+        match (self.is_stand_in(), self.is_misrouted()) {
+            (false, _) => Ok(()),
+            (true, false) => Err(Failure::UnknownNode(node)),
+            (true, true) => Err(Failure::LoginElsewhere(node)),
+        }
+    }
+
     /// The connection, ready for a request. Connects or re-authenticates (KIP-368) if necessary.
     ///
     /// Kafka checks the lifetime of a login only when a request arrives, so an idle connection needs no timer.
@@ -50,6 +78,11 @@ impl<'s> Broker<'s> {
             // Boxed, so that a session does not keep the memory of a handshake for its lifetime.
             Box::pin(self.connect_or_reauthenticate()).await?;
         }
+        self.writer()
+    }
+
+    /// The connection, which [`ready`](Self::ready) has opened.
+    pub fn writer(&mut self) -> Result<&mut Writer<'s>, Failure> {
         let (to, _) = self.open.as_mut().ok_or(Failure::Cut(Side::Cluster))?;
         to.patience = self.session.listener.limits().stall();
         Ok(to)

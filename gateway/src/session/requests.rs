@@ -9,6 +9,7 @@ use crate::sync::lock;
 use crate::transport::connection::Input;
 use crate::transport::frame::{Frame, Frames};
 use crate::transport::memory::progress;
+use kafka_view::ApiKey;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::gets_response;
 use kafka_view::messages::header::RequestHeaderView;
@@ -39,6 +40,7 @@ impl Session<'_> {
     pub(super) async fn requests(&self, from: Input, broker: &mut Broker<'_>) -> Result<(), Failure> {
         let mut client = self.frames(Side::Client, from);
         let mut stopped = pin!(self.listener.stopped());
+        let mut has_joined = [false; 2];
         loop {
             tokio::select! {
                 biased;
@@ -51,7 +53,12 @@ impl Session<'_> {
                 break;
             }
             match self.receive(&mut client).await? {
-                Incoming::Request(frame) => self.request(frame, broker).await?,
+                Incoming::Request(frame) => {
+                    if let Some(debt) = self.debt_on_joining(frame.content(), &mut has_joined) {
+                        let _ = timeout(debt, Box::pin(self.listener.stopped())).await;
+                    }
+                    self.request(frame, broker).await?;
+                }
                 Incoming::Token(frame) => self.route_token(frame, broker).await?,
             }
         }
@@ -80,6 +87,21 @@ impl Session<'_> {
             self.pause.end().await;
         }
         Ok(has_more)
+    }
+
+    /// How long the first request that counts for each quota has to wait. Otherwise, a new connection would escape its pause.
+    ///
+    /// It has no memory of the pool yet, so nothing limits the wait.
+    fn debt_on_joining(&self, request: &[u8], has_joined: &mut [bool; 2]) -> Option<Duration> {
+        let direction = match RequestHeaderView::preamble(request).ok()?.api_key {
+            ApiKey::PRODUCE => 0,
+            ApiKey::FETCH | ApiKey::SHARE_FETCH => 1,
+            _ => return None,
+        };
+        if std::mem::replace(has_joined.get_mut(direction)?, true) {
+            return None;
+        }
+        Some(self.listener.quotas()?.get(direction)?.pause_after(0)).filter(|debt| !debt.is_zero())
     }
 
     /// Waits until at most `most` requests are in flight. Fails when the client has received nothing for `patience`.

@@ -4,6 +4,7 @@ use super::state::Session;
 use crate::failure::{Failure, Side};
 use crate::sync::lock;
 use crate::transport::frame::Frame;
+use kafka_view::ApiKey;
 use std::pin::pin;
 
 /// Enough bytes of a response with records to see its first errors.
@@ -15,6 +16,12 @@ impl Session<'_> {
         let mut to = self.client_writer().await;
         let Some(mut response) = self.route_response(&mut frame, &mut to).await? else { return Ok(()) };
         self.admit_response(&mut frame, &mut response).await?;
+        if response.api == ApiKey::SASL_AUTHENTICATE && self.withholds_login(&frame, Some(response.version)) {
+            return frame.skip().await;
+        }
+        let quotas = self.listener.quotas().filter(|_| matches!(response.api, ApiKey::FETCH | ApiKey::SHARE_FETCH));
+        let _meter = quotas.as_deref().map(|[_, quota]| quota.meter(frame.len(), self.received, &self.pause));
+        self.pause.announce(frame.content_mut(), response.api, response.version);
         self.transform_response(frame, response, &mut to).await
     }
 

@@ -76,25 +76,35 @@ impl Session<'_> {
         let RequestPreamble { api_key: api, api_version: version, .. } = admitted.request;
         // Quotas and metrics count what the link to the cluster carries.
         context.len = frame.len();
-        if let (ApiKey::PRODUCE, Some([sent, _])) = (api, self.listener.quotas().as_deref()) {
-            self.pause.extend(frame.wait(Side::Gateway, sent.pass(frame.len())).await??);
+        frame.wait(Side::Cluster, broker.ready()).await??;
+        if broker.is_stand_in() && self.needs_node(api) {
+            frame.wait(Side::Cluster, Box::pin(broker.find_node())).await??;
         }
-        let to = frame.wait(Side::Cluster, broker.ready()).await??;
-        let exchange = context.exchange.clone();
-        let is_one_way = match self.register(frame.content(), Pending::Client(context))? {
-            Sent::Request(_) => false,
-            Sent::OneWay(_) => true,
-            // Only logins have frames without a header, and this one starts like a request.
-            Sent::Token => return Err(Violation::Header.into()),
-        };
+        let login = (api == ApiKey::SASL_AUTHENTICATE).then(|| self.watch_login(broker)).flatten();
+        let quotas = self.listener.quotas().filter(|_| api == ApiKey::PRODUCE);
+        let _meter = quotas.as_deref().map(|[quota, _]| quota.meter(frame.len(), self.sent, &self.pause));
+        let is_one_way = gets_response(frame.content()) == Some(false);
         if is_one_way {
             self.listener.metrics.sent_one_way(api, frame.len());
             debug!(%api, version, request = frame.len(), "sent without a response");
         }
-        let result = self.send_request(frame, admitted, &exchange, to).await;
+        let result = self.send_request(frame, admitted, context, broker).await;
         broker.has_unconfirmed_records |= is_one_way;
-        broker.is_within_request = result.is_err() && !is_one_way;
-        result
+        result?;
+        match login {
+            Some(login) => Box::pin(self.confirm_login(login, broker)).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Remembers a client's request until its response comes. Returns whether one will.
+    pub(super) fn expect_response(&self, request: &[u8], context: Context) -> Result<bool, Failure> {
+        match self.register(request, Pending::Client(context))? {
+            Sent::Request(_) => Ok(true),
+            Sent::OneWay(_) => Ok(false),
+            // Only logins have frames without a header, and this one starts like a request.
+            Sent::Token => Err(Violation::Header.into()),
+        }
     }
 
     /// Sends a SASL token upstream. Only a listener without guards gets this far.
@@ -103,7 +113,12 @@ impl Session<'_> {
             broker.is_within_request = gets_response(frame.content()) != Some(false);
             return Err(Violation::Token.into());
         }
-        frame.copy(broker.ready().await?).await
+        let login = self.watch_login(broker);
+        frame.copy(broker.ready().await?).await?;
+        match login {
+            Some(login) => Box::pin(self.confirm_login(login, broker)).await,
+            None => Ok(()),
+        }
     }
 
     /// Consumes a request, and returns the response that refuses it.
@@ -144,6 +159,7 @@ impl Session<'_> {
     ) -> Result<Option<Matched>, Failure> {
         let received = lock(&self.in_flight).response(frame.content())?;
         match received {
+            Received::Token if self.withholds_login(frame, None) => frame.skip().await?,
             Received::Token => frame.copy(to).await?,
             Received::Response(Response { request, version, context: Pending::Client(context), .. }) => {
                 return Ok(Some(Matched { api: request.api_key, version, context }));

@@ -37,6 +37,8 @@ pub struct Session<'l> {
     pub tenant: Option<tenant::Client>,
     /// Who the client is for the cluster.
     pub principal: Mutex<Principal>,
+    /// Takes the response that completes a login at a stand-in, in place of the client.
+    pub login_watcher: Mutex<Option<oneshot::Sender<Vec<u8>>>>,
     pub requests: AtomicU64,
     /// The bytes to the cluster.
     pub sent: &'l Traffic,
@@ -105,6 +107,7 @@ impl<'l> Session<'l> {
             pause: Pause::default(),
             tenant: listener.tenant.clone().map(tenant::Client::new),
             principal: Mutex::default(),
+            login_watcher: Mutex::default(),
             requests: AtomicU64::new(0),
             sent,
             received,

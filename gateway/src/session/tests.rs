@@ -13,7 +13,7 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicP
 use kafka_view::{ErrorCode, Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 fn listener(settings: &str) -> Arc<Listener> {
     let text = format!("[upstream]\nbootstrap = ['127.0.0.1:1']\n[[listener]]\nlisten = '127.0.0.1:9'\n{settings}");
@@ -275,4 +275,70 @@ async fn a_full_pipeline_does_not_wait_forever_for_a_silent_broker() {
     drop(client);
     let error = timeout(Duration::from_secs(3600), session).await.unwrap().unwrap().unwrap_err();
     assert!(matches!(error.failure, Failure::Stalled(Side::Cluster)));
+}
+
+/// The seconds after which a frame starts to arrive.
+async fn seconds_until_frame(peer: &mut Peer, since: Instant) -> u64 {
+    while peer.receive().await.is_none() {
+        assert!(since.elapsed().as_secs() < 10_000);
+        sleep(Duration::from_millis(1)).await;
+    }
+    since.elapsed().as_secs()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_delays_one_way_requests_however_long_it_takes() {
+    // Each needs memory of the pool, and 1,000 seconds of the quota.
+    let (listener, records) = (listener("prefix = 'a.'\nbytes_per_second = 100"), produce(0, 2, 50_000));
+    let since = Instant::now();
+    for turn in 0..4 {
+        let (mut client, mut broker, _) = start(&listener);
+        client.send(&records).await;
+        drop(client);
+        let seconds = seconds_until_frame(&mut broker, since).await;
+        assert!(seconds.abs_diff(1000 * turn) < 5, "{seconds}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_counts_all_of_a_large_response() {
+    let (listener, records) = (listener("bytes_per_second = 1000"), vec![7; 100_000]);
+    let partitions = [PartitionData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = [FetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
+    let since = Instant::now();
+    for expected in [0, 99] {
+        let (mut client, mut broker, _) = start(&listener);
+        client.send(&request(&FetchRequest::default(), 17)).await;
+        assert_eq!(seconds_until_frame(&mut broker, since).await, expected);
+        broker.send(&response(&FetchResponse { responses: (&topics).into(), ..Default::default() }, 17)).await;
+        let answer = client.receive().await.unwrap();
+        let (_, answer) = frame::decode_response::<FetchRequest>(&answer[PREFIX..], 17).unwrap();
+        assert!((99_000..101_000).contains(&answer.throttle_time_ms), "{}", answer.throttle_time_ms);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_quota_does_not_count_bytes_that_were_only_announced() {
+    let listener = listener("bytes_per_second = 10000");
+    let (mut stranger, _its_broker, session) = start(&listener);
+    stranger.send(&produce(1, 1, 900_000)[..5000]).await;
+    drop(stranger);
+    session.await.unwrap().unwrap_err();
+    let ((mut client, mut broker, _), since) = (start(&listener), Instant::now());
+    client.send(&produce(0, 1, 10).repeat(2)).await;
+    for _ in 0..2 {
+        assert_eq!(seconds_until_frame(&mut broker, since).await, 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_ends_the_wait_for_a_quota() {
+    let (listener, records) = (listener("bytes_per_second = 100"), produce(0, 1, 50_000));
+    let [mut first, mut second] = [(); 2].map(|()| start(&listener));
+    for ((client, broker, _), passes) in [(&mut first, true), (&mut second, false)] {
+        client.send(&records).await;
+        assert_eq!(broker.receive().await.is_some(), passes);
+    }
+    listener.shared.process.stop.send_replace(true);
+    assert_eq!(second.1.receive().await, Some(records));
 }

@@ -3,6 +3,7 @@
 //! Names and addresses change while the frame is sent, so that it can stream. Everything else changes in the buffer.
 
 use super::admit::Admitted;
+use super::broker::Broker;
 use super::state::{Context, Matched, Session};
 use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side};
@@ -10,6 +11,7 @@ use crate::fields::{self, field};
 use crate::policy;
 use crate::tenant::{Exchange, RequestEditor, ResponseEditor};
 use crate::transform::{addresses, auto_create, compress};
+use crate::transport::buffer::Rewritten;
 use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
 use crate::upstream::cache::LateErrors;
@@ -46,7 +48,7 @@ impl Session<'_> {
                     limit_fetch(frame, limit).await?;
                 }
             }
-            ApiKey::METADATA if config.read_only => {
+            ApiKey::METADATA if config.read_only && !admitted.is_piecewise() => {
                 if let Some(upgraded) = auto_create::forbid(frame.content_mut())? {
                     frame.replace(&upgraded);
                     context.client_version = Some(request.api_version);
@@ -65,7 +67,7 @@ impl Session<'_> {
     fn fetch_limit(&self, request: RequestPreamble, exchange: &Exchange) -> Option<i64> {
         // Without this limit, one response could hold up others for long.
         let burst = self.listener.quotas().as_deref().map(|[_, received]| received.burst());
-        // A response with names or masked IDs between its records is buffered whole. Its first batch may exceed the limit.
+        // A response with names or masked IDs between its records is buffered whole if it fits, and needs padding otherwise.
         let has_names = request.api_key == ApiKey::FETCH && request.api_version <= MAX_FETCH_WITH_NAMES;
         let buffer = i64::try_from(self.listener.limits().buffer / 2).ok();
         burst.into_iter().chain(buffer.filter(|_| (has_names && self.tenant.is_some()) || exchange.has_masks())).min()
@@ -96,21 +98,35 @@ impl Session<'_> {
         &self,
         mut frame: Frame<'_>,
         mut admitted: Admitted,
-        exchange: &Exchange,
-        to: &mut Writer<'_>,
+        context: Context,
+        broker: &mut Broker<'_>,
     ) -> Result<(), Failure> {
-        let tenant = self.tenant.as_ref().map(|tenant| RequestEditor::new(tenant, admitted.request.api_key, exchange));
-        if tenant.is_none() && admitted.is_cleared() {
-            return frame.copy(to).await;
+        if admitted.is_piecewise() {
+            return Box::pin(self.send_request_piecewise(frame, context, broker)).await;
         }
-        let message = ChunkedRewrite::request(frame.bytes(), frame.len())?;
-        let entities = tenant.as_ref().map_or(&[][..], RequestEditor::entities);
-        let mut rewriter = Rewriter::new(entities, |field| {
-            if let Some(tenant) = &tenant {
-                tenant.edit(field);
+        let (request, exchange) = (admitted.request, context.exchange.clone());
+        broker.is_within_request = self.expect_response(frame.content(), context)?;
+        let tenant = self.tenant.as_ref().map(|tenant| RequestEditor::new(tenant, request.api_key, &exchange));
+        let to = broker.writer()?;
+        if tenant.is_none() && admitted.is_cleared() {
+            frame.copy(to).await?;
+        } else {
+            let message = ChunkedRewrite::request(frame.bytes(), frame.len())?;
+            let entities = tenant.as_ref().map_or(&[][..], RequestEditor::entities);
+            let mut rewriter = Rewriter::new(entities, |field| {
+                if let Some(tenant) = &tenant {
+                    tenant.edit(field);
+                }
+            });
+            let clear = |received: &[u8], left| admitted.clear(received, left);
+            if frame.rewrite(message, &mut rewriter, clear, to).await? == Rewritten::TooLarge {
+                // The prefixes have made it so. It has been admitted with all its topic IDs, so the exchange stays the same.
+                let (_, end) = Box::pin(self.stream_request(&mut frame, exchange.clone(), to)).await?;
+                to.write(&end).await?;
             }
-        });
-        frame.rewrite(message, &mut rewriter, |received, left| admitted.clear(received, left), to).await
+        }
+        broker.is_within_request = false;
+        Ok(())
     }
 
     /// Changes a response, and sends it to the client.
@@ -145,7 +161,7 @@ impl Session<'_> {
             out.truncate(len);
             return Ok(Some(out));
         }
-        if context.has_broker_config {
+        if context.has_broker_config && frame.len() <= self.listener.limits().buffer {
             frame.receive_all().await?;
             return addresses::without_listeners(frame.content(), version).map(Some);
         }
@@ -163,7 +179,11 @@ impl Session<'_> {
         }
     }
 
-    fn tenant_editor(&self, frame: &Frame<'_>, response: &Matched) -> Result<Option<ResponseEditor<'_>>, Failure> {
+    pub(super) fn tenant_editor(
+        &self,
+        frame: &Frame<'_>,
+        response: &Matched,
+    ) -> Result<Option<ResponseEditor<'_>>, Failure> {
         let Some(tenant) = &self.tenant else { return Ok(None) };
         let Matched { api, version, ref context } = *response;
         let (_, body) = ResponseHeaderView::split(frame.content(), api, version)?;
@@ -178,6 +198,9 @@ impl Session<'_> {
         to: &mut Writer<'_>,
     ) -> Result<(), Failure> {
         let Matched { api, version, .. } = *response;
+        if response.context.has_broker_config {
+            return Box::pin(self.send_response_piecewise(frame, response, to)).await;
+        }
         let message = ChunkedRewrite::response(api, version, frame.bytes(), frame.len())?;
         let mut rewriter = addresses::rewriter(self.listener, self.tenant_editor(&frame, response)?, frame.is_whole());
         let cache = self.listener.cache.as_ref().filter(|_| !frame.is_whole());
@@ -185,7 +208,10 @@ impl Session<'_> {
         let changes = &self.listener.shared.process.changes;
         let clear =
             |received: &[u8], left| Ok(errors.as_mut().map_or(left, |errors| errors.scan(received, left, changes)));
-        frame.rewrite(message, &mut rewriter, clear, to).await
+        match frame.rewrite(message, &mut rewriter, clear, to).await? {
+            Rewritten::Sent => Ok(()),
+            Rewritten::TooLarge => Box::pin(self.send_response_piecewise(frame, response, to)).await,
+        }
     }
 }
 

@@ -16,7 +16,7 @@ const MAX_LOOKUP: usize = 512;
 /// Maximum number of masked IDs in a request, with those of its session. It bounds both memory and fruitless lookups.
 ///
 /// Pipelining does not multiply the memory: each masked ID needs a lookup, which is answered after all earlier requests.
-const MAX_MASKED: usize = 1024;
+pub(super) const MAX_MASKED: usize = 1024;
 
 /// A request whose names are allowed, and whose topic IDs are being sorted out.
 pub struct TopicIdCheck<'a, I> {
@@ -43,9 +43,19 @@ impl Client {
         &'a self,
         request: &'a Request<'a>,
     ) -> Result<TopicIdCheck<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
+        let check = self.admit_head(request)?;
+        configs::guard(request)?;
+        Ok(check)
+    }
+
+    /// Runs those that can judge the start of a request. A [`StreamingEditor`](super::StreamingEditor) has to follow.
+    pub fn admit_head<'a>(
+        &'a self,
+        request: &'a Request<'a>,
+    ) -> Result<TopicIdCheck<'a, impl Iterator<Item = Result<Uuid, DecodeError>>>, Denied> {
         let inherited = lock(&self.sessions).resume(request)?;
         self.tenant.prefix.guard(request)?;
-        configs::guard(request)?;
+        let names_topics = request.api == ApiKey::METADATA && request.select(&[Entity::TopicName])?.next().is_some();
         let names = if self.tenant.has_ambiguous_prefix { Name::all_in(request)? } else { Vec::new() };
         let named = request.select(&[Entity::TopicId])?.filter_map(|field| match field.map(|field| field.value) {
             // A zero ID means that the topic is given by name.
@@ -58,7 +68,7 @@ impl Client {
             api: request.api,
             ids,
             inherited,
-            exchange: Exchange { names, ..Default::default() },
+            exchange: Exchange { names, names_topics, ..Default::default() },
         })
     }
 }

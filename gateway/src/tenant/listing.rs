@@ -1,6 +1,7 @@
 //! Drops foreign entries from a list of the whole cluster while it arrives, so that only the tenant's own take memory.
 
 use super::{Client, Tenant};
+use crate::fields::varint;
 use kafka_view::events::{ChunkedEvents, EventOf, Next};
 use kafka_view::frame::{self, PREFIX};
 use kafka_view::messages::list_config_resources::{ListConfigResourcesResponseEvent, ListConfigResourcesResponseView};
@@ -84,7 +85,10 @@ impl<'t> Listing<'t> {
         // Without its last byte, the count is the first thing that does not decode.
         let head = Walk::new(schema, frame.get(self.body..entries - 1).unwrap_or_default(), self.version)?;
         let start = self.body + head.map_while(Result::ok).last().map_or(0, |step| step.end as usize);
-        let count = if schema.is_flexible(self.version) { varint(count + 1) } else { count.to_be_bytes().to_vec() };
+        let count: Vec<_> = match schema.is_flexible(self.version) {
+            true => varint(count as usize + 1, 0).collect(),
+            false => count.to_be_bytes().into(),
+        };
         overwrite(frame, start, &count);
         frame.copy_within(entries..self.kept, start + count.len());
         self.kept -= entries - start - count.len();
@@ -94,16 +98,6 @@ impl<'t> Listing<'t> {
 
 fn overwrite(frame: &mut [u8], at: usize, bytes: &[u8]) {
     frame.iter_mut().skip(at).zip(bytes).for_each(|(old, new)| *old = *new);
-}
-
-fn varint(mut value: u32) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    while value >= 0x80 {
-        bytes.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    bytes.push(value as u8);
-    bytes
 }
 
 /// What comes next in a response.

@@ -19,11 +19,16 @@ pub struct Lookup {
 }
 
 impl Lookup {
+    /// Asks for all topics.
+    pub(super) fn all() -> Self {
+        Lookup { unconfirmed: IdSet::default() }
+    }
+
     /// The request, as a frame.
     pub fn request(&self, correlation_id: i32) -> Result<Vec<u8>, EncodeError> {
         let topic = |&topic_id| MetadataRequestTopic { topic_id, name: None, ..Default::default() };
         let topics: Vec<_> = self.unconfirmed.as_slice().iter().map(topic).collect();
-        let topics = Some(topics.as_slice().into());
+        let topics = (!topics.is_empty()).then(|| topics.as_slice().into());
         let request = MetadataRequest { topics, allow_auto_topic_creation: false, ..Default::default() };
         let mut frame = Vec::new();
         frame::append_request(&request, VERSION, correlation_id, None, &mut frame)?;

@@ -2,13 +2,15 @@
 
 use crate::config::Address;
 use crate::failure::Failure;
+use crate::fields::edit::{Edit, Seen};
+use crate::fields::field;
 use crate::listener::Listener;
 use crate::tenant::ResponseEditor;
 use kafka_view::messages::describe_configs::*;
 use kafka_view::messages::header::ResponseHeaderView;
 use kafka_view::rewrite::{Field, Rewriter};
-use kafka_view::schema::{Entity, Select};
-use kafka_view::{ApiKey, Decode, Encode, frame};
+use kafka_view::schema::{Entity, Select, Value};
+use kafka_view::{ApiKey, Decode, Encode, Str, frame};
 use std::sync::Arc;
 
 /// The rewriter for one response. `is_whole` tells whether all of the response has arrived.
@@ -24,18 +26,25 @@ pub fn rewriter(
     })
 }
 
-/// Replaces a broker's address by the gateway's, and remembers where the broker is.
+/// Replaces a broker's address by the gateway's.
 fn advertise(listener: &Arc<Listener>, field: &mut Field<'_, '_>) {
     let Some(address) = field.address() else { return };
-    let port = match address.broker_id {
-        Some(node) => listener.node(node, Some(Address { host: address.host.to_string(), port: address.port })),
-        None => listener.bootstrap_port(),
-    };
-    field.replace_address(&listener.host(address.broker_id), port);
+    let new = advertised(listener, address.broker_id, Address { host: address.host.to_string(), port: address.port });
+    field.replace_address(&new.host, new.port);
+}
+
+/// The gateway's address for a broker's. Remembers where the broker is.
+pub fn advertised(listener: &Arc<Listener>, node: Option<i32>, address: Address) -> Address {
+    let port = node.map_or_else(|| listener.bootstrap_port(), |node| listener.node(node, Some(address)));
+    Address { host: listener.host(node), port }
 }
 
 /// The ends of the names of broker configurations whose values are addresses.
 const ADDRESSES: [&str; 6] = ["listeners", "voters", "bootstrap.servers", "host.name", ".port", "zookeeper.connect"];
+
+fn holds_address(name: Str<'_>) -> bool {
+    name == "port" || ADDRESSES.iter().any(|end| name.as_bytes().ends_with(end.as_bytes()))
+}
 
 /// Whether a DescribeConfigs request asks for the configuration of a broker, or may do so in a part that has not arrived.
 pub fn asks_for_broker(version: i16, body: &[u8]) -> bool {
@@ -49,8 +58,7 @@ pub fn without_listeners(content: &[u8], version: i16) -> Result<Vec<u8>, Failur
     let (response, _) = DescribeConfigsResponseView::decode_prefix(body, version)?;
     let results = response.results.encode_with(|result, place| {
         let configs = result.configs.encode_with(|config, place| {
-            let name = config.name.to_string();
-            if !ADDRESSES.iter().any(|end| name.ends_with(end)) && name != "port" {
+            if !holds_address(config.name) {
                 return place.write(config.into());
             }
             place.write(DescribeConfigsResourceResult {
@@ -66,4 +74,25 @@ pub fn without_listeners(content: &[u8], version: i16) -> Result<Vec<u8>, Failur
     let response = DescribeConfigsResponse { results: (&results).into(), ..response.into() };
     frame::append_response(&response, version, header.correlation_id, &mut frame)?;
     Ok(frame)
+}
+
+/// The same for a response that streams. Synonyms keep their names.
+#[derive(Default)]
+pub struct HiddenListeners {
+    /// Whether the latest name is that of a configuration or synonym with an address.
+    is_hidden: bool,
+}
+
+impl HiddenListeners {
+    pub fn edit(&mut self, seen: Seen<'_>) -> Edit<'static> {
+        match seen.value {
+            Value::String(name) if seen.is(field!(DescribeConfigsResourceResult.name)) => {
+                self.is_hidden = holds_address(name);
+                Edit::Keep
+            }
+            _ if self.is_hidden && seen.is(field!(DescribeConfigsResourceResult.value)) => Edit::Null,
+            _ if self.is_hidden && seen.is(field!(DescribeConfigsResourceResult.is_sensitive)) => Edit::Flag(true),
+            _ => Edit::Keep,
+        }
+    }
 }

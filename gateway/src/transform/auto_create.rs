@@ -4,12 +4,10 @@
 
 use crate::failure::Failure;
 use crate::fields::{self, field};
+use crate::policy::FIRST_WITH_AUTO_CREATE_FLAG as FIRST_WITH_FLAG;
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestView, MetadataResponse};
 use kafka_view::{Decode, frame};
-
-/// The first version with `AllowAutoTopicCreation`.
-const FIRST_WITH_FLAG: i16 = 4;
 
 /// Clears the flag in a whole request. Returns a frame to send instead if the request needs a newer version for that.
 pub fn forbid(content: &mut [u8]) -> Result<Option<Vec<u8>>, Failure> {

@@ -5,6 +5,7 @@ use crate::failure::{Failure, Side};
 use crate::sync::heavy;
 use crate::transport::connection::Input;
 use crate::transport::memory::{Pool, Share, progress, transfer};
+use crate::transport::pieces::{Next, Pieces};
 use crate::transport::spare::{self, SHORT};
 use crate::transport::writer::Writer;
 use kafka_view::Window;
@@ -22,6 +23,15 @@ const OPTIONAL_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Memory for a changed part of a message that streams: the usual amount, and room for longer names.
 const DEFAULT_OUT_LEN: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
+
+/// How an attempt to change a message in the buffer has ended.
+#[derive(PartialEq)]
+#[must_use]
+pub enum Rewritten {
+    Sent,
+    /// Its changes reach beyond the limit. None of it has been sent or consumed.
+    TooLarge,
+}
 
 /// Received bytes. A connection that is idle has no memory here.
 pub struct Buffer {
@@ -146,7 +156,7 @@ impl Buffer {
         wanted: usize,
         most: usize,
     ) -> Result<(), Failure> {
-        if wanted > self.limit {
+        if wanted > self.limit.max(self.memory.len()) {
             return Err(Failure::Buffer(self.limit));
         }
         let needed = most.min(DEFAULT_BUFFER_LEN).max(wanted);
@@ -179,7 +189,7 @@ impl Buffer {
     }
 
     /// Makes room for changed bytes.
-    async fn grow_out(&mut self, needed: usize) -> Result<(), Failure> {
+    async fn make_room(&mut self, needed: usize) -> Result<(), Failure> {
         if needed > DEFAULT_OUT_LEN {
             self.take_share().await?;
         }
@@ -188,7 +198,6 @@ impl Buffer {
             let share = self.share.as_mut().filter(|_| needed <= self.limit).ok_or(Failure::Buffer(self.limit))?;
             share.grow(self.memory.len() + needed)?;
         }
-        self.out.resize(needed.next_power_of_two().min(self.room()), 0);
         Ok(())
     }
 
@@ -315,7 +324,11 @@ impl Buffer {
 
     /// Sends the first message unchanged.
     pub async fn copy(&mut self, reader: &mut Input, writer: &mut Writer<'_>) -> Result<(), Failure> {
-        let mut len = self.message;
+        self.pass(self.message, reader, writer).await
+    }
+
+    /// Sends the next `len` bytes unchanged.
+    async fn pass(&mut self, mut len: usize, reader: &mut Input, writer: &mut Writer<'_>) -> Result<(), Failure> {
         while len > 0 {
             if self.len == 0 {
                 self.receive(reader, 1, streaming_len(reader, 1, len)).await?;
@@ -335,9 +348,19 @@ impl Buffer {
         self.receive(reader, self.len + 1, self.message).await
     }
 
-    /// Like `more`, but grows memory that is nearly full, so that reads do not become tiny.
+    /// Like `more`, but grows memory that is nearly full, so that reads do not become tiny. It may grow beyond the limit, up to the
+    /// listener's pool: such a message is changed piecewise, and needs no room for a copy.
     pub async fn next_chunk(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
-        let wanted = (self.len + SHORT).min(self.message).min(self.limit).max(self.len + 1);
+        const STEP: usize = 256 << 10;
+        let wanted = (self.len + SHORT).min(self.message).max(self.len + 1);
+        if wanted > self.limit.max(self.memory.len()) {
+            self.take_share().await?;
+            let len = (wanted + STEP).min(self.pool.bytes.saturating_sub(2 * DEFAULT_OUT_LEN));
+            let share = self.share.as_mut().filter(|_| wanted <= len).ok_or(Failure::List(self.pool.bytes))?;
+            share.grow(len + DEFAULT_OUT_LEN)?;
+            self.memory.reserve_exact(len - self.memory.len());
+            self.memory.resize(len, 0);
+        }
         self.receive(reader, wanted, self.message).await
     }
 
@@ -351,7 +374,7 @@ impl Buffer {
         mut clear: impl FnMut(&[u8], usize) -> Result<usize, Failure>,
         reader: &mut Input,
         writer: &mut Writer<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Rewritten, Failure> {
         if self.out.is_empty() {
             self.out = spare::take();
             self.out.fill(0);
@@ -370,7 +393,7 @@ impl Buffer {
                         .passed(writer.write_with_rest(bytes, rest, (self.peer, reader), self.share.as_ref()).await?);
                 }
                 Ok(Piece::More) => wanted = self.len + 1,
-                Ok(Piece::End) => return Ok(()),
+                Ok(Piece::End) => return Ok(Rewritten::Sent),
                 Err(RewriteError::WindowTooSmall { .. }) => wanted = capacity + 1,
                 Err(error) => match error.needed().filter(|needed| *needed > out_len) {
                     Some(needed) => room = needed,
@@ -382,10 +405,55 @@ impl Buffer {
                 // What had to be seen whole has left. The rest streams.
                 self.release();
             }
+            if message.left() == self.message && (wanted > self.limit || room > self.limit.max(self.room())) {
+                return Ok(Rewritten::TooLarge);
+            }
             if room > 0 {
-                self.grow_out(room).await?;
+                self.make_room(room).await?;
+                self.out.resize(room.next_power_of_two().min(self.room()), 0);
             }
             self.receive(reader, wanted, streaming_len(reader, wanted, message.left())).await?;
+        }
+    }
+
+    /// Sends a message of any size with changes. Returns its last bytes, which the caller sends.
+    pub async fn rewrite_piecewise(
+        &mut self,
+        message: &mut impl Pieces,
+        reader: &mut Input,
+        writer: &mut Writer<'_>,
+    ) -> Result<Vec<u8>, Failure> {
+        self.out = Vec::new();
+        // The bytes that have been taken. They are dropped only to make space, because megabytes may follow them.
+        let mut taken = 0;
+        loop {
+            let mut unread = self.bytes().get(taken..).unwrap_or_default();
+            let left = message.left();
+            let next = message.next(&mut unread, self.room())?;
+            taken += left - message.left();
+            match next {
+                Next::Input(wanted) => {
+                    self.consume(std::mem::take(&mut taken));
+                    if wanted <= DEFAULT_BUFFER_LEN && message.held() <= DEFAULT_OUT_LEN {
+                        self.release();
+                    }
+                    self.receive(reader, wanted, streaming_len(reader, wanted, message.left())).await?;
+                }
+                Next::Room(needed) => self.make_room(needed).await?,
+                Next::Send { passing: 0 } => {
+                    writer.write_with_rest(&message.take_output(), 0, (self.peer, reader), self.share.as_ref()).await?;
+                    take_turns(SHORT).await;
+                }
+                Next::Send { passing } => {
+                    self.consume(std::mem::take(&mut taken) - passing);
+                    writer.write_with_rest(&message.take_output(), 0, (self.peer, reader), self.share.as_ref()).await?;
+                    self.pass(passing, reader, writer).await?;
+                }
+                Next::End => {
+                    self.consume(taken);
+                    return Ok(message.take_output());
+                }
+            }
         }
     }
 }

@@ -1,8 +1,9 @@
 //! A peer's bytes as frames, which need not fit into memory.
 
-use super::buffer::Buffer;
+use super::buffer::{Buffer, Rewritten};
 use super::connection::Input;
 use super::memory::Pool;
+use super::pieces::Pieces;
 use super::writer::Writer;
 use crate::config::Limits;
 use crate::failure::{Failure, Side, Violation};
@@ -149,8 +150,17 @@ impl Frame<'_> {
         rewriter: &mut Rewriter<F>,
         clear: impl FnMut(&[u8], usize) -> Result<usize, Failure>,
         to: &mut Writer<'_>,
-    ) -> impl Future<Output = Result<(), Failure>> {
+    ) -> impl Future<Output = Result<Rewritten, Failure>> {
         self.buffer.rewrite(message, rewriter, clear, self.from, to)
+    }
+
+    /// The same for a frame of any size. See [`Buffer::rewrite_piecewise`].
+    pub async fn rewrite_piecewise(
+        &mut self,
+        message: &mut impl Pieces,
+        to: &mut Writer<'_>,
+    ) -> Result<Vec<u8>, Failure> {
+        self.buffer.rewrite_piecewise(message, self.from, to).await
     }
 
     /// Reads the frame in pieces. See [`Buffer::read`].

@@ -46,23 +46,29 @@ pub async fn ask_versions(connection: Connection) -> Result<Answer, Cause> {
     client.into_network().take_stream(0).map(Answer::Versions).ok_or(Cause::Closed)
 }
 
-/// Asks for the nodes of the cluster, in a version that the broker supports.
+/// Asks for the nodes of the cluster.
 pub async fn ask_nodes(connection: Connection) -> Result<Answer, Cause> {
+    Ok(nodes(connection).await?.map_or(Answer::LoginRequired, |(nodes, _)| Answer::Nodes(nodes)))
+}
+
+/// The nodes, asked for in a version that the broker supports, and the connection. `None` if the broker hangs up instead.
+pub async fn nodes(connection: Connection) -> Result<Option<(BTreeMap<i32, Address>, Connection)>, Cause> {
     let no_topics: &[MetadataRequestTopic<'_>] = &[];
     let mut memory = vec![0; BUFFER_LEN + MAX_NODES * NODE_LEN];
     let mut client = new(connection, &CONFIG, &mut memory)?;
     client.ready().await.map_err(|error| cause(&client, error))?;
-    match client.call(&MetadataRequest::new(no_topics)).await {
+    let nodes = match client.call(&MetadataRequest::new(no_topics)).await {
         Ok(metadata) => {
             let nodes = metadata.brokers.iter().filter_map(|broker| {
                 let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
                 Some((broker.node_id, address))
             });
-            Ok(Answer::Nodes(nodes.take(MAX_NODES).collect()))
+            nodes.take(MAX_NODES).collect()
         }
-        Err(Error::Network(NetworkError::Closed)) => Ok(Answer::LoginRequired),
-        Err(error) => Err(cause(&client, error)),
-    }
+        Err(Error::Network(NetworkError::Closed)) => return Ok(None),
+        Err(error) => return Err(cause(&client, error)),
+    };
+    Ok(Some((nodes, client.into_network().take_stream(0).ok_or(Cause::Closed)?)))
 }
 
 pub fn new<'m>(connection: Connection, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Client<'m>, Cause> {

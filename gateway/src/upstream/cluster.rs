@@ -6,6 +6,7 @@ use super::login::Login;
 use super::nodes::Nodes;
 use crate::config::Address;
 use crate::sync::lock;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use tokio::sync::Notify;
 
@@ -19,6 +20,8 @@ pub struct Cluster {
     pub(super) login: Mutex<Option<Arc<Login>>>,
     /// Wakes discovery, because a client's experience contradicts what is known.
     pub(super) doubted: Notify,
+    /// Whether discovery has got the list of nodes, so that asking for it needs no client's login.
+    pub(super) names_nodes: AtomicBool,
 }
 
 impl Cluster {

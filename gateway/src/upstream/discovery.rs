@@ -5,6 +5,7 @@ use super::probe::{Question, probe};
 use super::router::Upstream;
 use crate::config::Address;
 use crate::sync::lock;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
@@ -36,6 +37,7 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
                 }
                 match reply.answer {
                     Answer::Nodes(nodes) => {
+                        cluster.names_nodes.store(true, Relaxed);
                         let has_changed = lock(&cluster.nodes).learn_all(nodes);
                         on_nodes(has_changed);
                     }

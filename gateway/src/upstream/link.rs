@@ -1,12 +1,15 @@
 //! What a session knows about its connection to a broker.
 
+use super::client;
 use super::cluster::Cluster;
 use super::dialer::Dialer;
-use super::error::Error;
+use super::error::{Cause, Error};
 use super::login::Round;
 use crate::config::Address;
 use crate::sync::lock;
 use crate::transport::connection::Connection;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -22,6 +25,8 @@ pub struct Link {
     /// The node that the client wants.
     node: Option<i32>,
     address: Address,
+    /// Whether the address has ever been known as the node's.
+    has_reached_node: AtomicBool,
     reauthenticate_at: Mutex<Option<Instant>>,
     first_response: Mutex<Option<oneshot::Sender<()>>>,
 }
@@ -41,6 +46,7 @@ impl Link {
             dialer,
             node,
             address: address.clone(),
+            has_reached_node: AtomicBool::new(false),
             reauthenticate_at: Mutex::new(reauthenticate_at),
             first_response: Mutex::new(Some(first_response)),
         };
@@ -62,6 +68,20 @@ impl Link {
     /// Whether the node has moved, or was unknown and has turned out to be elsewhere.
     pub fn is_misrouted(&self) -> bool {
         self.node.is_some_and(|id| lock(&self.cluster.nodes).address(id).is_some_and(|at| *at != self.address))
+    }
+
+    /// Whether any broker took the connection because the node was unknown, and has not turned out to be that node.
+    pub fn is_stand_in(&self) -> bool {
+        let Some(id) = self.node.filter(|_| !self.has_reached_node.load(Relaxed)) else { return false };
+        let is_node = lock(&self.cluster.nodes).address(id) == Some(&self.address);
+        self.has_reached_node.store(is_node, Relaxed);
+        !is_node
+    }
+
+    /// Asks for the nodes of the cluster, under the login of the connection. No request may be in flight.
+    pub async fn ask_nodes(&self, connection: Connection) -> Result<(BTreeMap<i32, Address>, Connection), Error> {
+        let ask = async { client::nodes(connection).await?.ok_or(Cause::Closed) };
+        self.dialer.limit(&self.address, Box::pin(ask)).await
     }
 
     /// The time after which the next request has to wait for [`reauthenticate`](Self::reauthenticate).

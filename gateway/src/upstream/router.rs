@@ -12,6 +12,7 @@ use crate::transport::connection::Connection;
 use crate::transport::sockets::Sockets;
 use futures_util::TryFutureExt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 /// A cluster, as one configuration reaches it.
 #[derive(Clone)]
@@ -47,6 +48,11 @@ impl Upstream {
         self.dialer.login.is_some()
     }
 
+    /// Whether the gateway can ask for the nodes without a client's login.
+    pub fn names_nodes_to_gateway(&self) -> bool {
+        self.has_login() || self.cluster.names_nodes.load(Relaxed)
+    }
+
     /// Learns where a node is, from a response to a client.
     pub fn learn(&self, node: i32, address: Address) {
         lock(&self.cluster.nodes).learn(node, address);
@@ -70,7 +76,7 @@ impl Upstream {
             || node.is_some_and(|id| lock(&self.cluster.nodes).address(id).is_some_and(has_failed))
     }
 
-    /// Connects to a node and logs in. Without a known node, any broker will do, since each can name the others.
+    /// Connects to a node and logs in. For an unknown node, any broker [stands in](Link::is_stand_in).
     pub async fn connect(&self, node: Option<i32>) -> Result<(Connection, Link), Error> {
         let attempt = |address: Address| async move {
             lock(&self.cluster.failover).check_pause(&address)?;

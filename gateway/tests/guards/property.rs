@@ -4,7 +4,7 @@ use super::audit::{CLASSES, is_audited};
 use super::mutants;
 use super::readers::{Kafka, Library, Reader, Values};
 use crate::support::{Broker, Gateway, TOPICS, content_of, mask};
-use crate::{DEAD_LETTER_TOPIC, READ_ONLY, TENANT};
+use crate::{DEAD_LETTER_TOPIC, READ_ONLY, SMALL_POOL, TENANT};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
@@ -71,22 +71,27 @@ fn check(reader: &mut impl Reader, seed: u64, count: usize) -> Outcome {
         [(TENANT, true, false), (READ_ONLY, false, true), (&format!("{TENANT}\n{READ_ONLY}"), true, true)]
     {
         let (rules, broker) = (Rules { sent: &[], is_tenant, is_read_only }, Broker::start());
-        let gateway = Gateway::start(&broker.address, settings);
+        let gateway = Gateway::start(&broker.address, &format!("{settings}\n{SMALL_POOL}"));
         let (mut client, mut read) = (gateway.client(), 0);
         for _ in 0..count {
             let message = *rng.pick(&messages).unwrap();
             let versions: Vec<_> = message.schema().versions().collect();
             let request = mutants::request(message, *rng.pick(&versions).unwrap(), &mut rng);
             attempted.extend(rules.violations(reader, &request).unwrap_or_default());
-            if !client.survives(&request) {
-                client = gateway.client();
-            }
-            let arrived = std::mem::take(&mut *broker.requests.lock().unwrap());
-            for forwarded in arrived.iter().filter(|request| request[8..].starts_with(mutants::CLIENT_ID)) {
-                match (Rules { sent: &request, ..rules }).violations(reader, forwarded) {
-                    Some(found) if found.is_empty() => read += 1,
-                    Some(found) => panic!("{rules:?}: {found:?} in {} {}", message.name(), hex::encode(forwarded)),
-                    None => rejected += 1,
+            let oversized = (rng.below(3) == 0).then(|| oversized(&request, rng.below(60))).flatten();
+            // The zeros of the oversized request may complete a topic ID that the mutation has cut short.
+            let with_zeros = [&request[..], &Uuid::ZERO.0].concat();
+            for sent in [&request].into_iter().chain(&oversized) {
+                if !client.survives(sent) {
+                    client = gateway.client();
+                }
+                let arrived = std::mem::take(&mut *broker.requests.lock().unwrap());
+                for forwarded in arrived.iter().filter(|arrived| is_mutant(arrived)) {
+                    match (Rules { sent: &with_zeros, ..rules }).violations(reader, forwarded) {
+                        Some(found) if found.is_empty() => read += 1,
+                        Some(found) => panic!("{rules:?}: {found:?} in {} {}", message.name(), hex::encode(forwarded)),
+                        None => rejected += 1,
+                    }
                 }
             }
         }
@@ -94,6 +99,17 @@ fn check(reader: &mut impl Reader, seed: u64, count: usize) -> Outcome {
         assert!(read > count / 5 && gateway.count("panicked") == 0);
     }
     Outcome { attempted: Vec::from_iter(attempted).join(" "), rejected }
+}
+
+/// The same request above `limits.buffer`. A long client ID leaves only about `seen` bytes of its body for the gateway's first read.
+fn oversized(request: &[u8], seen: usize) -> Option<Vec<u8>> {
+    let rest = request[8..].strip_prefix(mutants::CLIENT_ID)?;
+    let id_len = (32 << 10) - 15 - seen;
+    Some([&request[..8], &(id_len as u16).to_be_bytes(), &vec![b'c'; id_len], rest, &[0; 40_000]].concat())
+}
+
+fn is_mutant(request: &[u8]) -> bool {
+    request[8..].starts_with(mutants::CLIENT_ID) || request.get(10..14) == Some(b"cccc")
 }
 
 /// All requests, and more often those with more to guard.

@@ -1,12 +1,15 @@
 //! When a session needs its broker, and what happens to records with acks=0 meanwhile.
 
+use super::node::{Node, eventually};
 use crate::support::{Broker, Client, Gateway, NONE, answer, free_ports, read_frame, retry};
+use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::describe_acls::DescribeAclsRequest;
 use kafka_view::messages::header::RequestHeaderView;
 use kafka_view::messages::heartbeat::HeartbeatRequest;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
 use kafka_view::messages::produce::ProduceRequest;
-use kafka_view::messages::sasl_authenticate::SaslAuthenticateResponse;
+use kafka_view::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
+use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ApiKey, Encode, ErrorCode, frame};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
@@ -94,4 +97,53 @@ fn records_follow_a_node_that_turns_out_to_be_elsewhere() {
     client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
     assert_eq!(read_frame(&mut client.stream), None);
     retry(|| node.requests_to(ApiKey::PRODUCE).pop().ok_or(ErrorCode::REQUEST_TIMED_OUT));
+}
+
+/// Nodes 1 and 2, and a gateway that has just started with the first one as its bootstrap broker. It also has a port for node 3.
+fn restarted(secret: Option<&'static str>) -> ([Node; 2], Gateway) {
+    let nodes = [Node::start(), Node::start()];
+    for node in &nodes {
+        node.state().nodes = (1..).zip(&nodes).map(|(id, node)| (id, node.address.clone())).collect();
+        node.state().secret = secret;
+    }
+    let gateway = Gateway::start(&nodes[0].address, "nodes = [1, 2, 3]");
+    (nodes, gateway)
+}
+
+/// A connection to a node on which a client would send its records. `None` if the login is not confirmed.
+fn logged_in(gateway: &Gateway, node: u16) -> Option<Client> {
+    let mut client = Client::connect(gateway.port + 1 + node);
+    client.call(&SaslHandshakeRequest { mechanism: "PLAIN".into(), ..Default::default() }, 1, |_| ());
+    client.send(&SaslAuthenticateRequest { auth_bytes: b"\0user\0secret", ..Default::default() }, 1);
+    read_frame(&mut client.stream).map(|_| client)
+}
+
+#[test]
+fn after_a_restart_a_login_is_confirmed_only_at_its_node() {
+    for (node, attempts, produced) in [(1, 1, [1, 0]), (2, 2, [0, 1])] {
+        let (nodes, gateway) = restarted(Some("secret"));
+        let (attempt, mut client) = (1..3).find_map(|attempt| Some((attempt, logged_in(&gateway, node)?))).unwrap();
+        client.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+        client.call(&MetadataRequest::default(), 4, |_| ());
+        assert_eq!((attempt, nodes.each_ref().map(|node| node.state().produced)), (attempts, produced));
+        assert!(logged_in(&gateway, 3).is_none());
+    }
+}
+
+#[test]
+fn no_broker_takes_the_records_for_a_node_that_is_missing() {
+    let (nodes, gateway) = restarted(None);
+    gateway.wait_for("the node has a new address");
+    let [mut asking, mut producing] = [(); 2].map(|()| Client::connect(gateway.port + 4));
+    asking.send(&ApiVersionsRequest::default(), 0);
+    producing.send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    assert_eq!([read_frame(&mut asking.stream), read_frame(&mut producing.stream)], [None, None]);
+    gateway.wait_for("the cluster names no node 3");
+
+    // It joins before the next routine probe.
+    let third = Node::start();
+    nodes.iter().for_each(|node| node.state().nodes.push((3, third.address.clone())));
+    Client::connect(gateway.port + 4).send(&ProduceRequest { acks: 0, ..Default::default() }, 9);
+    eventually(|| third.state().produced == 1);
+    assert!(nodes.iter().all(|node| node.state().produced == 0));
 }

@@ -129,9 +129,9 @@ fn a_cluster_can_have_more_topics_than_memory() {
         assert_eq!(response.brokers.iter().next().unwrap().port, i32::from(gateway.port) + 2);
     });
 
-    // Without the topics of others, the length is known only at the end.
+    // Without the topics of others, the length is known only at the end. An entry has 83 bytes, and the pool 12 MiB.
     let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    for (count, is_relayed) in [(3000, true), (60_000, false)] {
+    for (count, is_relayed) in [(3000, true), (60_000, true), (320_000, false)] {
         let topics = ["a.t", "b.t"].map(|name| MetadataResponseTopic { name: Some(name.into()), ..Default::default() });
         let topics: Vec<_> = topics.iter().cycle().take(count).copied().collect();
         let partitions = vec![MetadataResponsePartition::default(); 3];
@@ -146,7 +146,7 @@ fn a_cluster_can_have_more_topics_than_memory() {
             gateway.client().call(&all_topics(), 12, |response| assert_eq!(response.topics.len(), count / 2));
         } else {
             gateway.client().send(&all_topics(), 12);
-            gateway.wait_for("raise limits.buffer");
+            gateway.wait_for("raise limits.memory");
         }
     }
 }
@@ -192,10 +192,10 @@ fn responses_wait_for_slow_clients() {
 fn refusing_takes_little_memory() {
     let broker = Broker::start();
     let gateway = Gateway::start(&broker.address, &format!("prefix = '{}.'", "a".repeat(99)));
-    // With the prefix, the names outgrow the buffer.
-    let groups = vec!["".into(); 25_000];
-    gateway.client().send(&DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() }, 2);
-    gateway.wait_for("limits.buffer");
+    // With the prefix, the names take 20 MB.
+    let groups = vec!["".into(); 200_000];
+    let request = DeleteGroupsRequest { groups_names: groups.as_slice().into(), ..Default::default() };
+    gateway.client().call(&request, 2, |_| ());
     let acls = vec![Default::default(); 100_000];
     gateway.client().send(&CreateAclsRequest { creations: acls.as_slice().into(), ..Default::default() }, 3);
     gateway.wait_for("more than 20,000 parts");

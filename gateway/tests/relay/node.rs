@@ -31,6 +31,8 @@ pub struct State {
     /// The SNI of the latest TLS connection.
     pub server_name: Option<String>,
     pub connections: usize,
+    /// The Produce requests, which get no response.
+    pub produced: usize,
     /// The requests that it has hung up on, because they lack a login or are unsupported.
     pub violations: usize,
 }
@@ -104,6 +106,10 @@ fn serve(mut stream: impl Read + Write, state: &Mutex<State>) {
                 let brokers: Vec<_> = state.nodes.iter().map(|(id, address)| broker(*id, address)).collect();
                 let response = MetadataResponse { brokers: brokers.as_slice().into(), ..Default::default() };
                 frame::append_response(&response, version, id, &mut out)
+            }
+            ApiKey::PRODUCE if is_allowed => {
+                state.produced += 1;
+                continue;
             }
             _ => {
                 state.violations += 1;

@@ -146,8 +146,8 @@ fn new_limits_apply_to_open_connections() {
     let mut clients = [(); 4].map(|()| gateway.client());
     clients.iter_mut().for_each(|client| client.call(&all_topics(), 12, |_| ()));
     let [first, second, reader, stalled] = &mut clients;
-    // A read-only listener buffers Metadata requests whole.
-    let large = [support::content_of(&all_topics(), 12), vec![0; 50_000]].concat();
+    // A read-only listener buffers Metadata requests of old versions whole.
+    let large = [support::content_of(&MetadataRequest::default(), 3), vec![0; 50_000]].concat();
 
     for (client, key) in [(first, "buffer"), (second, "message")] {
         gateway.reload(&broker.address, &settings(""));

@@ -14,8 +14,7 @@ use kafka_view::messages::metadata::*;
 use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestView};
 use kafka_view::messages::produce::*;
 use kafka_view::schema::{Entity, MessageKind, Select, Value};
-use kafka_view::{ApiKey, Decode, Encode, ErrorCode, Uuid, frame};
-use std::io::Write;
+use kafka_view::{ApiKey, Decode, Encode, ErrorCode, Uuid};
 use std::time::Duration;
 
 #[test]
@@ -158,34 +157,17 @@ fn a_small_tenant_lists_its_topics_in_a_large_cluster() {
 }
 
 #[test]
-fn prefixed_names_may_grow_up_to_the_buffer_limit() {
-    let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, &format!("prefix = \"{}.\"", "p".repeat(99)));
-    for (count, passes) in [(20_000, true), (21_000, false)] {
-        let topics = vec![MetadataRequestTopic { name: Some("t".into()), ..Default::default() }; count];
-        let request = MetadataRequest { topics: Some(topics.as_slice().into()), ..Default::default() };
-        assert_eq!(gateway.client().survives(&support::content_of(&request, 8)), passes);
+fn prefixed_names_may_outgrow_the_buffer() {
+    let (broker, prefix) = (Broker::start(), "p".repeat(100));
+    let gateway = Gateway::start(&broker.address, &format!("prefix = '{prefix}'"));
+    for count in [20_000, 21_000] {
+        let request = |name: &str| {
+            let topics = vec![MetadataRequestTopic { name: Some(name.into()), ..Default::default() }; count];
+            support::content_of(&MetadataRequest { topics: Some(topics.as_slice().into()), ..Default::default() }, 8)
+        };
+        assert!(gateway.client().survives(&request("t")));
+        assert!(broker.requests_to(ApiKey::METADATA).pop() == Some(request(&format!("{prefix}t"))));
     }
-    gateway.wait_for("limits.buffer");
-}
-
-/// The gateway cannot know whose topics follow after more records than it can hold.
-#[test]
-fn topic_ids_cannot_hide_after_large_records() {
-    let broker = Broker::start();
-    let gateway = Gateway::start(&broker.address, "prefix = \"a.\"");
-    let records = vec![7; 3_000_000];
-    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
-    let topics = topics_with(TOPICS, &partitions);
-    let mut client = gateway.client();
-    let request = ProduceRequest { acks: -1, topic_data: topics[..1].into(), ..Default::default() };
-    client.call(&request, 13, |_| ());
-    let request = ProduceRequest { acks: -1, topic_data: (&topics).into(), ..Default::default() };
-    let mut bytes = Vec::new();
-    frame::append_request(&request, 13, 9, None, &mut bytes).unwrap();
-    let _ = client.stream.write_all(&bytes);
-    gateway.wait_for("limits.buffer");
-    assert_eq!(broker.requests_to(ApiKey::PRODUCE).len(), 1);
 }
 
 #[test]

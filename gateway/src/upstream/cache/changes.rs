@@ -13,6 +13,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct Changes(Arc<AtomicU64>);
 
 impl Changes {
+    /// Looks at an error code after the start of a response. Metadata itself brings its client up to date.
+    pub fn inspect_late(&self, api: ApiKey, code: i64) {
+        if api != ApiKey::METADATA && i16::try_from(code).is_ok_and(|code| is_about_leader(ErrorCode(code))) {
+            self.note();
+        }
+    }
+
     pub fn note(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
