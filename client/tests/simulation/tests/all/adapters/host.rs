@@ -107,7 +107,8 @@ async fn a_tokio_producer_survives_select() {
     });
     let task = tokio::spawn(async move {
         let config = ProducerConfig::new("broker-0");
-        let mut memory = Memory::<_, 3>::new(vec![0; 100_000]);
+        // The records do not all fit, so some calls have to wait.
+        let mut memory = Memory::<_, 3>::new(vec![0; config.memory_len(3, 6, 280)]);
         let mut producer = Producer::new(network.unwrap(), &config, &mut memory).unwrap();
         let (mut next, mut cancellations) = (0u32, 0);
         while next < 500 {
