@@ -18,7 +18,7 @@ pub struct ShareConfig<'a> {
     pub group: &'a str,
     /// The topics to subscribe to: at most 8 on microcontrollers, and 128 on hosts.
     pub topics: &'a [&'a str],
-    /// How many records to acquire from each broker at a time. You have to process them before their locks expire.
+    /// The most records to acquire from each broker at a time. The consumer starts with one, and follows the pace of your jobs.
     /// With ShareFetch 1, a broker exceeds it to finish a batch. Default: 64 on microcontrollers, and 500 on hosts.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. Default: 500 ms.
