@@ -55,7 +55,7 @@ impl Coordinator {
         self.request.is_some()
     }
 
-    /// Looks for the coordinator again, after an error that the cluster has been told of.
+    /// Looks for the coordinator again. Record the error first, because this reads `last_error`.
     pub fn forget(&mut self, cluster: &mut Cluster<'_>) {
         let Some(node) = self.node.take() else { return };
         cluster.wake_at(self.backoff.until);

@@ -92,13 +92,18 @@ impl Cluster<'_> {
             Status::Arriving { .. } => {}
         }
         let result = self.read_events(ticket.socket, is_refresh)?;
+        let has_cluster = self
+            .slots
+            .iter()
+            .any(|slot| slot.is_established() && slot.usage.has_brokers && matches!(slot.usage.peer, Peer::Node(..)));
         let slot = self.slots.get_mut(ticket.socket)?;
         slot.events = None;
         match result {
             Ok(()) => slot.connection.finish(ticket.id),
             Err(error @ Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED)) => self.rebootstrap(error),
-            // Only the bootstrap list can lead to another cluster. A refresh has already stored the other's brokers.
-            Err(OTHER_CLUSTER) if is_refresh || matches!(slot.usage.peer, Peer::Bootstrap(_)) => {
+            // Only the bootstrap list can lead to another cluster, and only if no broker of this one is connected.
+            // A refresh has already stored the other's brokers.
+            Err(OTHER_CLUSTER) if is_refresh || !has_cluster && matches!(slot.usage.peer, Peer::Bootstrap(_)) => {
                 self.rebootstrap(OTHER_CLUSTER)
             }
             Err(error) => slot.connection.fail(error),

@@ -41,6 +41,8 @@ impl Cluster<'_> {
         let connected = self.slots.iter_mut().find(|slot| slot.connection.is_open() && Some(slot.usage.peer) == peer);
         match (peer, connected) {
             (None, _) => self.is_changing_broker = false,
+            // The only other broker is silent, so the latest one has to do.
+            (Some(Peer::Node(..)), Some(slot)) if slot.usage.is_probe => self.is_changing_broker = false,
             (Some(Peer::Node(..)), Some(slot)) => (slot.usage.is_probe, self.probes) = (true, probes),
             _ => return self.probe.wants = Some(Lane::Data),
         }

@@ -40,10 +40,10 @@ impl Cluster<'_> {
         if is_stuck {
             // After a pause, the new broker might have lost its socket again.
             (backoff.until, self.wake_at) = (self.now, self.now);
-            // Either of the brokers that failed may be another than its connection claims. Chance rules out a cycle.
-            let lot = self.random() % 4;
-            let is_drawn = |usage: Usage| lot == 0 && usage.is_probe || lot == 1 && usage.peer == self.asked;
-            self.reconnect(self.slots.iter().position(|slot| slot.is_established() && is_drawn(slot.usage)));
+            // Either connection may lead to the wrong broker. A random choice avoids a cycle.
+            let choice = self.random() % 4;
+            let is_chosen = |usage: Usage| choice == 0 && usage.is_probe || choice == 1 && usage.peer == self.asked;
+            self.reconnect(self.slots.iter().position(|slot| slot.is_established() && is_chosen(slot.usage)));
             self.change_broker();
             self.start_refresh(); // the client may know no other broker yet
         }

@@ -107,7 +107,9 @@ impl<'m> Topics<'m> {
     /// Finds or adds a topic. The cluster asks for the metadata of a new one, unless it takes the slot of a retired one.
     pub fn add(&mut self, name: &str, all_partitions: bool) -> Result<usize, Error> {
         if let Some((slot, topic)) = self.topics.iter_mut().enumerate().find(|(_, topic)| topic.name() == name) {
-            topic.is_retired = false;
+            if core::mem::take(&mut topic.is_retired) {
+                topic.error = None; // no refresh has asked about it since
+            }
             return Ok(slot);
         }
         self.push(name, all_partitions)

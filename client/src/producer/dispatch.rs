@@ -45,7 +45,7 @@ impl<'m> Machine<'m> for Producer<'m> {
             for slot in 0..count {
                 self.settle(slot, &clock);
             }
-            self.leave_ailing_partitions();
+            self.leave_unhealthy_partitions();
             self.identity.request(&mut self.cluster);
             for slot in 0..count {
                 self.dispatch(slot, &clock);

@@ -1,4 +1,4 @@
-//! Chooses the partition for records without a key. They stay with it until its batch is closed, or it ails.
+//! Chooses the partition for records without a key. They stay with it until its batch is closed, or it becomes unhealthy.
 
 use super::state::Producer;
 use crate::cluster::Lane;
@@ -46,15 +46,15 @@ impl Producer<'_> {
         chosen
     }
 
-    /// Ends the stay with each partition that is worse off than another. Its batch cannot leave, and so would not close.
+    /// Leaves each sticky partition for which a healthier one exists. Its batch cannot leave, and so would not close.
     #[inline(never)]
-    pub(super) fn leave_ailing_partitions(&mut self) {
+    pub(super) fn leave_unhealthy_partitions(&mut self) {
         for topic in 0..self.cluster.topics.len() {
-            self.leave_if_ailing(topic);
+            self.leave_if_unhealthy(topic);
         }
     }
 
-    fn leave_if_ailing(&mut self, topic: usize) -> Option<()> {
+    fn leave_if_unhealthy(&mut self, topic: usize) -> Option<()> {
         let current = self.topics.get(topic)?.sticky?;
         let health = self.health_of(topic, current).filter(|health| *health != Health::Good)?;
         let next = self.next_sticky(topic)?;

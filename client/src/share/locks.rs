@@ -1,7 +1,7 @@
 //! Decides what happens to prefetched records whose locks run short.
 //!
 //! A release, an expired lock and a lost session each use up a delivery, and after the last one the broker archives the
-//! record. A member is not told the group's limit, which is at least 2. So the consumer gives up only first deliveries, and
+//! record. The protocol does not expose the group's limit, which is at least 2. So the consumer gives up only first deliveries, and
 //! hands over every redelivered record, whatever has become of its lock.
 
 use super::state::{ACK_RANGES, ShareConsumer};
@@ -45,7 +45,7 @@ impl ShareConsumer<'_> {
         let can_renew = !cluster.is_due(partition.locked_until)
             && self.sessions.get(partition.socket?)?.can_renew
             && partition.unread.len() <= ACK_RANGES;
-        // Other members can take first deliveries that this one has no time for, and all while it has paused.
+        // First deliveries that would outlast a lock go to other members. A paused consumer renews nothing.
         let is_working = self.wants_records || self.used().iter().any(|partition| partition.held > 0);
         let others = u32::try_from(range.last.get() - range.first.get()).unwrap_or(u32::MAX);
         let keeps = is_working && (range.is_redelivered() || !self.pace.outlasts(others, self.lock_ms));

@@ -139,7 +139,7 @@ impl ShareConsumer<'_> {
     }
 
     #[inline(never)]
-    fn needs_reread(&self, slot: usize) -> bool {
+    pub(super) fn needs_reread(&self, slot: usize) -> bool {
         let (Some(range), Some(cursor)) = (self.next_range(slot), self.fetcher.cursors.get(slot)) else { return false };
         cursor.progress.offset == range.first.get()
             && cursor.is_free(self.fetcher.cluster.now())

@@ -21,7 +21,8 @@ impl ShareConsumer<'_> {
         let session = self.sessions.get_mut(socket)?;
         let (ticket, purpose) = session.request?;
         if purpose == Purpose::Reread {
-            return self.fetcher.read_fetch(ticket, None, false).then(|| session.request = None);
+            self.fetcher.read_fetch(ticket, None, false).then(|| session.request = None)?;
+            return self.pause_fruitless_rereads(socket);
         }
         let result = match self.fetcher.cluster.status(ticket) {
             Status::Pending => return None,
@@ -30,6 +31,7 @@ impl ShareConsumer<'_> {
                 let result = if purpose == Purpose::Acquire {
                     if self.fetcher.claim(ticket)? {
                         (self.response.free, self.response.has_acquired) = (self.free_ranges(socket), false);
+                        self.response.refusal = None;
                         self.response.events = ChunkedEvents::new(len, version).ok();
                     }
                     self.read_events(socket)?
@@ -56,6 +58,19 @@ impl ShareConsumer<'_> {
         self.sessions.get_mut(socket)?.request = None;
         for partition in self.partitions.iter_mut().filter(|partition| partition.socket == Some(socket)) {
             partition.settle(Err(MALFORMED)); // unless the response had a result
+        }
+        Some(())
+    }
+
+    /// Lets the other partitions go on if a Fetch has brought nothing, as under a quota that never admits the batch.
+    fn pause_fruitless_rereads(&mut self, socket: usize) -> Option<()> {
+        self.fetcher.field.buffer.front().is_none().then_some(())?;
+        let until = self.fetcher.cluster.now() + u64::from(self.config.client.max_backoff_ms);
+        for slot in 0..self.len() {
+            if self.partitions.get(slot)?.socket == Some(socket) && self.needs_reread(slot) {
+                self.fetcher.cursors.get_mut(slot)?.backoff.until = until;
+                self.fetcher.cluster.wake_at(until);
+            }
         }
         Some(())
     }
@@ -88,7 +103,12 @@ impl ShareConsumer<'_> {
             let (event, records_len) = match &next {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
                 Ok((Next::End, _)) => {
-                    self.fetcher.cluster.connection(socket)?.end_long_poll(self.response.has_acquired);
+                    let (cluster, has_acquired) = (&mut self.fetcher.cluster, self.response.has_acquired);
+                    cluster.connection(socket)?.end_long_poll(has_acquired);
+                    // This may replace the connection, so it waits until no records are at stake.
+                    if let Some((code, backoff)) = self.response.refusal.filter(|_| !has_acquired) {
+                        cluster.refused(Some(socket), code, &backoff);
+                    }
                     return Some(Ok(()));
                 }
                 Ok(_) => return None,
@@ -146,7 +166,7 @@ impl ShareConsumer<'_> {
         let slot = settle(self.fetcher.cluster.topics.partitions(), self.partitions, key, ack_code)?;
         let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
         if !code.is_ok() {
-            cursor.socket = Some(socket);
+            self.response.refusal = Some((code, cursor.backoff));
             cursor.refused(&mut self.fetcher.cluster, API, code);
         } else if partition.unread.is_empty() {
             partition.unread = self.response.free.start..self.response.free.start;
@@ -177,7 +197,7 @@ impl ShareConsumer<'_> {
                         AcquiredRange { first: first.into(), last: last.into(), delivery_count: delivery_count.into() };
                     partition.unread.end = index + 1;
                 }
-                // Only a broker that exceeds `max_records` gets here. It delivers these again when their locks expire.
+                // Only a broker that exceeds `max_records` gets here. The locks of these are left to expire.
                 None => self.fetcher.cluster.report(Resource::MaxRecords.needs(self.config.ranges_per_session() + 1)),
             },
         }

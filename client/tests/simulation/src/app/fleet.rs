@@ -100,6 +100,9 @@ impl App for Fleet<'_, '_> {
                 has_worked = true; // the poll below may ask for another round
             }
         }
+        if has_worked {
+            self.world.wait(&mut self.workers, now); // reads what has arrived during the job
+        }
         self.world.advance(&mut self.workers);
         for (number, worker) in self.workers.all.iter_mut().enumerate().filter(|(_, worker)| worker.job.is_none()) {
             while let Some(report) = worker.consumer.acknowledged() {

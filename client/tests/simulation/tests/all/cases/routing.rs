@@ -114,6 +114,24 @@ fn consumers_stay_in_their_cluster() {
     });
 }
 
+/// The missing topic makes the client look for a second opinion.
+#[test]
+fn a_stale_bootstrap_address_does_not_lead_away_from_connected_brokers() {
+    let mut config = ConsumerConfig::new("broker-2");
+    (config.window_len, config.client.max_backoff_ms) = (256, 100);
+    ConsumerApp::with(&mut world(1), &config, ROOMY, Codec::None, |app| {
+        app.assign(0, Start::Earliest);
+        app.run_for(2000);
+        app.world.cause(Incident::Retire(2));
+        app.consumer.assign_all("missing", Start::Earliest).unwrap();
+        app.run_for(120_000);
+        app.writer.write(app.world, 0, 1);
+        app.run_for(2000);
+        assert_eq!(app.received, [(0, 0)]);
+        app.world.check_other_clusters();
+    });
+}
+
 fn replace_cluster(world: &mut World) {
     world.cluster.id = "rebuilt";
     (0..3).for_each(|node| world.cause(Incident::Reset(node)));

@@ -219,12 +219,8 @@ fn last_deliveries_are_handed_over_whatever_becomes_of_their_locks() {
     ];
     for incident in incidents {
         join(&mut world(1), |app| {
-            app.world.cluster.profile = Profile::EarlyShareGroups; // it acquires the whole batch
-            app.writer.write(app.world, 0, 60);
-            let share = &mut app.world.cluster.partitions[0].share;
-            share.delivery_limit = 2;
-            (0..60).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
-            share.release(RIVAL);
+            redeliver_one_batch(app);
+            app.world.cluster.partitions[0].share.delivery_limit = 2;
             while !app.consumer.is_ready() {
                 app.world.advance(&mut app.consumer);
                 app.wait(app.world.now() + 10);
@@ -241,13 +237,46 @@ fn last_deliveries_are_handed_over_whatever_becomes_of_their_locks() {
 }
 
 #[test]
+fn records_that_no_fetch_returns_hold_up_no_other_partition() {
+    join(&mut world(2), |app| {
+        redeliver_one_batch(app);
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Throttle(200); 100]);
+        app.run_for(2000);
+        app.writer.write(app.world, 1, 1);
+        app.run_for(3000);
+        assert!(app.received.len() < 60 && app.received.contains(&(1, 0, 1)), "{:?}", app.received);
+        app.run_until("the quota ends", |app| app.world.cluster.faults.is_script_finished());
+        app.catch_up();
+    });
+}
+
+#[test]
+fn a_denied_partition_costs_its_neighbor_no_delivery() {
+    join(&mut world(4), |app| {
+        let denial = Fault::PartitionError(0, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        app.world.cluster.group.withheld.extend([1, 2]);
+        (0..300).for_each(|_| app.writer.write(app.world, 3, 1)); // it has the same leader
+        app.world.network.latency_ms = 300; // so that no backoff outlasts a response
+        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [denial; 12]);
+        app.catch_up();
+        assert!(app.received.iter().all(|record| record.2 == 1), "{:?}", app.received);
+        app.run_until("the denials end", |app| app.world.cluster.faults.is_script_finished());
+    });
+}
+
+/// Another member has released one batch of 60 records, which a ShareFetch 1 acquires as a whole.
+fn redeliver_one_batch(app: &mut ShareApp<'_, '_>) {
+    app.world.cluster.profile = Profile::EarlyShareGroups;
+    app.writer.write(app.world, 0, 60);
+    let share = &mut app.world.cluster.partitions[0].share;
+    (0..60).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
+    share.release(RIVAL);
+}
+
+#[test]
 fn records_that_wait_for_their_leader_hold_up_no_other_partition() {
     join(&mut world(2), |app| {
-        app.world.cluster.profile = Profile::EarlyShareGroups;
-        app.writer.write(app.world, 0, 60);
-        let share = &mut app.world.cluster.partitions[0].share;
-        (0..60).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, 0), Some(1)));
-        share.release(RIVAL);
+        redeliver_one_batch(app);
         app.run_until("the first records arrive", |app| !app.received.is_empty());
         app.world.cause(Incident::Stop(0));
         app.run_for(5000);
