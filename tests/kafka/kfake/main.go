@@ -51,6 +51,7 @@ func parse(arguments []string) ([]kfake.Opt, error) {
 	}
 	options := []kfake.Opt{
 		kfake.Ports(ports...),
+		kfake.ListenFn(listen),
 		kfake.BrokerConfigs(properties),
 		kfake.DefaultNumPartitions(partitions),
 		kfake.WithLogger(kfake.BasicLogger(os.Stdout, kfake.LogLevelInfo)),
