@@ -30,7 +30,7 @@ pub(crate) struct Fetcher<'m> {
     pub(super) topic: Option<usize>,
     pub slot: Option<usize>,
     /// Whether it has had any records.
-    pub(super) has_records: bool,
+    pub has_records: bool,
     /// The bytes for the topics of a request, and of a response that is read as a whole.
     budget: usize,
     /// When to report a topic or partition that does not exist.

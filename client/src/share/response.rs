@@ -22,7 +22,7 @@ impl ShareConsumer<'_> {
         let (ticket, purpose) = session.request?;
         if purpose == Purpose::Reread {
             self.fetcher.read_fetch(ticket, None, false).then(|| session.request = None)?;
-            return self.pause_fruitless_rereads(socket);
+            return if self.fetcher.has_records { Some(()) } else { self.pause_fruitless_rereads(socket) };
         }
         let result = match self.fetcher.cluster.status(ticket) {
             Status::Pending => return None,
@@ -64,7 +64,6 @@ impl ShareConsumer<'_> {
 
     /// Lets the other partitions go on if a Fetch has brought nothing, as under a quota that never admits the batch.
     fn pause_fruitless_rereads(&mut self, socket: usize) -> Option<()> {
-        self.fetcher.field.buffer.front().is_none().then_some(())?;
         let until = self.fetcher.cluster.now() + u64::from(self.config.client.max_backoff_ms);
         for slot in 0..self.len() {
             if self.partitions.get(slot)?.socket == Some(socket) && self.needs_reread(slot) {
