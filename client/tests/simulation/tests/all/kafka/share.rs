@@ -2,11 +2,13 @@
 
 use super::setup::{Listener::*, *};
 use client_simulation::model::Topic;
-use kafka_view::ErrorCode;
+use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use kafka_view::messages::share_group_describe::ShareGroupDescribeRequest;
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
 use kafka_view_client::adapters::StdNetwork;
 use kafka_view_client::blocking::{Cluster, ShareConsumer};
 use kafka_view_client::cluster::{self, Target};
@@ -96,6 +98,10 @@ fn only_released_records_return_through_the_gateway() {
     let mut producer = producer(tcp(), config(Plain), |config| config.linger_ms = 60_000);
     send(&mut producer, topic, 0..300);
     producer.flush().unwrap();
+    let mut broker = connection(tcp(), config(Plain));
+    let offered = broker.call(&ApiVersionsRequest::new("test", "1")).unwrap().api_keys;
+    let can_renew = offered.iter().any(|api| api.api_key == ApiKey::SHARE_FETCH && api.max_version >= 2);
+    let renewal = if can_renew { Ok(()) } else { Err(Error::Unsupported(ApiKey::SHARE_FETCH)) };
     let (mut member, mut deliveries) = (join::<2>(Gateway, topic, 300), Vec::new());
     let mut expected =
         Vec::from_iter((0..300).map(|number| (number, 1)).chain((0..300).step_by(10).map(|number| (number, 2))));
@@ -108,7 +114,10 @@ fn only_released_records_return_through_the_gateway() {
         let result = match (number % 10, count) {
             (0, 1) => member.release(receipt),
             (1, _) => member.reject(receipt),
-            (2, _) => member.renew(receipt).and_then(|()| member.flush()).and_then(|()| member.accept(receipt)),
+            (2, _) => {
+                assert_eq!(member.renew(receipt), renewal);
+                member.accept(receipt)
+            }
             _ => member.accept(receipt),
         };
         result.unwrap();
