@@ -1,8 +1,8 @@
 //! The memory of a cluster. Only these types are generic over sizes.
 
 use super::backoff::Backoff;
-use super::nodes::{Candidate, Node};
-use super::state::{Cause, Cluster, Peer, Refresh, Slot, Usage};
+use super::nodes::{Candidate, Node, Peer};
+use super::state::{Cause, Cluster, Refresh, Slot, Usage};
 use super::topics::{Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;

@@ -1,7 +1,7 @@
 //! Asks for metadata, and reads responses of any size through the window.
 
-use super::nodes::{Candidate, Lane, MAX_HOST_LEN, Node};
-use super::state::{Cause, Cluster, Peer, Ticket};
+use super::nodes::{Candidate, Lane, MAX_HOST_LEN, Node, Peer};
+use super::state::{Cause, Cluster, Ticket};
 use super::topics::Topics;
 use crate::config::IS_HOST;
 use crate::connection::Status;

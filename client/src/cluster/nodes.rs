@@ -1,7 +1,6 @@
 //! The brokers that a client knows.
 
 use super::backoff::Backoff;
-use super::state::Peer;
 use crate::address::Address;
 use crate::config::{Config, IS_HOST};
 use heapless::String;
@@ -54,4 +53,13 @@ pub(super) fn address<'a>(peer: Peer, nodes: &'a [Node], config: &Config<'a>) ->
         Peer::Node(id, _) => nodes.iter().find(|node| node.id == id).map(Node::address).unwrap_or_default(),
         Peer::Retired => Address::default(),
     }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Peer {
+    /// An entry of the bootstrap list.
+    Bootstrap(usize),
+    Node(i32, Lane),
+    /// The socket finishes its requests, and then closes.
+    Retired,
 }

@@ -1,7 +1,7 @@
 //! Finds a broker for the requests that any can answer. A probe is a connection that is opened for them.
 
-use super::nodes::{Lane, address};
-use super::state::{Cluster, Peer, Usage};
+use super::nodes::{Lane, Peer, address};
+use super::state::{Cluster, Usage};
 
 /// How many addresses are considered for one probe.
 const CHOICES: usize = 4;

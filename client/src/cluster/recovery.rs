@@ -9,8 +9,8 @@
 //! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
 
 use super::backoff::Backoff;
-use super::nodes::Lane;
-use super::state::{Cause, Cluster, Peer, Usage};
+use super::nodes::{Lane, Peer};
+use super::state::{Cause, Cluster, Usage};
 use crate::error::Error;
 use kafka_view::ErrorCode;
 

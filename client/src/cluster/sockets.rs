@@ -1,8 +1,8 @@
 //! Decides which broker gets which socket. If there are too few, brokers take turns.
 
 use super::backoff::Backoff;
-use super::nodes::{Lane, Node, address};
-use super::state::{Cause, Cluster, Peer, Slot, Usage};
+use super::nodes::{Lane, Node, Peer, address};
+use super::state::{Cause, Cluster, Slot, Usage};
 use crate::address::Address;
 use crate::connection::{Payload, Phase};
 use crate::machine::{Machine, Socket};

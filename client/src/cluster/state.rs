@@ -1,7 +1,7 @@
 //! What a client knows about its cluster, with its clock and its errors.
 
 use super::backoff::Backoff;
-use super::nodes::{Candidate, Lane, Node};
+use super::nodes::{Candidate, Node, Peer};
 use super::topics::Topics;
 use crate::config::Config;
 use crate::connection::Connection;
@@ -97,15 +97,6 @@ impl Usage {
     pub fn retire(&mut self) {
         (self.peer, self.is_probe) = (Peer::Retired, false);
     }
-}
-
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Peer {
-    /// An entry of the bootstrap list.
-    Bootstrap(usize),
-    Node(i32, Lane),
-    /// The socket finishes its requests, and then closes.
-    Retired,
 }
 
 /// A request in flight.

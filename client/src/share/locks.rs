@@ -4,29 +4,8 @@
 //! record. The protocol does not expose the group's limit, which is at least 2. So the consumer gives up only first deliveries, and
 //! hands over every redelivered record, whatever has become of its lock.
 
-use super::state::{ACK_RANGES, ShareConsumer};
+use super::state::{ACK_RANGES, Locks, ShareConsumer};
 use kafka_view::share::AcknowledgeType;
-
-/// The state of the locks on a partition's unread records.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Locks {
-    /// They outlast the next job.
-    Held,
-    /// They are to be renewed before the next job.
-    Short,
-    /// The renewal is in flight. It shares no request with the partition's acknowledgements, which would fail with it.
-    Renewing,
-    /// They run out, or have expired.
-    Ending,
-    /// Their session has ended, so nothing can be acknowledged.
-    Lost,
-}
-
-impl Locks {
-    pub fn await_renewal(self) -> bool {
-        matches!(self, Locks::Short | Locks::Renewing)
-    }
-}
 
 impl ShareConsumer<'_> {
     /// Notices locks that would expire during the next job, or soon in the current one.

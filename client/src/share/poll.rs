@@ -1,7 +1,6 @@
 //! Matches the buffered records with the acquired offsets, and hands them over.
 
-use super::locks::Locks;
-use super::state::{ACK_RANGES, AcquiredRange, EXPIRED, Receipt, ShareConsumer, SharePartition};
+use super::state::{ACK_RANGES, AcquiredRange, EXPIRED, Locks, Receipt, ShareConsumer, SharePartition};
 use crate::fetched::{ConsumeError, Problem, Unreadable};
 use core::ops::Deref;
 use kafka_view::records::Record;

@@ -1,7 +1,6 @@
 //! Chooses and sends the next request of a session.
 
-use super::locks::Locks;
-use super::state::{ACK_RANGES, Purpose, ShareConsumer};
+use super::state::{ACK_RANGES, Locks, Purpose, ShareConsumer};
 use crate::cluster::{Lane, Ticket};
 use crate::fetched::{FETCH_PARTITION_LEN, Limits, REQUEST_LEN, Selection, signed};
 use kafka_view::ApiKey;

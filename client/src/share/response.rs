@@ -1,7 +1,6 @@
 //! Reads the responses of a session. Those to ShareFetch can have any size.
 
-use super::locks::Locks;
-use super::state::{AcquiredRange, Purpose, SESSION_LOST, ShareConsumer, SharePartition};
+use super::state::{AcquiredRange, Locks, Purpose, SESSION_LOST, ShareConsumer, SharePartition};
 use crate::cluster::{Backoff, Partition, Ticket};
 use crate::connection::Status;
 use crate::error::{Error, ProtocolError, Resource};

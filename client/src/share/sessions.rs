@@ -1,7 +1,6 @@
 //! A round of the consumer: which partition belongs to which share session, and when sessions end.
 
-use super::locks::Locks;
-use super::state::{SESSION_LOST, Session, ShareConsumer};
+use super::state::{Locks, SESSION_LOST, Session, ShareConsumer};
 use crate::cluster::Lane;
 use crate::error::Error;
 use crate::machine::{Machine, Socket};

@@ -1,7 +1,6 @@
 //! The state of a share consumer.
 
 use super::config::ShareConfig;
-use super::locks::Locks;
 use super::pace::Pace;
 use crate::cluster::{Backoff, Coordinator, Ticket};
 use crate::config::IS_HOST;
@@ -193,6 +192,27 @@ impl SharePartition {
         } else if !self.sent.is_empty() && self.result.is_none() {
             (self.result, self.reported) = (Some(result), 0);
         }
+    }
+}
+
+/// The state of the locks on a partition's unread records.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Locks {
+    /// They outlast the next job.
+    Held,
+    /// They are to be renewed before the next job.
+    Short,
+    /// The renewal is in flight. It shares no request with the partition's acknowledgements, which would fail with it.
+    Renewing,
+    /// They run out, or have expired.
+    Ending,
+    /// Their session has ended, so nothing can be acknowledged.
+    Lost,
+}
+
+impl Locks {
+    pub fn await_renewal(self) -> bool {
+        matches!(self, Locks::Short | Locks::Renewing)
     }
 }
 
