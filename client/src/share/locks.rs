@@ -13,7 +13,11 @@ impl ShareConsumer<'_> {
     pub(super) fn check_locks(&mut self, slot: usize) -> Option<()> {
         let (range, partition) = (*self.next_range(slot)?, self.partitions.get(slot)?);
         let is_arriving = self.fetcher.cursors.get(slot)?.socket.is_some();
-        let margin_ms = if self.wants_records { self.pace.needed_ms(self.lock_ms) } else { self.lock_ms / 8 };
+        let margin_ms = if self.wants_records {
+            self.pace.needed_ms(partition.locked_until, self.lock_ms)
+        } else {
+            self.lock_ms / 8
+        };
         let cluster = &mut self.fetcher.cluster;
         if !matches!(partition.locks, Locks::Held | Locks::Short)
             || is_arriving
@@ -40,7 +44,6 @@ impl ShareConsumer<'_> {
         }
         (partition.locks, partition.locked_until) =
             (Locks::Renewing, self.fetcher.cluster.now() + u64::from(self.lock_ms));
-        self.pace.renew();
         Some(())
     }
 }

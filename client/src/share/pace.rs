@@ -7,22 +7,19 @@ pub(super) struct Pace {
     record_limit: u32,
     /// The average time for the latest records, plus a margin of a quarter. It is 0 below a millisecond.
     job_ms: u32,
-    /// Whether no record has been handed over since locks were last acquired or renewed.
-    has_new_locks: bool,
     activity: Activity,
 }
 
 #[derive(Clone, Copy)]
 enum Activity {
-    /// A round has found the application waiting for a record.
-    Waiting,
+    /// The round at `since` found the application waiting for a record.
+    Waiting { since: u64 },
     /// It has taken `records` since the round at `since`.
     Busy { since: u64, records: u32 },
 }
 
 impl Pace {
-    pub const NEW: Self =
-        Pace { next_socket: 0, record_limit: 1, job_ms: 0, has_new_locks: true, activity: Activity::Waiting };
+    pub const NEW: Self = Pace { next_socket: 0, record_limit: 1, job_ms: 0, activity: Activity::Waiting { since: 0 } };
 
     /// Starts a round.
     pub fn update(&mut self, now: u64, is_waiting: bool) {
@@ -31,7 +28,7 @@ impl Pace {
             let average = elapsed.checked_div(records).unwrap_or(elapsed);
             self.job_ms = average.saturating_add(average / 4);
             if is_waiting {
-                self.activity = Activity::Waiting;
+                self.activity = Activity::Waiting { since: now };
             }
         }
     }
@@ -42,19 +39,15 @@ impl Pace {
             _ => 0,
         };
         self.activity = Activity::Busy { since: now, records: earlier.saturating_add(1) };
-        (self.record_limit, self.has_new_locks) = (self.record_limit.saturating_add(1), false);
+        self.record_limit = self.record_limit.saturating_add(1);
     }
 
     /// Returns how many records to ask for, so that those of all `sessions` take half a lock at most.
     pub fn acquire(&mut self, socket: usize, sessions: u32, lock_ms: u32, max_records: u32) -> u32 {
         let fitting = (lock_ms / 2).checked_div(self.job_ms.saturating_mul(sessions)).unwrap_or(u32::MAX);
         self.record_limit = self.record_limit.min(fitting).min(max_records).max(1);
-        (self.has_new_locks, self.next_socket) = (true, socket + 1);
+        self.next_socket = socket + 1;
         self.record_limit
-    }
-
-    pub fn renew(&mut self) {
-        self.has_new_locks = true;
     }
 
     /// The socket that may acquire first, so that brokers take turns.
@@ -72,10 +65,12 @@ impl Pace {
         self.is_slow() && matches!(self.activity, Activity::Busy { .. })
     }
 
-    /// How much of its lock the next record needs. A new lock always gets its chance, since the application can renew it.
-    pub fn needed_ms(&self, lock_ms: u32) -> u32 {
+    /// How much the next job needs of a lock that ends at `locked_until`.
+    pub fn needed_ms(&self, locked_until: u64, lock_ms: u32) -> u32 {
+        // A lock that is newer than the last job always gets its chance, since the application can renew it.
+        let is_new = matches!(self.activity, Activity::Waiting { since } if locked_until >= since + u64::from(lock_ms));
         // A lock may have started early in a long poll, and the acknowledgement takes time too.
-        if self.has_new_locks { 0 } else { self.job_ms.saturating_add(lock_ms / 16) }
+        if is_new { 0 } else { self.job_ms.saturating_add(lock_ms / 16) }
     }
 
     /// Whether the application needs more than a lock for this number of records.
@@ -110,6 +105,15 @@ mod tests {
         assert_eq!(limits(1000, 1), [1, 2, 4, 8, 12, 12]);
         assert_eq!(limits(1000, 3), [1, 2, 4, 4]);
         assert_eq!(limits(60_000, 1), [1, 1, 1]);
+    }
+
+    #[test]
+    fn only_locks_from_before_the_last_job_have_to_outlast_the_next() {
+        let (mut pace, lock_ms) = (Pace::NEW, u64::from(LOCK_MS));
+        pace.hand_over(0);
+        pace.update(28_000, true);
+        assert!(pace.needed_ms(lock_ms, LOCK_MS) > LOCK_MS);
+        assert_eq!(pace.needed_ms(28_000 + lock_ms, LOCK_MS), 0);
     }
 
     #[test]
