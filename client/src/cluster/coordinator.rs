@@ -42,6 +42,11 @@ impl Coordinator {
         self.node =
             self.node.filter(|id| backoff_until(cluster, *id).is_some_and(|until| until <= self.node_backoff_until));
         if self.node.is_none() && cluster.is_due(self.backoff.until) {
+            // The cluster ID has to come from the bootstrap list, not from the coordinator's address.
+            if !cluster.is_bound {
+                cluster.start_refresh();
+                return None;
+            }
             let socket = cluster.any_socket()?;
             let version = cluster.version(socket, API, 0..=3)?;
             self.request =

@@ -132,6 +132,16 @@ fn a_stale_bootstrap_address_does_not_lead_away_from_connected_brokers() {
     });
 }
 
+#[test]
+fn no_coordinator_is_looked_up_before_the_cluster_is_known() {
+    let config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    ShareApp::with(&mut world(1), &config, ROOMY, Codec::None, |app| {
+        app.world.cluster.faults.script(ApiKey::METADATA, [Fault::Error(ErrorCode::REBOOTSTRAP_REQUIRED); 3]);
+        app.run_until("the member has joined", |app| app.world.cluster.group.joins == 1);
+        assert!(requests(app.world, ApiKey::FIND_COORDINATOR)[0].1 > requests(app.world, ApiKey::METADATA)[3].1);
+    });
+}
+
 fn replace_cluster(world: &mut World) {
     world.cluster.id = "rebuilt";
     (0..3).for_each(|node| world.cause(Incident::Reset(node)));
