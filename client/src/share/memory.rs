@@ -135,6 +135,7 @@ impl<'m> ShareConsumer<'m> {
                 last_offset: -1,
                 locked_until: 0,
                 has_acquired: false,
+                has_foreign_error: false,
                 refusal: None,
                 events: None,
             },

@@ -30,7 +30,7 @@ impl ShareConsumer<'_> {
                 let result = if purpose == Purpose::Acquire {
                     if self.fetcher.claim(ticket)? {
                         (self.response.free, self.response.has_acquired) = (self.free_ranges(socket), false);
-                        self.response.refusal = None;
+                        (self.response.refusal, self.response.has_foreign_error) = (None, false);
                         self.response.events = ChunkedEvents::new(len, version).ok();
                     }
                     self.read_events(socket)?
@@ -107,7 +107,9 @@ impl ShareConsumer<'_> {
                     if let Some((code, backoff)) = self.response.refusal.filter(|_| !has_acquired) {
                         cluster.refused(Some(socket), code, &backoff);
                     }
-                    return Some(Ok(()));
+                    // Another connection of this member has reached the same broker, and replaced the session.
+                    let is_replaced = self.response.has_foreign_error && !self.holds_records(socket);
+                    return Some(if is_replaced { Err(SESSION_LOST) } else { Ok(()) });
                 }
                 Ok(_) => return None,
                 Err(error) => return Some(Err(Error::reading(API, error))),
@@ -161,7 +163,9 @@ impl ShareConsumer<'_> {
     #[inline(never)]
     fn start_partition(&mut self, socket: usize, index: i32, code: ErrorCode, ack_code: ErrorCode) -> Option<()> {
         let key = (socket, &self.response.topic_id, index);
-        let slot = settle(self.fetcher.cluster.topics.partitions(), self.partitions, key, ack_code)?;
+        let slot = settle(self.fetcher.cluster.topics.partitions(), self.partitions, key, ack_code);
+        self.response.has_foreign_error |= slot.is_none() && !code.is_ok();
+        let slot = slot?;
         let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
         if !code.is_ok() {
             self.response.refusal = Some((code, cursor.backoff));

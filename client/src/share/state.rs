@@ -82,6 +82,8 @@ pub(super) struct Response {
     /// When the locks of its records expire.
     pub locked_until: u64,
     pub has_acquired: bool,
+    /// Whether it has an error for a partition that the session should not have.
+    pub has_foreign_error: bool,
     /// The latest error of a partition, with that partition's earlier failures.
     pub refusal: Option<(ErrorCode, Backoff)>,
     pub events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,

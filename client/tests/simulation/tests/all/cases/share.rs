@@ -192,6 +192,23 @@ fn instant_empty_responses_cause_no_busy_loop() {
 }
 
 #[test]
+fn a_session_with_another_brokers_partition_is_opened_again() {
+    join(&mut world(2), |app| {
+        app.world.cause(Incident::Rebalance(1));
+        app.run_for(2000);
+        app.world.cluster.faults.script(ApiKey::SHARE_FETCH, [Fault::Unrequested(1)]);
+        app.run_for(1000);
+        assert_eq!(
+            app.consumer.last_error(),
+            Some(Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::SHARE_SESSION_NOT_FOUND))
+        );
+        app.writer.write(app.world, 0, 1);
+        app.catch_up();
+        assert_eq!((&app.received[..], &app.errors[..]), (&[(0, 0, 1)][..], &[][..]));
+    });
+}
+
+#[test]
 fn unrequested_records_leave_the_session_open() {
     join(&mut world(4), |app| {
         app.world.cause(Incident::Rebalance(3)); // its leader is that of partition 0
