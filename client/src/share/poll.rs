@@ -225,6 +225,11 @@ impl ShareConsumer<'_> {
 
     /// Acknowledges offsets that the application does not see.
     fn pass(&mut self, slot: usize, last: i64, mut kind: AcknowledgeType) -> Option<Step> {
+        // The application may just have finished an earlier delivery of this offset. A release must not replace that.
+        let (first, queued) = (self.next_range(slot)?.first.get(), &self.partitions.get(slot)?.queued);
+        if kind == AcknowledgeType::RELEASE && queued.iter().any(|(offsets, _)| *offsets.end() >= first) {
+            return None;
+        }
         let Receipt { first_offset, last_offset, .. } = self.take_offsets(slot, last)?;
         let SharePartition { queued, locks, .. } = self.partitions.get_mut(slot)?;
         if *locks == Locks::Lost {
