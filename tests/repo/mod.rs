@@ -5,4 +5,5 @@ mod docs;
 mod fuzz_seeds;
 mod layers;
 mod proofs;
+mod setup;
 mod toolchain;
