@@ -302,71 +302,34 @@ mod heap {
     static NOTHING: Nothing = Nothing;
 }
 
-/// Defines a symbol for each type, with the type's name and size.
+/// Defines a symbol with the name and size of each type that a device is likely to keep. `_16` stands for `<16>`.
 #[cfg(feature = "types")]
 mod types {
-    macro_rules! size {
-        ($name:expr, $type:ty) => {{
-            #[unsafe(export_name = $name)]
+    use kafka_view::messages::share_fetch::ShareFetchResponseView;
+    use kafka_view::records::{Record, RecordBatchBuilder, RecordReader};
+    use kafka_view::{ChunkedEvents, DecodeError, Events};
+    use kafka_view::{compression::Decompressor, in_flight::InFlight, schema::Walk};
+
+    macro_rules! sizes {
+        ($($name:ident: $type:ty,)+) => { $({
+            #[unsafe(export_name = stringify!($name))]
             static SIZE: [u8; size_of::<$type>()] = [0; size_of::<$type>()];
             super::output(SIZE.as_ptr());
-        }};
-    }
-    macro_rules! sizes {
-        ($($name:ident: $type:ty),+ $(,)?) => { $( size!(stringify!($name), $type); )+ };
-    }
-    macro_rules! messages {
-        ($($module:ident: $($view:ident),+;)+) => { $($( {
-            type View = kafka_view::messages::$module::$view<'static>;
-            size!(stringify!($view), View);
-            size!(concat!(stringify!($view), ".value"), <View as Decode<'static>>::Value);
-            size!(concat!(stringify!($view), ".event"), <View as Decode<'static>>::Event);
-        } )+)+ };
+        })+ };
     }
 
     pub fn all() {
-        use kafka_view::in_flight::Response;
-        use kafka_view::messages::share_fetch::ShareFetchResponseView;
-        use kafka_view::{
-            compression::*, events::*, frame::*, in_flight::*, messages::header::RequestPreamble, messages::*,
-            records::*, schema::*, *,
-        };
         sizes! {
-            ApiKey_: ApiKey, ErrorCode_: ErrorCode, Uuid_: Uuid, Str_: Str<'static>, Array_: Array<'static, i32>,
-            ArrayIter_: ArrayIter<'static, i32>, Items_: Items<'static, i32>, Records_: Records<'static>,
-            TaggedFields_: TaggedFields<'static>, TaggedField_: TaggedField<'static>,
-            TaggedFieldsIter_: TaggedFieldsIter<'static>, ParseUuidError_: ParseUuidError,
-            DecodeError_: DecodeError, DecodeErrorKind_: DecodeErrorKind, EncodeError_: EncodeError,
-            EncodeErrorKind_: EncodeErrorKind, FieldId_: FieldId,
-            NamedDecodeError_: NamedDecodeError, NamedEncodeError_: NamedEncodeError,
-            FrameKind_: FrameKind, ResponsePreamble_: ResponsePreamble, RequestPreamble_: RequestPreamble, IoError_: io::IoError<u32>,
-            Window_: Window<'static>, Events_: Events<'static, ShareFetchResponseView<'static>>,
             ChunkedEvents_: ChunkedEvents<ShareFetchResponseView<'static>>,
-            Next_: Next<'static, share_fetch::ShareFetchResponseEvent<'static>>, Part_: Part<share_fetch::PartitionDataView<'static>>,
-            Message_: Message, MessageKind_: MessageKind, Schema_: Schema, Field_: Field, FieldType_: FieldType,
-            Names_: Names, StructInfo_: StructInfo, FieldInfo_: FieldInfo, DefaultValue_: DefaultValue,
-            Walk_: Walk<'static>, Step_: Step<'static>, Event_: Event<'static>, Value_: Value<'static>,
-            Path_: Path, Segment_: Segment, Strict_: Strict<'static>, Finding_: Finding, FindingKind_: FindingKind,
-            InFlight_1: InFlight<1>, InFlight_16: InFlight<16>, ClientIds_32: ClientIds<32>, Sent_: Sent,
-            Received_: Received, Response_: Response, CorrelationError_: CorrelationError,
-            Batches_: Batches<'static>, RecordBatch_: RecordBatch<'static>, TimestampType_: TimestampType,
-            RecordIter_: RecordIter<'static>, Record_: Record<'static>, RecordHeaders_: RecordHeaders<'static>,
-            RecordHeaderIter_: RecordHeaderIter<'static>, RecordHeader_: records::RecordHeader<'static>,
-            BatchEvent_: BatchEvent<'static>, BatchHeader_: BatchHeader<'static>, RecordPart_: RecordPart, RecordNumbers_: RecordNumbers,
-            RecordReader_: RecordReader<'static, 'static>, ReadError_: ReadError,
-            RecordBatchBuilder_: RecordBatchBuilder<'static>, BatchSettings_: BatchSettings,
-            NewRecord_: NewRecord<'static>, NewHeaders_: NewHeaders<'static>, BuildError_: BuildError,
-            RecordBatchMut_: RecordBatchMut<'static>, ReadCommitted_: ReadCommitted<'static, 'static>,
-            TableTooSmall_: TableTooSmall, ControlRecordView_: ControlRecordView<'static>,
-            ControlRecord_: ControlRecord<'static>, ControlType_: ControlType,
-            Codec_: Codec, CompressError_: CompressError, DecompressError_: DecompressError, DecompressErrorKind_: DecompressErrorKind,
+            DecodeError_: DecodeError,
             Decompressor_: Decompressor<'static>,
-            Topic_: storage::Topic, Preamble_: storage::Preamble, Stored_: storage::Stored<'static>,
-            GroupKey_: storage::consumer_offsets::GroupKey<'static>, GroupValue_: storage::consumer_offsets::GroupValue<'static>,
-            ShareKey_: storage::share_group_state::ShareKey<'static>, ShareValue_: storage::share_group_state::ShareValue<'static>,
-            TransactionKey_: storage::transaction_state::TransactionKey<'static>, TransactionValue_: storage::transaction_state::TransactionValue<'static>,
-            MetadataRecord_: storage::cluster_metadata::MetadataRecord<'static>, RemoteLogRecord_: storage::remote_log_metadata::RemoteLogRecord<'static>,
+            Events_: Events<'static, ShareFetchResponseView<'static>>,
+            InFlight_16: InFlight<16>,
+            Record_: Record<'static>,
+            RecordBatchBuilder_: RecordBatchBuilder<'static>,
+            RecordReader_: RecordReader<'static, 'static>,
+            ShareFetchResponseView_: ShareFetchResponseView<'static>,
+            Walk_: Walk<'static>,
         }
-        kafka_view::__for_each_message!(messages! {});
     }
 }
