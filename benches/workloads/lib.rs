@@ -11,6 +11,7 @@ pub mod metadata;
 pub mod offset_fetch;
 pub mod records;
 pub mod share_fetch;
+pub mod timing;
 pub mod workload;
 
 use workload::Workload;
