@@ -1,4 +1,4 @@
-//! Code shared by the fuzz targets in `fuzz_targets/`. `docs/fuzzing.md` lists the targets.
+//! Code shared by the fuzz targets in `fuzz_targets/`. `docs/fuzzing.md` explains how to run them.
 //!
 //! This crate contains no code for single messages: each target compiles only what it runs, so that it starts soon.
 
