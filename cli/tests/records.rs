@@ -335,3 +335,71 @@ fn compressed_messages_that_kafka_refuses() {
         assert!(output.stderr.starts_with(&format!("kafka-view: {error}")), "{}", output.stderr);
     }
 }
+
+/// Runs `records --json` in this process. Returns the batches and the errors.
+fn batches_of(mut input: impl std::io::Read) -> (Vec<Value>, String) {
+    use kafka_view_cli::records::{Options, print};
+    let mut out = Vec::new();
+    let mut text = kafka_view_cli::text::Text { out: &mut out, colour: false, width: None };
+    let options = Options { json: true, ..Options::default() };
+    let error = print(&mut input, options, &mut text, &mut std::io::sink(), drop).err();
+    let batches = joined(std::str::from_utf8(&out).unwrap())["batches"].as_array().unwrap().clone();
+    (batches, error.map(|error| error.to_string()).unwrap_or_default())
+}
+
+#[test]
+fn a_wrong_length_hides_no_batch() {
+    // With 128 bytes each, some wrong lengths end exactly at a later batch.
+    let legacy = [0, 1, 2].map(|offset| message(offset, 0, &[b'v'; 94]));
+    let names = [["m0-none-1"; 3], ["m2-headers-3", "m2-empty-1", "m2-control-commit-0"]];
+    for batches in [legacy, [0, 1, 2].map(|offset| timed(offset, &[0])), names[0].map(span), names[1].map(span)] {
+        let (intact, _) = batches_of(&batches.concat()[..]);
+        for (damaged, bit, zeros) in (0..3).flat_map(|at| (0..32).flat_map(move |bit| [(at, bit, 0), (at, bit, 99)])) {
+            let mut batches = batches.clone();
+            batches[damaged][8 + bit / 8] ^= 1 << (bit % 8);
+            let (mut found, errors) = batches_of(&[batches.concat(), vec![0; zeros]].concat()[..]);
+            let error = found.get_mut(damaged).and_then(|batch| batch.as_object_mut()?.shift_remove("error"));
+            assert_eq!((&found, error), (&intact, Some(errors.as_str().into())), "batch {damaged}, bit {bit}");
+            assert!(errors.contains(&format!("checksum matches {}", batches[damaged].len())), "{errors}");
+        }
+    }
+    for length in [[0; 4], [0xff; 4], [0, 0, 0, 55], [0, 0, 0, 99], [0x12, 0x34, 0x56, 0x78]] {
+        let mut batches = [0, 1, 2, 3].map(|offset| timed(offset, &[0]));
+        batches[1..].iter_mut().step_by(2).for_each(|batch| batch[8..12].copy_from_slice(&length));
+        let output = kafka_view(&["records", "--verify", "-"], &batches.concat());
+        assert_eq!((output.status, output.text().matches("WRONG LENGTH").count()), (1, 2), "{}", output.text());
+        assert!(output.text().ends_with("4 batches, 4 records, 272 bytes: 2 errors\n"), "{}", output.text());
+    }
+}
+
+/// A batch with one record of this size.
+fn large(size: usize) -> Vec<u8> {
+    let (value, mut buf) = (vec![0; size], vec![0; size + 100]);
+    let mut builder = RecordBatchBuilder::new(&mut buf, BatchSettings::default()).unwrap();
+    builder.push(&NewRecord { value: Some(&value), ..Default::default() }).unwrap();
+    builder.finish().unwrap().as_bytes().to_vec()
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_wrong_length_does_not_load_the_segment() {
+    for (at, byte, lines) in [(8, 0x40, 65), (8, 0x02, 65), (16, 9, 1)] {
+        let mut segment = large(1 << 20).repeat(64);
+        segment[8] = 0x40;
+        segment[at] = byte;
+        let output = std::process::Command::new("sh")
+            .args(["-c", "ulimit -d 16384; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
+            .args(["records", "--verify", Temporary::new(&segment).path()])
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert_eq!((output.status.code(), text.lines().count() - 1), (Some(1), lines), "{output:?}");
+    }
+}
+
+/// Above 16 MiB, a length is not trusted until the checksum confirms it.
+#[test]
+fn a_very_large_batch_is_read() {
+    let output = kafka_view(&["records", "-"], &[large(16 << 20), large(1)].concat());
+    assert_eq!((output.status, output.text().lines().count()), (0, 3), "{}", output.stderr);
+}

@@ -1,5 +1,6 @@
 //! Prints the batches and records of a log segment or a records field, as a table or as JSON.
 
+mod entries;
 mod stored;
 mod table;
 mod tail;
@@ -11,8 +12,9 @@ use crate::inspect::budget::Budget;
 use crate::inspect::payload::each_record;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::value::{count, safe};
+use entries::{Entries, Entry};
 use kafka_view::DecodeError;
-use kafka_view::records::{Batches, Record, RecordBatch};
+use kafka_view::records::{Record, RecordBatch};
 use kafka_view::storage::Topic;
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
@@ -35,7 +37,7 @@ pub struct Options {
 /// Prints the batches of an input, and calls `progress` with the position after each one.
 ///
 /// # Errors
-/// Returns the errors in the input. Batches are still printed, up to the first with an invalid length.
+/// Returns the errors in the input. Batches are still printed, up to the first whose end cannot be found.
 pub fn print(
     input: &mut dyn Read,
     options: Options,
@@ -80,58 +82,29 @@ pub(crate) fn print_from(
     if !options.json {
         text.title(&table::headings())?;
     }
-    // Reads one entry at a time, as a segment may be larger than memory.
-    let mut entry = Vec::new();
+    // A segment may be larger than memory.
+    let mut entries = Entries::new(input);
     let tail = loop {
-        let size = match first_entry(&entry) {
-            Err(missing) => {
-                let read = input.take(missing).read_to_end(&mut entry).map_err(Error::input)?;
-                if (read as u64) < missing {
-                    break Tail::incomplete(&entry);
-                }
-                continue;
-            }
-            Ok((Ok(batch), size)) => {
+        let size = match entries.next().map_err(Error::input)? {
+            Entry::Batch { batch, crc, wrong_size } => {
                 printer.budget.earn(batch.size());
-                printer.batch(&batch, text)?;
-                size
+                printer.batch(&batch, crc, wrong_size, text)?;
+                batch.size()
             }
-            Ok((Err(error), 0)) => {
-                let tail = Tail::invalid(&entry, input).map_err(Error::input)?;
-                if !matches!(tail.kind, TailKind::Zeros) {
-                    printer.fault(error.into());
-                }
-                break tail;
-            }
-            Ok((Err(error), size)) => {
+            Entry::Unknown { error, size } => {
                 printer.fault(error.into());
                 printer.unreadable(error, size, text)?;
                 size
             }
+            Entry::End { error, tail } => {
+                error.into_iter().for_each(|error| printer.fault(error.into()));
+                break tail;
+            }
         };
         printer.position = printer.position.saturating_add(size as u64);
         progress(printer.position);
-        entry.clear();
     };
     printer.end(&tail, text, notes)
-}
-
-/// Returns the entry that `bytes` begins with, and its size. The size is 0 if an invalid entry does not tell it.
-///
-/// # Errors
-/// Returns the number of missing bytes if the entry is incomplete.
-fn first_entry(bytes: &[u8]) -> Result<(Result<RecordBatch<'_>, DecodeError>, usize), u64> {
-    let mut batches = Batches::new(bytes);
-    // The first 12 bytes hold the length.
-    let entry = batches.next().ok_or(12_u64)?;
-    if let Err(error) = entry {
-        // An entry in an unknown format may be incomplete, too. In that case, the next error says so.
-        let last = if error.is_incomplete() { Some(error) } else { batches.next().and_then(Result::err) };
-        if let Some(cut) = last.filter(DecodeError::is_incomplete) {
-            return Err(cut.missing.into());
-        }
-    }
-    Ok((entry, batches.consumed()))
 }
 
 struct Printer<'s> {
@@ -156,12 +129,19 @@ impl Printer<'_> {
         self.faults.add(|| format!("{text}, in the batch at byte {}", self.position));
     }
 
-    fn batch(&mut self, batch: &RecordBatch<'_>, text: &mut Text<'_>) -> Result<(), Error> {
+    /// `crc` is the correct checksum, and `wrong_size` the size that a damaged length field declared.
+    fn batch(
+        &mut self,
+        batch: &RecordBatch<'_>,
+        crc: u32,
+        wrong_size: Option<i64>,
+        text: &mut Text<'_>,
+    ) -> Result<(), Error> {
         let options = self.options;
-        let crc = batch.compute_crc();
         let crc_fault = batch.verify_crc_with(|_| crc).err().map(Fault::from);
         self.batches = self.batches.saturating_add(1);
-        let mut row = Row { batch, file: self.source.file, position: self.position, crc, options, is_begun: false };
+        let mut row =
+            Row { batch, file: self.source.file, position: self.position, crc, wrong_size, options, is_begun: false };
         let (mut offsets, mut printed, mut rest) = (Offsets::default(), Ok(()), 0);
         // If the checksum is wrong, the records are not checked. They are shown only if requested, and marked as
         // unverified.
@@ -200,8 +180,12 @@ impl Printer<'_> {
         printed?;
         let is_readable = crc_fault.is_none() && records_fault.is_none();
         let fault = crc_fault.or(records_fault).map(|fault| fault.shifted(self.position).to_string());
-        row.end(fault.as_deref(), text)?;
-        if let Some(fault) = fault {
+        let length_fault = wrong_size.map(|declared| {
+            let (real, at) = (batch.size(), self.position);
+            format!("wrong length: {declared} bytes are declared, but the checksum matches {real}, in the batch at byte {at}")
+        });
+        row.end(fault.as_deref().or(length_fault.as_deref()), text)?;
+        for fault in length_fault.into_iter().chain(fault) {
             self.faults.add(|| fault);
         }
         if options.verify && is_readable {
@@ -274,15 +258,9 @@ impl Printer<'_> {
             TailKind::Zeros => {
                 return writeln!(notes, "kafka-view: note: {file}{what}: all zero, as in a preallocated segment");
             }
-            TailKind::Cut { batch, real_size } => {
+            TailKind::Cut(batch) => {
                 if !self.options.json {
                     writeln!(text.out, "{}", table::cut(batch, self.position, tail.len))?;
-                }
-                if let Some(real) = real_size {
-                    self.batch_fault(&format!(
-                        "wrong length: {} bytes are declared, but the checksum matches {real}",
-                        batch.size
-                    ));
                 }
                 what += &format!(": an incomplete batch that declares {} bytes", batch.size);
             }
@@ -333,6 +311,7 @@ struct Row<'b> {
     position: u64,
     /// The correct checksum.
     crc: u32,
+    wrong_size: Option<i64>,
     options: Options,
     is_begun: bool,
 }
@@ -341,7 +320,11 @@ impl Row<'_> {
     fn begin(&mut self, first: Option<&Record<'_>>, text: &mut Text<'_>) -> io::Result<()> {
         self.is_begun = true;
         if !self.options.json {
-            return writeln!(text.out, "{}", safe(&table::batch(self.batch, self.position, self.crc, first)));
+            return writeln!(
+                text.out,
+                "{}",
+                safe(&table::batch(self.batch, self.position, self.crc, self.wrong_size, first))
+            );
         }
         // The JSON of the batch stays open for its records.
         let json = Value::from(batch_json(self.batch, first.map(|record| record.offset), Shape::Log)).to_string();

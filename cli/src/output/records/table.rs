@@ -31,6 +31,14 @@ impl<T: fmt::Display> Columns<T> {
     }
 }
 
+impl Columns<String> {
+    /// Puts a warning before the other notes.
+    fn flagged(self, warning: &str) -> Self {
+        let separator = if self.notes.is_empty() { "" } else { ", " };
+        Columns { notes: format!("{warning}{separator}{}", self.notes), ..self }
+    }
+}
+
 pub(super) fn headings() -> String {
     let columns = Columns {
         position: "position",
@@ -56,9 +64,20 @@ pub(super) fn unreadable(position: u64, size: usize, error: &str) -> String {
     columns.line()
 }
 
-/// A batch. `crc` is the correct checksum, and `first` the first record if it was read.
-pub(super) fn batch(batch: &RecordBatch<'_>, position: u64, crc: u32, first: Option<&Record<'_>>) -> String {
-    columns(batch, position, crc, first).line()
+/// A batch. `crc` is the correct checksum, `wrong_size` the size that a damaged length field declared, and `first` the
+/// first record if it was read.
+pub(super) fn batch(
+    batch: &RecordBatch<'_>,
+    position: u64,
+    crc: u32,
+    wrong_size: Option<i64>,
+    first: Option<&Record<'_>>,
+) -> String {
+    let columns = columns(batch, position, crc, first);
+    match wrong_size {
+        Some(declared) => columns.flagged(&format!("WRONG LENGTH, declares {declared} bytes")).line(),
+        None => columns.line(),
+    }
 }
 
 /// A batch of which only `len` bytes are there.
@@ -73,9 +92,7 @@ pub(super) fn cut(batch: &CutBatch, position: u64, len: usize) -> String {
         },
     };
     columns.size = batch.size.to_string();
-    let separator = if columns.notes.is_empty() { "" } else { ", " };
-    columns.notes = format!("TRUNCATED after {len} bytes{separator}{}", columns.notes);
-    columns.line()
+    columns.flagged(&format!("TRUNCATED after {len} bytes")).line()
 }
 
 fn columns(batch: &RecordBatch<'_>, position: u64, crc: u32, first: Option<&Record<'_>>) -> Columns<String> {

@@ -1,7 +1,6 @@
 //! Classifies the bytes after the last whole batch of a segment.
 
 use crate::inspect::cut::CutBatch;
-use kafka_view::records::{Batches, HEADER_LEN, crc32c};
 use std::io::{self, BufRead, BufReader, Read};
 
 pub(super) struct Tail {
@@ -12,20 +11,15 @@ pub(super) struct Tail {
 pub(super) enum TailKind {
     /// Only zeros, as `log.preallocate` leaves them.
     Zeros,
-    /// A batch that declares more bytes than there are. If its checksum shows that only the length is wrong, it has a
-    /// `real_size`.
-    Cut {
-        batch: CutBatch,
-        real_size: Option<usize>,
-    },
+    /// A batch that declares more bytes than there are.
+    Cut(CutBatch),
     Other,
 }
 
 impl Tail {
     /// The input ends inside `entry`.
     pub(super) fn incomplete(entry: &[u8]) -> Self {
-        let cut = |batch| TailKind::Cut { real_size: real_size(&batch, entry), batch };
-        Tail { len: entry.len(), kind: CutBatch::new(entry).map_or(TailKind::Other, cut) }
+        Tail { len: entry.len(), kind: CutBatch::new(entry).map_or(TailKind::Other, TailKind::Cut) }
     }
 
     /// `entry` has an invalid length, so the `rest` of the input cannot be split.
@@ -42,15 +36,4 @@ impl Tail {
         }
         Ok(tail)
     }
-}
-
-/// Finds an end at which the checksum matches: the start of another batch, or the end of the input.
-fn real_size(batch: &CutBatch, bytes: &[u8]) -> Option<usize> {
-    /// Each attempt computes a checksum.
-    const MAX_ATTEMPTS: usize = 16;
-    let header = batch.header()?;
-    let checked_from = HEADER_LEN - header.crc_bytes().len();
-    let begins_batch = |&at: &usize| matches!(Batches::new(bytes.get(at..).unwrap_or_default()).next(), Some(Ok(next)) if next.magic() == 2);
-    let mut ends = (HEADER_LEN..bytes.len()).filter(begins_batch).take(MAX_ATTEMPTS).chain([bytes.len()]);
-    ends.find(|&end| bytes.get(checked_from..end).map(crc32c) == Some(header.crc()))
 }
