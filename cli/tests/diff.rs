@@ -131,3 +131,26 @@ fn what_cannot_be_compared() {
         assert!(output.stderr.contains(error), "{args:?}: {}", output.stderr);
     }
 }
+
+/// Elements are found by their key wherever they are, and those with equal keys are paired in order.
+#[test]
+fn many_elements_and_equal_keys() {
+    let compare = |a: Vec<(String, u8)>, b: Vec<(String, u8)>| {
+        let [a, b] = [a, b].map(|topics| {
+            let topic = |(name, error): &(String, u8)| format!(r#"{{"name":"{name}","errorCode":{error}}}"#);
+            let topics: Vec<_> = topics.iter().map(topic).collect();
+            encode("MetadataResponse", "1", &format!(r#"{{"topics":[{}]}}"#, topics.join(",")))
+        });
+        let output = diff(&["--response", "Metadata", "--version", "1", "--body", a.path(), b.path()]);
+        output.text().lines().skip(3).map(str::to_owned).collect::<Vec<_>>()
+    };
+    let topics = |range: std::ops::Range<u32>| range.map(|number| (format!("t{number}"), 0));
+    let lines = compare(topics(0..20_000).collect(), topics(1..20_001).rev().collect());
+    let [removed, added] = &lines[..] else { panic!("{lines:?}") };
+    assert!(removed.starts_with('-') && removed.contains(r#"["t0"]"#), "{removed}");
+    assert!(added.starts_with('+') && added.contains(r#"["t20000"]"#), "{added}");
+
+    let same = |errors: &[u8]| errors.iter().map(|&error| ("t".to_owned(), error)).collect();
+    let lines = compare(same(&[0, 3]), same(&[0, 3, 5]));
+    assert!(matches!(&lines[..], [added] if added.starts_with('+')), "{lines:?}");
+}

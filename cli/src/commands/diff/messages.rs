@@ -18,6 +18,7 @@ use kafka_view::Records;
 use kafka_view::messages::Message;
 use kafka_view::schema::FieldType;
 use serde_json::{Map, Value};
+use std::collections::HashMap;
 use std::io::{BufRead, Write};
 
 /// The differences between the messages in two files.
@@ -120,20 +121,22 @@ fn compare_objects(place: ComparedField<'_>, a: &Map<String, Value>, b: &Map<Str
 fn compare_arrays(place: ComparedField<'_>, a: &[Value], b: &[Value], lines: &mut Vec<Line>) {
     lines.push(place.line(Change::Inside, [a, b].map(|items| count(items.len(), "element", "elements"))));
     let keys = keys(place.of);
-    // Elements with a key are found by it, others by their index.
-    let find = |item: &Value, at: usize, items: &[Value]| {
-        let is_same = |other: &Value| keys.iter().all(|key| item.get(key) == other.get(key));
-        if keys.is_empty() { Some(at).filter(|&at| at < items.len()) } else { items.iter().position(is_same) }
-    };
+    // Elements with equal keys are paired in order. Without a key, that pairs all by their index.
+    let mut unpaired: HashMap<_, Vec<usize>> = HashMap::new();
+    for (at, item) in b.iter().enumerate().rev() {
+        unpaired.entry(key_of(item, &keys)).or_default().push(at);
+    }
     let mut compare_items = |item: &Value, at: usize, values: [Option<&Value>; 2]| {
         let name = format!("[{}]", label(item, &keys, at));
         compare(ComparedField { depth: place.inner_depth(), name: &name, about: "", ..place }, values, lines);
     };
     for (at, item) in a.iter().enumerate() {
-        let other = find(item, at, b).and_then(|at| b.get(at));
+        let other = unpaired.get_mut(&key_of(item, &keys)).and_then(Vec::pop).and_then(|at| b.get(at));
         compare_items(item, at, [Some(item), other]);
     }
-    for (at, item) in b.iter().enumerate().filter(|(at, item)| find(item, *at, a).is_none()) {
+    let mut added: Vec<_> = unpaired.into_values().flatten().collect();
+    added.sort_unstable();
+    for (at, item) in added.into_iter().filter_map(|at| Some((at, b.get(at)?))) {
         compare_items(item, at, [None, Some(item)]);
     }
 }
@@ -142,6 +145,10 @@ fn compare_arrays(place: ComparedField<'_>, a: &[Value], b: &[Value], lines: &mu
 fn keys(of: Option<(Message, u8)>) -> Vec<String> {
     let fields = of.into_iter().flat_map(|(message, node)| names::fields(message, node));
     fields.filter(|(_, info)| info.is_map_key).map(|(_, info)| camel_case(info.name)).collect()
+}
+
+fn key_of<'v>(item: &'v Value, keys: &[String]) -> Vec<Option<&'v Value>> {
+    keys.iter().map(|key| item.get(key)).collect()
 }
 
 /// The key of an element, or its index.
