@@ -66,6 +66,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) form: Option<Form>,
     /// Whether to take the broker's side if pasted packets have both directions.
     pub(crate) is_response: bool,
+    /// Whether the input may hold several messages, one after the other.
+    pub(crate) is_stream: bool,
     /// Whether bytes are what the subcommand expects. It decides between two readings of a text.
     pub(crate) fits: &'a dyn Fn(&[u8]) -> bool,
 }
@@ -76,7 +78,13 @@ impl Reading<'_> {
         Reading {
             form,
             is_response: false,
+            is_stream: true,
             fits: &|bytes| frame::split(bytes, FrameKind::Response, usize::MAX).is_ok(),
         }
+    }
+
+    /// The form of a text, unless it is to be detected.
+    pub(super) fn forced(&self) -> Option<Form> {
+        self.form.filter(|&form| form != Form::Text)
     }
 }

@@ -47,11 +47,14 @@ struct Utf16<'i> {
 impl Read for Utf16<'_> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         const LONE_SURROGATE: u16 = 0xdc00;
+        /// A longer line is converted in parts, which never split a surrogate pair.
+        const MAX_UNITS: usize = 1 << 16;
         const NOT_UTF8: u8 = 0xff;
         if self.line.fill_buf()?.is_empty() {
             let (mut units, mut line) = (Vec::new(), Vec::new());
             let mut bytes = (&mut self.input).bytes();
-            while units.last() != Some(&u16::from(b'\n')) {
+            let is_full = |len, last| len > MAX_UNITS || (len == MAX_UNITS && !matches!(last, 0xd800..LONE_SURROGATE));
+            while !units.last().is_some_and(|&last| last == u16::from(b'\n') || is_full(units.len(), last)) {
                 let Some(first) = bytes.next().transpose()? else { break };
                 units.push(match bytes.next().transpose()? {
                     Some(second) if self.encoding == Encoding::Utf16Le => u16::from_le_bytes([first, second]),
@@ -129,6 +132,11 @@ pub(super) fn plain(c: char) -> Option<char> {
         _ if c.is_whitespace() => Some(' '),
         _ => Some(c),
     }
+}
+
+/// Applies [`plain`] to a text.
+pub(super) fn plain_text(text: &str) -> String {
+    text.chars().filter_map(plain).collect()
 }
 
 /// Applies [`plain`] to JSON, except for the content of its strings.

@@ -21,7 +21,7 @@ enum Line<'a> {
     /// The offset after the last byte.
     End(&'a str),
     /// A heading or a line of a log.
-    Text(&'a str),
+    Text,
     /// Bytes that do not form a row.
     Damaged,
 }
@@ -34,13 +34,6 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     let Some(first) = rows.next() else { return if is_od { Err(unsupported()) } else { Ok(Vec::new()) } };
     let has_more = rows.next().is_some();
     let is_evident = is_od || forced.is_some() || begins_dump(&first, has_more);
-
-    // Wireshark's "Follow TCP Stream" indents what the server sends.
-    if is_evident
-        && ["00000000  ", "    00000000  "].iter().all(|start| text.lines().any(|line| line.starts_with(start)))
-    {
-        return Err("the indented lines of the dump are the other direction: keep one".to_owned());
-    }
 
     let (mut found, mut errors) = (Vec::new(), Vec::new());
     for form in forced.map_or_else(|| forms(&first), |form| vec![form]) {
@@ -81,6 +74,16 @@ pub(super) fn parse(text: &str, forced: Option<Form>) -> Parsed {
     Ok(found.into_iter().map(|it| it.into_candidate().usual(is_usual)).collect())
 }
 
+/// Whether a text is clearly a dump, even a damaged one.
+pub(super) fn is_dump(text: &str) -> bool {
+    parse(text, None).map_or(true, |dumps| dumps.len() > 1 || dumps.iter().any(|dump| dump.is_usual))
+}
+
+/// Whether a line looks like a row of a dump.
+pub(super) fn is_row(line: &str) -> bool {
+    Row::parse(line, 0).is_some()
+}
+
 /// Whether a first row clearly belongs to a dump. Hex that is grouped by field may look like a row, too.
 fn begins_dump(first: &Row<'_>, has_more: bool) -> bool {
     let is_full = first.digits() == 32;
@@ -116,7 +119,7 @@ fn lines(text: &str) -> impl Iterator<Item = (usize, Line<'_>)> {
             (Some(offset), None) if is_hex(offset) && offset.len() == offset_len => Line::End(offset),
             (Some(word), Some(_)) if is_offset(word, offset_len) => Line::Damaged,
             _ if has_bytes(line) => Line::Damaged,
-            _ => Line::Text(line),
+            _ => Line::Text,
         }
     };
     (1..)
@@ -172,8 +175,6 @@ struct Assembly {
     differing: Vec<usize>,
     /// The number of lines whose text column has every character in the right place.
     exact: usize,
-    /// Netty's heading for the dumps so far.
-    direction: Option<&'static str>,
 }
 
 impl Assembly {
@@ -191,7 +192,6 @@ impl Assembly {
             ignored: 0,
             differing: Vec::new(),
             exact: 0,
-            direction: None,
         }
     }
 
@@ -202,7 +202,10 @@ impl Assembly {
             let added = match line {
                 Line::Row(row) => self.row(&row, number),
                 Line::End(offset) => self.end(offset),
-                Line::Text(text) => self.text(text),
+                Line::Text => {
+                    self.ignored += 1;
+                    Ok(())
+                }
                 Line::Damaged => Err("expected an offset and bytes".to_owned()),
                 Line::Repeat => {
                     self.is_repeating = true;
@@ -257,16 +260,6 @@ impl Assembly {
         self.next = Some(offset);
         self.last_row.clear();
         Ok(())
-    }
-
-    fn text(&mut self, text: &str) -> Result<(), String> {
-        self.ignored += 1;
-        match ["READ: ", "WRITE: "].into_iter().find(|heading| text.contains(heading)) {
-            Some(heading) if *self.direction.get_or_insert(heading) != heading => {
-                Err("the other direction begins here: keep READ or WRITE".to_owned())
-            }
-            _ => Ok(()),
-        }
     }
 
     fn offset(&self, digits: &str) -> Result<u64, String> {

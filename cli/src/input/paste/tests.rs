@@ -1,8 +1,9 @@
+use super::whole::{MAX_TEXT, candidates};
 use super::*;
 
 /// Reads a text without help from its content.
 fn read(text: &str, form: Form) -> Result<Pasted, String> {
-    parse(text.as_bytes(), Reading { form: Some(form), is_response: false, fits: &|_| false })
+    parse(text.as_bytes(), Reading { form: Some(form), fits: &|_| false, ..Reading::frames(None) })
 }
 
 #[test]
@@ -63,6 +64,11 @@ fn refusals_name_the_cause() {
         ("00 01 2 03", "odd"),
         ("12:30:45 00 01", "':' at byte 2"),
         ("[0, 1, 2, 3, 256]", "element 5"),
+        ("sent: 00 00 00 0g 00 03", "'g'"),
+        ("sent: 0000001a00030g04", "'g'"),
+        ("My client hangs after 30 seconds.", "found no bytes"),
+        ("Follow: tcp,ascii\n4\n....", "as hex, raw or yaml"),
+        ("It sends:\n```\n0000  00 01\n0004  02 03\n```\nWhy?", "2 bytes are missing"),
         ("[0, 1, 2, 3, ..., 9]", "element 5"),
         ("[0, 1, 2, 3] [4, 5, 6, 7]", "several byte lists"),
         ("0000  00 01\n0004  02 03", "line 2 of the dump: 2 bytes are missing"),
@@ -74,9 +80,6 @@ fn refusals_name_the_cause() {
         ("00 01\n*\n02", "od -v"),
         ("0000000   0   0  27\n0000003", "od -t x1"),
         (r"  \0  \0 033 310   a   b", "od -c"),
-        ("READ: 1B\n|0000| 00 |.|\nWRITE: 1B\n|0000| 01 |.|", "other direction"),
-        ("00000000  00 01   ..\n    00000000  02 03   ..", "other direction"),
-        ("write(3, \"\\0\", 1) = 1\nread(3, \"\\1\", 1) = 1", "several escaped strings"),
         ("read(3, \"\\0\"..., 9) = 9\nread(3, \"\\1\", 1) = 1", "strace -s"),
         (r"b'\x00\x0'", "invalid escape at byte 1"),
         (r#""\u0000\ufffd""#, "was lost"),
