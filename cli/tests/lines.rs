@@ -222,3 +222,33 @@ fn invalid_lines_have_answers() {
     assert_eq!((output.status, output.text().lines().count()), (0, 2));
     assert_eq!(kafka_view(&["json", "--lines"], b"").text(), "");
 }
+
+#[test]
+fn a_line_beyond_a_limit_is_refused_and_the_next_is_answered() {
+    let next = r#"{"entry":"uvarint","hex":"07"}"#.to_owned();
+    let many = 4_000_001;
+    let nodes = format!("{many:08x}{}", "0000".repeat(many));
+    for (line, limit) in [
+        (" ".repeat((128 << 20) + 1), "the line exceeds the limit of 128 MiB"),
+        (format!("[{}0]", "0,".repeat(many)), "the line exceeds the limit of 4000000 values"),
+        (format!(r#"{{"message":"MetadataRequest","version":1,"hex":"{nodes}"}}"#), "the answer exceeds the limit"),
+    ] {
+        let answers = answers("json", &[line, next.clone()]);
+        assert!(answers[0]["ok"] == false && answers[0]["kind"].as_str().unwrap().contains(limit), "{}", answers[0]);
+        assert_eq!((answers.len(), answers[1]["json"].as_u64()), (2, Some(7)));
+    }
+}
+
+/// A long line in UTF-16 is converted in parts.
+#[test]
+fn long_lines_keep_their_surrogate_pairs() {
+    for padding in ["", " "] {
+        let id = "😀".repeat(8000);
+        let line = format!(
+            r#"{padding}{}{{"message":"HeartbeatRequest","version":0,"json":{{"groupId":"{id}"}}}}"#,
+            " ".repeat(60_000)
+        );
+        let utf16: Vec<_> = line.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(kafka_view(&["encode", "--lines"], &utf16).text().contains(&hex::encode(&id)));
+    }
+}

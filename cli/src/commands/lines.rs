@@ -1,5 +1,7 @@
 //! `json --lines` and `encode --lines`: answers each line of JSON with one line, even if the input is invalid.
 
+mod limits;
+
 use super::json;
 use crate::error::Fault;
 use crate::input::to_utf8;
@@ -11,17 +13,18 @@ use crate::inspect::{StartsWith, What};
 use crate::names;
 use crate::output::batch_json::{Shape, batch_json, record_json};
 use crate::output::json::{Decoded, Unknown, decode_with_path};
-use crate::value::safe;
+use crate::value::safe_cow;
 use kafka_view::frame::{self, FrameKind};
 use kafka_view::in_flight::{InFlight, Sent};
 use kafka_view::messages::{Message, api_versions::ApiVersionsResponseView, header::RequestHeaderView};
 use kafka_view::records::{Batches, Record};
 use kafka_view::schema::MessageKind;
 use kafka_view::{ApiKey, DecodeError, DecodeErrorKind, varint};
+use limits::{MAX_LINE, Values};
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufRead, Read, Write};
 
 /// Answers each line, in order.
 ///
@@ -51,14 +54,21 @@ fn answer_all(
     mut answer: impl FnMut(&[u8]) -> io::Result<Value>,
 ) -> io::Result<()> {
     let mut input = to_utf8(input)?;
-    let mut line = Vec::new();
-    while input.read_until(b'\n', &mut line)? > 0 {
-        writeln!(out, "{}", safe(&answer(line.trim_ascii_end())?.to_string()))?;
+    loop {
+        let mut line = Vec::new();
+        if input.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut line)? == 0 {
+            return Ok(());
+        }
+        let is_too_long = line.len() == MAX_LINE && !line.ends_with(b"\n");
+        let answer = if is_too_long { failure(&limits::line_too_long()) } else { answer(line.trim_ascii_end())? };
+        drop(line);
+        writeln!(out, "{}", safe_cow(&answer.to_string()))?;
         // A program may wait for this answer before it writes the next line.
         out.flush()?;
-        line.clear();
+        if is_too_long {
+            input.skip_until(b'\n')?;
+        }
     }
-    Ok(())
 }
 
 /// Converts bytes to JSON: `{"message","version","hex"}` to `{"ok","json","rest","unknown"?}`.
@@ -109,11 +119,14 @@ fn answer_for_all(json: Value, consumed: usize, fault: Option<&Fault>) -> Value 
 }
 
 fn answer(decoded: Decoded) -> Value {
-    let mut answer = json!({ "ok": true, "json": decoded.json, "rest": decoded.rest });
-    if let (Value::Object(fields), false) = (&mut answer, decoded.unknown.is_empty()) {
-        fields.insert("unknown".to_owned(), decoded.unknown.iter().map(Unknown::json).collect());
-    }
-    answer
+    let unknown =
+        (!decoded.unknown.is_empty()).then(|| ("unknown", decoded.unknown.iter().map(Unknown::json).collect()));
+    object([("ok", true.into()), ("json", decoded.json), ("rest", decoded.rest.into())].into_iter().chain(unknown))
+}
+
+/// Unlike `json!`, this does not copy the values, which may be large.
+fn object(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
+    fields.into_iter().collect()
 }
 
 /// The fields of a line.
@@ -121,6 +134,7 @@ struct Line(Map<String, Value>);
 
 impl Line {
     fn parse(line: &[u8]) -> Result<Self, Fault> {
+        limits::check_line(line)?;
         match serde_json::from_slice(line) {
             Ok(Value::Object(fields)) => Ok(Line(fields)),
             Ok(_) => Err(Fault::new("a line must be a JSON object")),
@@ -218,7 +232,7 @@ fn try_decode(line: &[u8], mask: &Mask) -> Result<Value, Fault> {
         "versioned" => versioned(line.message_of(MessageKind::Data)?, &bytes)?,
         "api-versions-fallback" => fallback(line.message_of(MessageKind::Response)?, line.version()?, &bytes)?,
         "frame" => return frames(line.frame_kind()?, line.limit(usize::MAX)?, &bytes, mask),
-        "records" => return Ok(records(&bytes, line.limit(budget::LIMIT)?, mask)),
+        "records" => return records(&bytes, line.limit(budget::LIMIT)?, mask),
         "record" => record(&bytes, mask)?,
         "sasl" => return sasl(&bytes),
         "uvarint" => number(varint::unsigned(&bytes), bytes.len())?,
@@ -235,7 +249,9 @@ fn check_version(message: Message, version: i16) -> Result<(), Fault> {
 /// Decodes a message that begins at offset `from`.
 fn body(message: Message, version: i16, bytes: &[u8], from: usize) -> Result<Decoded, Fault> {
     check_version(message, version)?;
-    decode_with_path(message, version, bytes.get(from..).unwrap_or(&[])).map_err(|fault| fault.shifted(from as u64))
+    let bytes = bytes.get(from..).unwrap_or(&[]);
+    Values::default().add_body(message, version, bytes)?;
+    decode_with_path(message, version, bytes).map_err(|fault| fault.shifted(from as u64))
 }
 
 fn peek(bytes: &[u8]) -> Result<Decoded, Fault> {
@@ -299,7 +315,7 @@ fn with_header(
     for (part, found) in [("header", header.unknown), ("body", body.unknown)] {
         unknown.extend(found.into_iter().map(|field| Unknown { path: path_in(part, &field.path), ..field }));
     }
-    let json = json!({ "headerVersion": header_version, "header": header.json, "body": body.json });
+    let json = object([("headerVersion", header_version.into()), ("header", header.json), ("body", body.json)]);
     Ok(Decoded { json, unknown, rest: body.rest })
 }
 
@@ -316,9 +332,9 @@ fn versioned(message: Message, bytes: &[u8]) -> Result<Decoded, Fault> {
 
 /// Decodes a records field: all batches and records, including their checksums. An invalid batch is part of the answer
 /// if its header can be read.
-fn records(bytes: &[u8], limit: usize, mask: &Mask) -> Value {
+fn records(bytes: &[u8], limit: usize, mask: &Mask) -> Result<Value, Fault> {
     let (mut batches, budget) = (Batches::new(bytes), Budget::with_limit(limit, bytes.len()));
-    let mut found = Vec::new();
+    let (mut found, mut values) = (Vec::new(), Values::default());
     let (consumed, fault) = loop {
         let consumed = batches.consumed();
         let batch = match batches.next() {
@@ -330,22 +346,27 @@ fn records(bytes: &[u8], limit: usize, mask: &Mask) -> Value {
         let mut records = Vec::new();
         let read = crc.map_err(Fault::from).and_then(|()| {
             each_record(&batch, &budget, |record| {
-                records.push(mask.record(record, None, |record| record_json(record, batch.is_control(), Shape::Wire)))
+                if values.add_record(record.headers.len()).is_ok() {
+                    records
+                        .push(mask.record(record, None, |record| record_json(record, batch.is_control(), Shape::Wire)));
+                }
             })
         });
         let mut json = batch_json(&batch, None, Shape::Wire);
+        values.add(json.len())?;
         json.insert("records".to_owned(), records.into());
         found.push(Value::from(json));
         if let Err(fault) = read {
             break (consumed, Some(fault));
         }
     };
-    answer_for_all(json!({ "batches": found }), consumed, fault.as_ref())
+    Ok(answer_for_all(object([("batches", found.into())]), consumed, fault.as_ref()))
 }
 
 /// Decodes a record of magic 2, as if its batch had base offset 0 and base timestamp 0.
 fn record(bytes: &[u8], mask: &Mask) -> Result<Decoded, Fault> {
     let (record, rest) = Record::decode_prefix(bytes)?;
+    Values::default().add_record(record.headers.len())?;
     let json = mask.record(&record, None, |record| record_json(record, false, Shape::Wire));
     Ok(Decoded { json, unknown: Vec::new(), rest: rest.len() })
 }
@@ -396,6 +417,7 @@ fn each_frame(
     read: impl Fn(&[u8]) -> Result<Value, Fault>,
 ) -> Result<Value, Fault> {
     let (mut frames, mut rest, mut fault) = (Vec::new(), bytes, None);
+    let mut values = Values::default();
     while !rest.is_empty() && fault.is_none() {
         let start = bytes.len().saturating_sub(rest.len());
         let in_input = |fault: Fault| fault.shifted(start as u64);
@@ -403,6 +425,7 @@ fn each_frame(
         let frame = frame::split(rest, kind(), limit).map_err(|error| in_input(error.into()));
         match frame.and_then(|(content, rest)| Ok((read(content).map_err(in_content)?, rest))) {
             Ok((frame, next)) => {
+                values.add_json(&frame)?;
                 frames.push(frame);
                 rest = next;
             }
@@ -410,7 +433,7 @@ fn each_frame(
         }
     }
     let consumed = bytes.len().saturating_sub(rest.len());
-    Ok(answer_for_all(json!({ "frames": frames }), consumed, fault.as_ref()))
+    Ok(answer_for_all(object([("frames", frames.into())]), consumed, fault.as_ref()))
 }
 
 fn number<T: Into<Value>>(read: Result<(T, usize), DecodeError>, len: usize) -> Result<Decoded, Fault> {
