@@ -12,6 +12,8 @@ pub use crate::commands::tap::Tap;
 pub use crate::traffic::{Detail, Selection};
 
 use crate::commands::shared::Shared;
+use crate::inspect::secrets::has_credential;
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
 use std::path::PathBuf;
@@ -28,6 +30,18 @@ pub struct CommandLine {
 /// The whole command line, including the options that subcommands share.
 pub(crate) fn definition() -> clap::Command {
     Shared::attach(CommandLine::command())
+}
+
+/// Masks the argument that an error quotes if it has a credential, such as `user:password@host`.
+pub(crate) fn without_credentials(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+        if matches!(error.get(kind), Some(ContextValue::String(arg)) if has_credential(arg.as_bytes())) {
+            error.insert(kind, ContextValue::String("***".to_owned()));
+            // A tip quotes it again.
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
 }
 
 const AFTER_HELP: &str = "\

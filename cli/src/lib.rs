@@ -45,6 +45,7 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     let (command, shared) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => {
+            let error = args::without_credentials(error);
             // If printing fails, there is nowhere to report it.
             let _ = error.print();
             return u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from);

@@ -64,7 +64,7 @@ struct Parser<'u> {
 impl<'u> Parser<'u> {
     fn parse_struct(&mut self, node: u8, json: &Value, path: String) -> Result<Node<'u>, Fault> {
         let Value::Object(object) = json else {
-            return Err(mismatch(path, format!("expected an object, found {}", kind(json))));
+            return Err(mismatch(path, format!("expected an object, found {}", masked(json))));
         };
         let message = self.message;
         let known = |name: &str| names::fields(message, node).find(|(_, info)| camel_case(info.name) == name);
@@ -89,7 +89,7 @@ impl<'u> Parser<'u> {
             return self.parse_value(field, json, path);
         }
         let Value::Array(items) = json else {
-            return Err(mismatch(path, format!("expected an array, found {}", kind(json))));
+            return Err(mismatch(path, format!("expected an array, found {}", masked(json))));
         };
         let items = items.iter().enumerate().map(|(i, item)| self.parse_value(field, item, format!("{path}[{i}]")));
         Ok(Node::Array(items.collect::<Result<_, _>>()?))
@@ -122,7 +122,12 @@ impl<'u> Parser<'u> {
             _ if of.name().starts_with('i') => format!("an {}", of.name()),
             _ => format!("a {}", of.name()),
         };
-        node.ok_or_else(|| mismatch(path, format!("expected {expected}, found {}", kind(json))))
+        node.ok_or_else(|| {
+            // Secrets are bytes, or the values of configs.
+            let may_be_secret = matches!(of, FieldType::Bytes | FieldType::Records) || path.ends_with("value");
+            let found = if may_be_secret { masked(json) } else { kind(json) };
+            mismatch(path, format!("expected {expected}, found {found}"))
+        })
     }
 }
 
@@ -145,5 +150,14 @@ fn kind(json: &Value) -> String {
         Value::Object(_) => "an object".to_owned(),
         Value::String(text) if text.len() > 40 => "a long string".to_owned(),
         other => other.to_string(),
+    }
+}
+
+/// Like [`kind`], for a value that may be or contain a credential.
+fn masked(json: &Value) -> String {
+    match json {
+        Value::String(_) => "the string \"***\"".to_owned(),
+        Value::Number(_) => "the number ***".to_owned(),
+        other => kind(other),
     }
 }

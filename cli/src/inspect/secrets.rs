@@ -6,7 +6,7 @@
 mod rules;
 mod scan;
 
-pub(crate) use rules::is_sasl_token;
+pub(crate) use rules::{has_credential, is_sasl_token};
 
 use super::message::{StartsWith, What};
 use kafka_view::ApiKey;

@@ -1,6 +1,7 @@
 //! Decides which fields and configs are secret. Kafka's schemas do not mark them.
 
 use kafka_view::messages::Message;
+use std::sync::LazyLock;
 
 /// How a bytes field holds secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,8 +33,9 @@ pub(super) fn has_secret_field(message: Message) -> bool {
 }
 
 /// Parts of the names of secret configs: Kafka's configs of type `password`, and the usual names in plugins.
-const CONFIGS: [&str; 14] = [
+const CONFIGS: [&str; 17] = [
     ".password",
+    ".passwd",
     ".passphrase",
     ".secret",
     ".credential",
@@ -47,21 +49,73 @@ const CONFIGS: [&str; 14] = [
     ".auth.token",
     ".sas.token",
     ".user.info",
+    ".connection.string",
+    ".header.authorization",
 ];
 
-/// Text that precedes a secret in a JAAS config or a URL, in OAUTHBEARER, in SCRAM and in PEM.
-const MARKERS: [&str; 5] = ["password=", "secret=", "auth=bearer ", ",p=", "private key-----"];
+/// The last words in the names of secret configs. Elsewhere in a name, they are harmless: `key.serializer`.
+const LAST_WORDS: [&str; 8] = ["auth", "authorization", "dsn", "key", "pass", "pwd", "sas", "token"];
+
+/// Text that precedes a secret, in lower case and without spaces.
+const MARKERS: [&str; 19] = [
+    // JAAS configs, connection strings and the queries of URLs
+    "password=",
+    "passwd=",
+    "pwd=",
+    "secret=",
+    "token=",
+    "accountkey=",
+    "accesskey=",
+    "apikey=",
+    "api_key=",
+    "signature=",
+    "&sig=",
+    "?sig=",
+    // JSON and HTTP headers
+    "password\":",
+    "secret\":",
+    "authorization:basic",
+    "authorization:bearer",
+    // OAUTHBEARER, SCRAM and PEM
+    "auth=bearer",
+    ",p=",
+    "privatekey-----",
+];
 
 /// Whether the value of a config is secret.
 pub(super) fn is_secret_config(name: &[u8], value: &[u8]) -> bool {
-    let name = format!(".{}", lowercase(name).replace(['_', '-'], "."));
-    contains_any(&name, &CONFIGS) || name.ends_with(".token") || contains_any(&lowercase(value), &MARKERS)
+    /// Without separators, `api.key`, `API_KEY` and `apiKey` are the same.
+    static PARTS: LazyLock<[String; CONFIGS.len()]> = LazyLock::new(|| CONFIGS.map(|part| part.replace('.', "")));
+    let name = String::from_utf8_lossy(name);
+    let joined = name.to_ascii_lowercase().replace(['.', '_', '-'], "");
+    let ends_with = |word: &str| {
+        let split = name.len().checked_sub(word.len()).and_then(|at| name.split_at_checked(at));
+        split.is_some_and(|(rest, last)| {
+            let begins_word = last.starts_with(char::is_uppercase) && rest.ends_with(char::is_lowercase);
+            last.eq_ignore_ascii_case(word) && (begins_word || !rest.ends_with(char::is_alphanumeric))
+        })
+    };
+    PARTS.iter().any(|part| joined.contains(part)) || LAST_WORDS.into_iter().any(ends_with) || has_credential(value)
+}
+
+/// Whether a text has a credential within it, whatever the name of its field.
+pub(crate) fn has_credential(text: &[u8]) -> bool {
+    contains_any(&lowercase(text).replace(' ', ""), &MARKERS) || has_user_info(&String::from_utf8_lossy(text))
+}
+
+/// Looks for `user:password@host`, in a URL or at the start of a text.
+fn has_user_info(text: &str) -> bool {
+    text.split("://").any(|url| {
+        let authority = url.split(|c: char| c.is_whitespace() || c.is_control()).next().unwrap_or_default();
+        let user_info = authority.split_once('@').and_then(|(user_info, _)| user_info.split_once(':'));
+        // A principal such as `User:kafka@EXAMPLE.COM` has no password.
+        user_info.is_some_and(|(user, password)| !user.contains('/') && !password.is_empty() && user != "User")
+    })
 }
 
 /// Whether bytes that cannot be decoded show signs of a secret.
 pub(super) fn looks_secret(bytes: &[u8]) -> bool {
-    let text = lowercase(bytes);
-    contains_any(&text, &CONFIGS) || contains_any(&text, &MARKERS) || has_plain_token(bytes)
+    contains_any(&lowercase(bytes), &CONFIGS) || has_credential(bytes) || has_plain_token(bytes)
 }
 
 /// Looks for a token of SASL/PLAIN: NUL, a user name, NUL, a password.
@@ -131,13 +185,37 @@ mod tests {
     fn configs() {
         let secret = "delegation.token.secret.key password.encoder.old.secret listener.name.a.plain.sasl.jaas.config \
                       ssl.keystore.certificate.chain ssl.keystore.key ssl.key.password ssl.truststore.certificates \
-                      sasl.oauthbearer.assertion.private.key.passphrase AWS_SECRET_ACCESS_KEY";
+                      sasl.oauthbearer.assertion.private.key.passphrase AWS_SECRET_ACCESS_KEY \
+                      rsm.config.azure.connection.string storage.connectionString dbPassword fs.azure.sas apiKey \
+                      delegation.token.master.key encryptionKey db.pwd sentry.dsn token";
         for name in secret.split(' ') {
             assert!(is_secret_config(name.as_bytes(), b"x"), "{name}");
         }
-        for name in ["retention.ms", "ssl.keystore.location", "delegation.token.max.lifetime.ms"] {
+        for name in [
+            "retention.ms",
+            "ssl.keystore.location",
+            "delegation.token.max.lifetime.ms",
+            "key.serializer",
+            "cache.bypass",
+        ] {
             assert!(!is_secret_config(name.as_bytes(), b"x"), "{name}");
         }
-        assert!(is_secret_config(b"url", b"jdbc:x?user=a&Password=b"));
+        for value in [
+            "jdbc:x?user=a&Password=b",
+            "AccountName=a;AccountKey=b",
+            "Endpoint=sb://a/;SharedAccessKey=b",
+            "https://a/b?sv=1&sig=c",
+            "Server=a;Pwd=b",
+            "Module required password = \"a\";",
+            "{\"password\": \"a\"}",
+            "https://user:b@c/d",
+            "mongodb://a,redis://:b@c",
+            "user:b@c:9092",
+        ] {
+            assert!(is_secret_config(b"url", value.as_bytes()), "{value}");
+        }
+        for value in ["PLAINTEXT://a:9092,SSL://b:9093", "https://a@b/c:d", "User:kafka@EXAMPLE.COM", "0:1,1:2"] {
+            assert!(!is_secret_config(b"url", value.as_bytes()), "{value}");
+        }
     }
 }

@@ -185,6 +185,8 @@ impl<'a> Found<'a> {
                             self.add(last(text.len()));
                         }
                         "Value" => config_value = last(text.len()),
+                        // A broker quotes the value that it refuses.
+                        "ErrorMessage" if rules::has_credential(text) => self.add(last(text.len())),
                         "Topic" => is_metadata = text == METADATA_TOPIC,
                         _ => {}
                     }
