@@ -11,11 +11,12 @@ pub(crate) mod index;
 mod message;
 pub(crate) mod part;
 pub(crate) mod payload;
+pub(crate) mod prefix;
 mod record;
 pub mod rows;
 pub(crate) mod secrets;
 pub(crate) mod shape;
 pub(crate) mod strict;
 
-pub(crate) use message::Decoded;
+pub(crate) use message::{Decoded, explain_stored};
 pub use message::{Explained, StartsWith, What, explain, explain_within};

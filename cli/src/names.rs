@@ -41,8 +41,11 @@ pub fn messages(name: &str) -> Result<Vec<Message>, Error> {
 /// # Errors
 /// Fails if there is no such request or response.
 pub fn of_kind(name: &str, kind: MessageKind) -> Result<Message, Error> {
-    let found = messages(name)?.into_iter().find(|message| message.schema().kind == kind);
-    found.ok_or_else(|| Error::Usage(format!("{name} is not a {}", format!("{kind:?}").to_lowercase())))
+    let all = messages(name)?;
+    let is_stored = all.iter().any(|message| message.schema().kind == MessageKind::Data);
+    let hint = if is_stored { format!("; `explain --as {name}` reads it") } else { String::new() };
+    let found = all.into_iter().find(|message| message.schema().kind == kind);
+    found.ok_or_else(|| Error::Usage(format!("{name} is not a {}{hint}", format!("{kind:?}").to_lowercase())))
 }
 
 /// Checks that a message has a version.

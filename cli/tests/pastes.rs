@@ -141,7 +141,6 @@ fn hints() {
         ("json HeartbeatRequest --version 4", &HEARTBEAT[8..], "--request Heartbeat --version 4 --unframed"),
         ("explain --request Heartbeat --version 4 --body", HEARTBEAT, "a frame length and a header"),
         ("explain --unframed", HEARTBEAT, "omit --unframed"),
-        ("json ConsumerProtocolSubscription --version 0", "000100000001000161ffffffff00000000", "use --version 1"),
     ] {
         let output = kafka_view(&args.split(' ').chain(["--hex", "-"]).collect::<Vec<_>>(), text.as_bytes());
         assert!(output.stderr.contains(hint), "{args}: {}", output.stderr);

@@ -199,3 +199,57 @@ fn diff_tells_secrets_apart_without_showing_them() {
     let output = kafka_view(&["diff", file.path(), "-"], &frame(&SECRET.replacen('Z', "Y", 1)));
     assert!(output.status == 1 && output.text().contains("secret 2") && !leaks(output.text()), "{}", output.text());
 }
+
+#[test]
+fn credentials_within_connection_strings_and_error_messages() {
+    for (name, value) in [
+        ("rsm.config.azure.connection.string", SECRET.to_owned()),
+        ("storage", format!("AccountName=a;AccountKey={SECRET}")),
+        ("registry.url", format!("https://alice:{SECRET}@registry")),
+    ] {
+        let json = json!({ "resources": [{ "configs": [{ "name": name, "value": value }] }] });
+        let request = "IncrementalAlterConfigsRequest";
+        let (is_ok, output) = explainer(request, 1, "")(&framed(&message(request, 1, &json)));
+        assert!(is_ok && !leaks(&output) && output.contains("--show-secrets"), "{output}");
+    }
+    let json = json!({ "responses": [{ "errorMessage": format!("Invalid value password={SECRET}") }] });
+    let (is_ok, output) = explainer("AlterConfigsResponse", 1, "")(&framed(&message("AlterConfigsResponse", 1, &json)));
+    assert!(is_ok && !leaks(&output), "{output}");
+}
+
+#[test]
+fn errors_do_not_quote_secrets() {
+    let config = |config: Value| json!({ "resources": [{ "configs": config }] });
+    for (name, json) in [
+        ("SaslAuthenticateRequest", json!({ "authBytes": format!("\0a\0{SECRET}") })),
+        ("SaslAuthenticateRequest", json!(SECRET)),
+        ("AlterUserScramCredentialsRequest", json!({ "upsertions": [{ "saltedPassword": 987_654 }] })),
+        ("AlterConfigsRequest", config(json!([{ "name": "ssl.key.password", "value": 987_654 }]))),
+        ("AlterConfigsRequest", config(json!([format!("a={SECRET}")]))),
+        ("AlterConfigsRequest", config(json!(format!("a={SECRET}")))),
+    ] {
+        let line = json!({ "message": name, "version": 0, "json": json }).to_string();
+        let single = kafka_view(&["encode", name, "--version", "0"], json.to_string().as_bytes()).stderr;
+        for error in [&single, kafka_view(&["encode", "--lines"], line.as_bytes()).text()] {
+            assert!(error.contains("***") && !leaks(error) && !error.contains("987654"), "{error}");
+        }
+    }
+    let address = format!("alice:{SECRET}@127.0.0.1");
+    for args in [&["tap", "--upstream", &address][..], &["apis", &address], &["explain", &format!("--a{address}")]] {
+        let output = kafka_view(args, b"");
+        assert!(output.status == 2 && !leaks(&output.stderr), "{}", output.stderr);
+    }
+}
+
+#[test]
+fn a_stored_record_is_masked_after_its_prefix() {
+    let json = json!({ "name": "ssl.key.password", "value": SECRET });
+    let value = [vec![1, 4, 0], encode("ConfigRecord", 0, &json)].concat();
+    for args in ["explain -", "explain --as ConfigRecord -", "json ConfigRecord --redact"] {
+        for len in [value.len(), value.len() - 5] {
+            let output = kafka_view(&args.split(' ').collect::<Vec<_>>(), &value[..len]);
+            assert!(!leaks(output.text()) && !leaks(&output.stderr), "{args}: {}", output.text());
+            assert_eq!(output.status, i32::from(len < value.len()), "{args}: {}", output.stderr);
+        }
+    }
+}

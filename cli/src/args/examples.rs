@@ -18,6 +18,7 @@ examples! {
         "explain --response Fetch --version 12 response.bin"
         "explain --response Fetch --version 12 --body --hex - < body.hex"
         "explain --from base64 request.txt"
+        "explain --as ConsumerProtocolSubscription --hex metadata.txt"
         "explain --strict request.bin"
         "explain --html request.bin > request.html";
     CONVERSATION: "conversation client.bin broker.bin" "conversation client.bin broker.bin --timing chunks.json -v";

@@ -11,8 +11,8 @@ pub struct Coding {
     /// The message, such as ShareFetchResponse
     #[arg(required_unless_present = "lines")]
     pub message: Option<String>,
-    /// The version of the message
-    #[arg(long, value_name = "N", required_unless_present = "lines")]
+    /// The version of the message; `json` needs none for stored bytes that begin with theirs
+    #[arg(long, value_name = "N")]
     pub version: Option<i16>,
     /// A file, or - for standard input
     #[arg(default_value = "-")]
@@ -29,11 +29,15 @@ pub struct Coding {
 }
 
 impl Coding {
-    /// The message and version that `json` or `encode` converts.
-    pub(crate) fn message_and_version(&self) -> Result<(Message, i16), Error> {
-        let message = names::message(self.message.as_deref().unwrap_or_default())?;
-        let version = self.version.unwrap_or_default();
+    /// The message that `json` or `encode` converts.
+    pub(crate) fn message(&self) -> Result<Message, Error> {
+        names::message(self.message.as_deref().unwrap_or_default())
+    }
+
+    /// The version, where the input cannot state it.
+    pub(crate) fn required_version(&self, message: Message) -> Result<i16, Error> {
+        let version = self.version.ok_or_else(|| Error::Usage(format!("{} needs --version", message.name())))?;
         names::check_version(message, version)?;
-        Ok((message, version))
+        Ok(version)
     }
 }

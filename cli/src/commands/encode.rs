@@ -15,7 +15,8 @@ pub(crate) fn run(
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let (message, version) = args.message_and_version()?;
+    let message = args.message()?;
+    let version = args.required_version(message)?;
     let json = input::read_json(&args.input, stdin, notes)?;
     let bytes = encode(message, version, &json, &[]).map_err(Error::input)?;
     if args.hex {

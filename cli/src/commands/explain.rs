@@ -9,12 +9,14 @@ use super::shared::Shared;
 use crate::error::{Error, Faults};
 use crate::input::{self, Reading};
 use crate::inspect::budget::Budget;
-use crate::inspect::{secrets::Mask, shape, strict};
+use crate::inspect::prefix::Layout;
+use crate::inspect::{explain_stored, secrets::Mask, shape, strict};
 use crate::names;
 use crate::output::html::{Assets, Page};
 use crate::output::text::Text;
 use clap::Args;
 use kafka_view::frame::FrameKind;
+use kafka_view::messages::Message;
 use kafka_view::schema::MessageKind;
 use maud::Markup;
 use std::io::{self, BufRead, Write};
@@ -29,7 +31,7 @@ pub struct Explain {
     /// Read the input as responses of this API
     #[arg(long, value_name = "API", group = "what", requires = "version")]
     pub response: Option<String>,
-    /// The version of the request or response
+    /// The version of the message
     #[arg(long, value_name = "N", requires = "what")]
     pub version: Option<i16>,
     /// The input is one message without its length prefix: a header and a body
@@ -66,9 +68,20 @@ pub(crate) fn run(
 ) -> Result<(), Error> {
     let what = what(args)?;
     let starts_with = starts_with(args);
-    let bytes = read(args, shared, stdin, notes)?;
+    let (bytes, layout) = match &shared.stored {
+        Some(name) => read_stored(args, names::message(name)?, shared, stdin, notes)?,
+        None => {
+            let bytes = read(args, shared, stdin, notes)?;
+            let has_no_options = (what, starts_with) == (What::Requests, StartsWith::Frame);
+            let layout = if has_no_options { guess(&bytes, notes)? } else { None };
+            (bytes, layout)
+        }
+    };
     let mask = Mask::new(shared.secrets, args.json);
-    let bytes = mask.stream(&bytes, what, starts_with);
+    let bytes = match layout {
+        Some(layout) => mask.body(&bytes, layout.start(), layout.message, layout.version),
+        None => mask.stream(&bytes, what, starts_with),
+    };
     mask.report(notes)?;
     // Some bodies are empty.
     if bytes.is_empty() && starts_with != StartsWith::Body {
@@ -79,7 +92,10 @@ pub(crate) fn run(
     let (mut at, mut faults) = (0, Faults::default());
     let mut page = args.html.then(Page::default);
     loop {
-        let explained = explain_within(&budget, &bytes, at, what, starts_with);
+        let explained = match layout {
+            Some(layout) => explain_stored(&budget, &bytes, layout),
+            None => explain_within(&budget, &bytes, at, what, starts_with),
+        };
         if page.is_none() {
             if at > 0 && !args.json {
                 writeln!(text.out)?;
@@ -123,12 +139,55 @@ pub(super) fn read(
     let (what, starts_with) = (what(args)?, starts_with(args));
     let is_response = what.frame_kind() == FrameKind::Response;
     let fits = |bytes: &[u8]| shape::is_message(bytes, what, starts_with);
-    let bytes =
-        input::read_as(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
+    let is_stream = starts_with == StartsWith::Frame;
+    let reading = Reading { is_response, is_stream, fits: &fits, ..shared.reading(args.hex) };
+    let bytes = input::read_as(&args.input, reading, stdin, notes)?;
     if let Some(hint) = shape::hint(&bytes, what, starts_with) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     Ok(bytes)
+}
+
+/// Reads the input of `--as`.
+fn read_stored(
+    args: &Explain,
+    message: Message,
+    shared: &Shared,
+    stdin: &mut dyn BufRead,
+    notes: &mut dyn Write,
+) -> Result<(Vec<u8>, Option<Layout>), Error> {
+    if message.schema().kind != MessageKind::Data {
+        return Err(Error::Usage(format!("{} is not a stored message: use --request or --response", message.name())));
+    }
+    args.version.iter().try_for_each(|&version| names::check_version(message, version))?;
+    let layout = |bytes: &[u8]| match (args.body, args.version) {
+        (true, Some(version)) => Ok(Layout::bare(message, version)),
+        (true, None) => Err(Error::Usage("a body does not state its version: add --version".to_owned())),
+        (false, version) => Layout::of(bytes, message, version),
+    };
+    let fits = |bytes: &[u8]| layout(bytes).is_ok_and(|layout| layout.is_exact(bytes));
+    let reading = Reading { is_stream: false, fits: &fits, ..shared.reading(args.hex) };
+    let bytes = input::read_as(&args.input, reading, stdin, notes)?;
+    let layout = layout(&bytes)?;
+    if let Some(note) = layout.note(&bytes, args.version).filter(|_| !args.body) {
+        writeln!(notes, "kafka-view: note: {note}")?;
+    }
+    Ok((bytes, Some(layout)))
+}
+
+/// Returns the stored message that an input without a frame is, if it can be only one.
+fn guess(bytes: &[u8], notes: &mut dyn Write) -> io::Result<Option<Layout>> {
+    let guesses = Layout::guesses(bytes);
+    let names = guesses.iter().map(|layout| layout.message.name()).collect::<Vec<_>>().join(" or ");
+    match guesses[..] {
+        [] => {}
+        [layout] => {
+            writeln!(notes, "kafka-view: note: the input is not a request: read it as {names}; --as names another")?;
+            return Ok(Some(layout));
+        }
+        _ => writeln!(notes, "kafka-view: hint: the input could be {names}: choose one with --as")?,
+    }
+    Ok(None)
 }
 
 /// What the input starts with, according to the command line.

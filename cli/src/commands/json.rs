@@ -11,8 +11,8 @@ use super::coding::Coding;
 use super::shared::Shared;
 use crate::error::Error;
 use crate::input::{self, Reading};
-use crate::inspect::{secrets::Mask, shape};
-use crate::output::json::decode_with_path;
+use crate::inspect::{prefix::Layout, prefix::Prefix, secrets::Mask, shape};
+use crate::output::json::{decode_start, decode_with_path};
 use crate::output::text::Text;
 use crate::value::{count, safe};
 use kafka_view::schema::MessageKind;
@@ -26,17 +26,33 @@ pub(crate) fn run(
     text: &mut Text<'_>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let (message, version) = args.message_and_version()?;
+    let message = args.message()?;
+    if args.version.is_some() || message.schema().kind != MessageKind::Data {
+        args.required_version(message)?;
+    }
     let is_response = message.schema().kind == MessageKind::Response;
-    let fits = |bytes: &[u8]| shape::is_body(bytes, message, version);
-    let bytes =
-        input::read_as(&args.input, Reading { is_response, fits: &fits, ..shared.reading(args.hex) }, stdin, notes)?;
+    let fits = |bytes: &[u8]| Layout::of(bytes, message, args.version).is_ok_and(|layout| layout.is_exact(bytes));
+    let reading = Reading { is_response, is_stream: false, fits: &fits, ..shared.reading(args.hex) };
+    let bytes = input::read_as(&args.input, reading, stdin, notes)?;
+    let layout = Layout::of(&bytes, message, args.version)?;
+    let (version, start) = (layout.version, layout.start());
+    if let Some(note) = layout.note(&bytes, args.version) {
+        writeln!(notes, "kafka-view: note: {note}")?;
+    }
     if let Some(hint) = shape::body_hint(&bytes, message, version) {
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     let mask = Mask::new(shared.secrets, true);
-    let bytes = mask.body(&bytes, 0, message, version);
-    let decoded = decode_with_path(message, version, &bytes).map_err(Error::input)?;
+    let bytes = mask.body(&bytes, start, message, version);
+    let body = bytes.get(start..).unwrap_or_default();
+    let decoded = decode_with_path(message, version, body);
+    // Some clients state a version, but omit its last fields.
+    if decoded.as_ref().is_err_and(|fault| fault.missing.is_some()) && layout.prefix != Prefix::None {
+        writeln!(text.out, "{}", safe(&format!("{:#}", decode_start(message, version, body))))?;
+        writeln!(notes, "kafka-view: note: the input is cut, so the JSON has only the fields before the cut")?;
+        mask.report(notes)?;
+    }
+    let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
     writeln!(text.out, "{}", safe(&format!("{:#}", decoded.json)))?;
     mask.report(notes)?;
     for Unknown { path, tag, bytes } in &decoded.unknown {

@@ -12,6 +12,8 @@ use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 pub(crate) struct Shared {
     pub(crate) secrets: Secrets,
     pub(crate) from: Option<Form>,
+    /// The message that `explain --as` names.
+    pub(crate) stored: Option<String>,
     /// The files after the first.
     pub(crate) more_inputs: Vec<String>,
     /// Whether the command may handle signals, and read the standard input of the process on a thread.
@@ -31,8 +33,11 @@ impl Shared {
             let help = "The form of the input, if --hex does not detect the right one";
             Arg::new("from").long("from").value_name("FORM").value_parser(value_parser!(Form)).help(help)
         };
+        let stored = Arg::new("as").long("as").value_name("MESSAGE").group("what").conflicts_with("unframed").help(
+            "Read the input as this stored or embedded message, such as OffsetCommitValue or ConsumerProtocolAssignment",
+        );
         command.mut_subcommands(|subcommand| match subcommand.get_name() {
-            "explain" => subcommand.args([from(), show(), redact()]),
+            "explain" => subcommand.args([stored.clone(), from(), show(), redact()]),
             "conversation" => subcommand.args([hex(), from(), show(), redact()]),
             "pcap" => subcommand.args([more(), show(), redact()]),
             "tap" => subcommand.args([show(), redact()]),
@@ -54,6 +59,7 @@ impl Shared {
                 _ => Secrets::Auto,
             },
             from: matches.try_get_one("from").ok().flatten().copied().or(has("hex").then_some(Form::Text)),
+            stored: matches.try_get_one("as").ok().flatten().cloned(),
             more_inputs: matches.try_get_many("more").ok().flatten().into_iter().flatten().cloned().collect(),
             owns_process: true,
         }

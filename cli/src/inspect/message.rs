@@ -3,6 +3,7 @@
 use super::budget::Budget;
 use super::fields;
 use super::part::Part;
+use super::prefix::{Layout, Prefix};
 use super::rows::{Region, Row, Rows};
 use crate::error::Fault;
 use crate::value::{count, first_sentence};
@@ -108,21 +109,16 @@ pub fn explain(input: &[u8], start: usize, what: What, starts_with: StartsWith) 
 /// Like [`explain`], for one of several messages that share a budget.
 #[must_use]
 pub fn explain_within(budget: &Budget, input: &[u8], start: usize, what: What, starts_with: StartsWith) -> Explained {
-    let mut it = Explaining {
-        rows: Rows::within(budget.clone()),
-        input,
-        at: start,
-        end: input.len(),
-        in_frame: false,
-        name: "message".to_owned(),
-        about: "",
-        version: None,
-        header_version: None,
-        parts: Vec::new(),
-    };
-    it.rows.open(Row::new("", "message", start..start, Region::Rest));
+    let mut it = Explaining::new(budget, input, start);
     let is_complete = it.message(what, starts_with).is_ok();
     it.finish(start, is_complete)
+}
+
+/// Explains an input that is one stored or embedded message.
+pub(crate) fn explain_stored(budget: &Budget, input: &[u8], layout: Layout) -> Explained {
+    let mut it = Explaining::new(budget, input, 0);
+    let is_complete = it.stored(layout).is_ok();
+    it.finish(0, is_complete)
 }
 
 /// Decoding stopped at an error, which was added to the faults.
@@ -145,6 +141,23 @@ struct Explaining<'a> {
 }
 
 impl<'a> Explaining<'a> {
+    fn new(budget: &Budget, input: &'a [u8], start: usize) -> Self {
+        let mut rows = Rows::within(budget.clone());
+        rows.open(Row::new("", "message", start..start, Region::Rest));
+        Explaining {
+            rows,
+            input,
+            at: start,
+            end: input.len(),
+            in_frame: false,
+            name: "message".to_owned(),
+            about: "",
+            version: None,
+            header_version: None,
+            parts: Vec::new(),
+        }
+    }
+
     fn rest(&self) -> &'a [u8] {
         self.input.get(self.at..self.end).unwrap_or(&[])
     }
@@ -197,6 +210,25 @@ impl<'a> Explaining<'a> {
             );
         }
         Ok(())
+    }
+
+    fn stored(&mut self, layout: Layout) -> Result<(), Failed> {
+        let Layout { message, version, prefix } = layout;
+        (self.name, self.version, self.at) = (message.name().to_owned(), Some(version), layout.start());
+        self.about = message.names().struct_info(0).map_or("", |of| first_sentence(of.about));
+        let row = |name, kind| Row::new(name, kind, 0..layout.start(), Region::Header);
+        match prefix {
+            Prefix::None => {}
+            Prefix::Version(stated) => {
+                self.rows.add(row("version", "int16").value(stated).about("Version of what follows."))
+            }
+            Prefix::RecordType(of) => self.rows.add(row("type", "int16").value(of).about("Type of the record.")),
+            Prefix::Frame { record_type, .. } => {
+                let row = row("frame", "uvarints").value(format!("1, {record_type}, {version}"));
+                self.rows.add(row.about("Version of this prefix, type of the record, and version of what follows."));
+            }
+        }
+        self.part(message, version)
     }
 
     /// Reads the length of the frame. If the frame is incomplete, returns that error, to be reported after the

@@ -1,12 +1,11 @@
 //! Checks whether bytes are what the command line says, and suggests what else they are.
 
-use super::embedded::{self, is_embedded};
 use super::message::{Explained, StartsWith, What, explain};
 use kafka_view::messages::Message;
 use kafka_view::schema::{MessageKind, Walk};
 
 /// Whether the bytes are exactly one body.
-pub(crate) fn is_body(bytes: &[u8], message: Message, version: i16) -> bool {
+fn is_body(bytes: &[u8], message: Message, version: i16) -> bool {
     Walk::new(message.schema(), bytes, version)
         .is_ok_and(|mut walk| walk.all(|step| step.is_ok()) && walk.rest().is_empty())
 }
@@ -29,7 +28,7 @@ pub(crate) fn body_hint(bytes: &[u8], message: Message, version: i16) -> Option<
     let option = match kind {
         MessageKind::Request => "--request",
         MessageKind::Response => "--response",
-        _ => return version_hint(bytes, message),
+        _ => return None,
     };
     let api = message.schema().api_key?;
     let starts =
@@ -55,13 +54,4 @@ pub(crate) fn hint(bytes: &[u8], what: What, starts_with: StartsWith) -> Option<
         }
         _ => None,
     }
-}
-
-fn version_hint(bytes: &[u8], message: Message) -> Option<String> {
-    let (version, body) = message.schema().split_version(bytes).ok()?;
-    let stated = i16::from_be_bytes(*bytes.first_chunk()?);
-    (is_body(body, message, version) && (stated == version || is_embedded(message))).then(|| {
-        let size = embedded::VERSION_SIZE;
-        format!("the input seems to begin with its version: remove its first {size} bytes, and use --version {version}")
-    })
 }

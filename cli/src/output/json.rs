@@ -31,8 +31,7 @@ pub struct Decoded {
 /// Fails if [`Walk`] fails.
 pub fn decode(message: Message, version: i16, bytes: &[u8]) -> Result<Decoded, DecodeError> {
     let mut walk = Walk::new(message.schema(), bytes, version)?;
-    let mut builder =
-        Builder { message, version, open: Vec::new(), name: String::new(), json: Value::Null, unknown: Vec::new() };
+    let mut builder = Builder::new(message, version);
     for step in &mut walk {
         // The walk stops at the first missing byte. `skip` knows the minimum number of missing bytes.
         let step = step.map_err(|error| skip(message.schema(), bytes, version).err().unwrap_or(error))?;
@@ -47,6 +46,17 @@ pub(crate) fn decode_with_path(message: Message, version: i16, bytes: &[u8]) -> 
         let path = locate(message.schema(), bytes, version, error.offset);
         Fault::from(error).in_field(path.with(message.names()).to_string())
     })
+}
+
+/// Decodes the fields before the first error.
+pub(crate) fn decode_start(message: Message, version: i16, bytes: &[u8]) -> Value {
+    let mut builder = Builder::new(message, version);
+    let steps = Walk::new(message.schema(), bytes, version).into_iter().flatten();
+    steps.map_while(Result::ok).for_each(|step| builder.add(&step));
+    while !builder.open.is_empty() {
+        builder.end();
+    }
+    builder.json
 }
 
 /// Builds JSON from the steps of a walk.
@@ -71,6 +81,10 @@ struct Open<'a> {
 }
 
 impl<'a> Builder<'a> {
+    fn new(message: Message, version: i16) -> Self {
+        Builder { message, version, open: Vec::new(), name: String::new(), json: Value::Null, unknown: Vec::new() }
+    }
+
     fn add(&mut self, step: &Step<'a>) {
         if let (Some(field), None) = (step.field, step.index) {
             self.name = self.message.names().field(field).map_or_else(String::new, |(_, name)| camel_case(name));
