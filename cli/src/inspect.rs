@@ -5,6 +5,7 @@ pub(crate) mod budget;
 pub(crate) mod changes;
 pub(crate) mod cut;
 pub(crate) mod embedded;
+pub(crate) mod error_message;
 mod expected;
 pub(crate) mod fields;
 pub(crate) mod index;

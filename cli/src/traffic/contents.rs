@@ -4,6 +4,7 @@ use super::entry::{Entry, What, Why};
 use super::topics::{Topic, Topics};
 use crate::error::Fault;
 use crate::inspect::budget::Budget;
+use crate::inspect::error_message;
 use crate::inspect::payload::{each_record, in_records};
 use crate::names::api_and_version;
 use crate::output::json::{Unknown, decode_with_path};
@@ -15,6 +16,9 @@ use kafka_view::schema::{Entity, Event, FieldType, MessageKind, Value, Walk};
 use kafka_view::{Decode, ErrorCode, Records, Str, Uuid};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+/// Maximum number of different error messages on the line of a response.
+const MAX_ERROR_MESSAGES: usize = 5;
 
 /// The decoded content of an entry.
 #[derive(Default)]
@@ -42,6 +46,10 @@ pub(super) struct Facts {
     /// The first error code other than 0, and its path.
     pub(super) error: Option<(ErrorCode, String)>,
     pub(super) errors: usize,
+    /// The different messages that explain the errors, in quotes.
+    pub(super) error_messages: Vec<String>,
+    /// Whether the latest error code is an error. Some brokers add a message such as "NONE" to a success.
+    is_in_error: bool,
     /// The groups, topics and transactional IDs of a request. `None` for a response, whose line does not show them.
     pub(super) names: Option<Vec<Names>>,
     /// The topics that the body mentions by ID only, with their names.
@@ -211,11 +219,11 @@ impl<'a> Contents<'a> {
                 Event::Value(Value::Int(code)) if field().is_some_and(|it| it.field_type() == FieldType::ErrorCode) => {
                     self.facts.add_error_code(ErrorCode(i16::try_from(code).unwrap_or_default()), &path);
                 }
-                Event::Value(Value::String(name)) => {
-                    if let Some(entity) = field().and_then(|field| field.entity()) {
-                        self.facts.add_name(entity, name);
-                    }
-                }
+                Event::Value(Value::String(text)) => match field().and_then(|field| field.entity()) {
+                    Some(Entity::ErrorMessage) => self.facts.add_error_message(text),
+                    Some(entity) => self.facts.add_name(entity, text),
+                    None => {}
+                },
                 Event::Value(Value::Records(records)) => {
                     let end = at.saturating_add(step.end as usize);
                     let may_be_cut = message.schema().kind == MessageKind::Response;
@@ -284,9 +292,19 @@ impl<'a> Contents<'a> {
 impl Facts {
     fn add_error_code(&mut self, code: ErrorCode, path: &dyn Fn() -> String) {
         self.has_error_codes = true;
-        if code != ErrorCode::NONE {
+        self.is_in_error = code != ErrorCode::NONE;
+        if self.is_in_error {
             self.errors = self.errors.saturating_add(1);
             self.error.get_or_insert_with(|| (code, path()));
+        }
+    }
+
+    fn add_error_message(&mut self, message: Str<'_>) {
+        if self.is_in_error && !message.is_empty() && self.error_messages.len() < MAX_ERROR_MESSAGES {
+            let message = error_message::quoted(message);
+            if !self.error_messages.contains(&message) {
+                self.error_messages.push(message);
+            }
         }
     }
 
