@@ -41,6 +41,9 @@ pub struct Tap {
 
 /// Splits `HOST:PORT`. An IPv6 address is in brackets.
 fn address(text: &str) -> Result<(String, u16), &'static str> {
+    if text.contains('@') {
+        return Err("an address has no user or password");
+    }
     let (host, port) = text.rsplit_once(':').ok_or("the port is missing")?;
     let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     let port = port.parse().map_err(|_| "the port is not a number up to 65535")?;
