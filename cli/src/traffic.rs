@@ -1,6 +1,8 @@
 //! Turns captures and live connections into messages.
 
 mod account;
+mod advertised;
+mod alert;
 pub(crate) mod capture;
 mod connection;
 mod contents;

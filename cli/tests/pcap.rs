@@ -1,10 +1,12 @@
 //! `pcap`: recorded connections as packets, whole and damaged, compared with what Kafka's own classes read.
 
+mod advertised;
 mod cuts;
 mod failures;
 mod files;
 mod networks;
 pub mod secrets;
+mod tls;
 
 use crate::common::cases::{is_thorough, one_of};
 use crate::common::rng::Rng;

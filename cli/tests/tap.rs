@@ -8,6 +8,7 @@ use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicRes
 use kafka_view::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
+use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{ApiKey, Request, frame};
 use kafka_view_cli::conversation::{Connection, Dir, Entry, Peers, Traffic};
 use kafka_view_cli::tap::View;
@@ -389,6 +390,7 @@ fn errors() {
     assert!(text.starts_with(&format!("kafka-view: cannot listen on {address}: ")), "{text}");
     assert_eq!(text.lines().count(), 1);
     fails(&["--upstream", "broker"], 2, "the port is missing");
+    fails(&["--upstream", &format!("alice:secret@{address}")], 2, "an address has no user or password");
     let closed = broker().local_addr().unwrap().to_string();
     fails(&["--upstream", &closed], 1, &format!("kafka-view: cannot reach the broker {closed}: "));
 
@@ -433,6 +435,20 @@ fn a_broker_closes_without_answering() {
     }
     let rows = lines(&tap.end());
     assert_eq!(rows.iter().map(|row| &row["failure"]["cause"]).collect::<Vec<_>>(), ["sasl_required"]);
+}
+
+#[test]
+fn a_broker_closes_after_acks_0() {
+    let listener = broker();
+    let tap = Tap::start(&listener, &["--errors", "--json"]);
+    for closer in [0, 1] {
+        let ends = tap.connect(&listener);
+        pass(&ends[0], &ends[1], &request(&ProduceRequest { acks: 0, ..Default::default() }, 9));
+        ends[closer].shutdown(Shutdown::Both).unwrap();
+        assert_eq!((&ends[1 - closer]).read(&mut [0; 9]).unwrap(), 0);
+    }
+    let rows = lines(&tap.end());
+    assert_eq!(rows.iter().map(|row| &row["failure"]["cause"]).collect::<Vec<_>>(), ["produce_refused"]);
 }
 
 /// A view with the messages of recorded connections.

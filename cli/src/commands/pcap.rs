@@ -67,7 +67,7 @@ pub(crate) fn run(
     if packets.size.is_some() && must_end.load(Ordering::Relaxed) {
         errors.push("interrupted before the end of the capture".to_owned());
     }
-    if census.kafka > 0 {
+    if census.kafka > 0 || census.alert.is_some() {
         traffic.add_payload(census.account, census.payload);
         traffic.print_summary(text)?;
         if !args.detail.json {
@@ -78,7 +78,8 @@ pub(crate) fn run(
         text.out.flush()?;
         traffic.report_secrets(notes)?;
         traffic.report_unnamed(notes)?;
-    } else if errors.is_empty() {
+    }
+    if census.kafka == 0 && errors.is_empty() {
         let name = if paths.len() > 1 { "the capture" } else { input::name(&args.input) };
         errors.push(format!("no Kafka messages in {name}: {}", census.why_no_messages()));
     }

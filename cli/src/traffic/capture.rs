@@ -1,14 +1,18 @@
 //! Reads the TCP connections in a capture.
 //!
 //! Files become packets (`compressed`, `pipe`, `file`, `packets`), packets become TCP segments (`tunnel`, `fragments`,
-//! `segment`), and segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`).
+//! `segment`, `export`), and segments become the streams of connections (`nat`, `flows`, `reassembly`, `flow`) or
+//! failures to connect (`attempts`, `handshake`).
 
+mod attempts;
 mod census;
 mod compressed;
+mod export;
 mod file;
 mod flow;
 mod flows;
 mod fragments;
+mod handshake;
 mod nat;
 mod packets;
 mod pipe;

@@ -78,6 +78,16 @@ struct Gap {
     lost: usize,
     /// The error, if it began with an invalid frame length.
     reason: Option<DecodeErrorKind>,
+    /// The response that the gap may be.
+    front: Option<Front>,
+}
+
+/// The beginning of a response that a search found without its end. Records can look like one, so the search goes on.
+/// It counts only if no other response begins inside it, and if a packet ends or a response begins where it ends.
+struct Front {
+    bytes: Vec<u8>,
+    /// The offset in the stream after the response.
+    end: usize,
 }
 
 impl Connection {
@@ -189,7 +199,7 @@ impl Connection {
                 continue;
             }
             let free = room.max(MIN_ROOM).saturating_sub(side.buffer.len()).max(1);
-            let (now, rest) = bytes.split_at(free.min(bytes.len()));
+            let (now, rest) = bytes.split_at(free.min(side.left_of_front().unwrap_or(free)).min(bytes.len()));
             let mut buffer = mem::take(&mut side.buffer);
             // Whole messages need not be copied.
             if buffer.is_empty() {
@@ -205,6 +215,7 @@ impl Connection {
             }
             self.side(dir).buffer = buffer;
             bytes = rest;
+            self.judge_front(dir, time, rest, each)?;
         }
         Ok(())
     }
@@ -233,10 +244,31 @@ impl Connection {
             let side = self.side(dir);
             let at = side.at;
             side.search_from(Place::Boundary).lost += count;
+            side.search.note_loss();
             side.at = at.saturating_add(side.buffer.len()).saturating_add(count);
             side.buffer.clear();
+            self.judge_front(dir, time, &[], each)?;
         }
         Ok(())
+    }
+
+    /// Returns or drops a [`Front`] once the stream has reached its end. `next` is the rest of the packet.
+    fn judge_front(&mut self, dir: Dir, time: u64, next: &[u8], each: &mut Each<'_>) -> io::Result<()> {
+        let (side, judge) = self.side_and_judge(dir);
+        let reached = side.at + side.buffer.len();
+        let Some(gap) = &mut side.gap else { return Ok(()) };
+        let Some(Front { bytes, end }) = gap.front.take_if(|front| front.end <= reached) else { return Ok(()) };
+        let is_followed = next.is_empty() || judge.is_another_response(&bytes, next, &Cell::default());
+        if end < reached || !is_followed {
+            return Ok(());
+        }
+        let (missing, lost) = (end - gap.from - bytes.len(), gap.lost);
+        side.at = gap.from;
+        side.gap = None;
+        side.buffer.clear();
+        self.account.lost += lost as u64;
+        self.account.skipped += (missing - lost) as u64;
+        self.message(dir, time, &bytes, (missing, if lost > 0 { Why::Lost } else { Why::Limit }), each)
     }
 
     /// Ends the connection. Returns messages that are incomplete.
@@ -253,8 +285,10 @@ impl Connection {
         let unfinished = self.left(Dir::C2s).map_or(0, |left| self.c2s.buffer.len() + self.c2s.absent + left);
         self.flush(Dir::C2s, time, each)?;
         self.settle(Dir::S2c, time, 0, each)?;
+        // Without the client's first bytes, the capture may lack the broker's, too.
+        let foreign = (self.c2s.foreign, self.s2c.foreign.filter(|_| !self.c2s.is_guessed));
         // A response that is cut off does not count as an answer.
-        let ending = Ending { closed, is_new: self.is_new, foreign: (self.c2s.foreign, self.s2c.foreign), unfinished };
+        let ending = Ending { closed, is_new: self.is_new, foreign, unfinished };
         let failure = Failure::of(&self.exchange, &ending);
         let received = self.s2c.at + self.s2c.buffer.len() + self.s2c.absent;
         if failure.as_ref().is_some_and(|failure| matches!(failure.cause, Cause::BrokerProtocol(_))) {
@@ -285,17 +319,18 @@ impl Connection {
         self.finish(dir, time, each)
     }
 
-    /// Notes that unreadable bytes from the broker may have answered any request so far.
+    /// Notes that unreadable bytes from the broker may have answered any request that has begun.
     fn excuse(&mut self, dir: Dir) {
         if dir == Dir::S2c {
-            self.exchange.excused = self.c2s.at;
+            self.exchange.excused = self.c2s.at + self.c2s.buffer.len();
         }
     }
 
     /// The number of bytes in memory.
     #[must_use]
     pub fn held(&self) -> usize {
-        self.c2s.buffer.capacity() + self.s2c.buffer.capacity() + self.exchange.held()
+        let front = self.s2c.front().map_or(0, |front| front.bytes.len());
+        self.c2s.buffer.capacity() + self.s2c.buffer.capacity() + front + self.exchange.held()
     }
 
     fn side(&mut self, dir: Dir) -> &mut Side {
@@ -343,6 +378,10 @@ impl Connection {
                 }
                 self.resume(dir, time, each)?;
                 rest = rest.get(skipped..).unwrap_or_default();
+                if let (Dir::S2c, Found::Front(_)) = (dir, found) {
+                    self.s2c.keep_front(rest);
+                    return Ok(bytes.len());
+                }
             }
             match frame::split(rest, self.kind(dir), MAX_LENGTH) {
                 Ok((_, next)) => {
@@ -381,7 +420,14 @@ impl Connection {
             return Some(Found::NotBefore(bytes.len()));
         }
         let (side, judge) = self.side_and_judge(dir);
-        side.gap.is_some().then(|| side.search.find(judge, bytes, end))
+        match side.gap.is_some().then(|| side.search.find(judge, bytes, end))? {
+            // One beginning does not disprove another.
+            Found::Front(_) if side.front().is_some() => {
+                side.search.restart(Place::Inside);
+                Some(Found::NotBefore(bytes.len()))
+            }
+            found => Some(found),
+        }
     }
 
     fn side_and_judge(&mut self, dir: Dir) -> (&mut Side, Judge<'_>) {
@@ -394,7 +440,8 @@ impl Connection {
     /// Continues at the message that a search has found.
     fn resume(&mut self, dir: Dir, time: u64, each: &mut Each<'_>) -> io::Result<()> {
         let is_new = self.is_new;
-        if !mem::replace(&mut self.is_identified, true) && is_new && self.s2c.at == 0 {
+        if !mem::replace(&mut self.is_identified, true) && is_new && self.s2c.at == 0 && self.c2s.at == self.c2s.preface
+        {
             // The broker's first byte is still to come.
             self.s2c.gap = None;
         }
@@ -433,6 +480,10 @@ impl Connection {
             Dir::C2s => self.exchange.request(content, at, Some(time)),
             Dir::S2c => self.exchange.response(content),
         };
+        // It may answer a request whose last packet is missing.
+        if matches!(what, What::Unmatched { .. }) && !self.c2s.buffer.is_empty() {
+            self.excuse(dir);
+        }
         if let (What::Request { preamble, .. }, 0) = (&what, missing) {
             if preamble.api_key.has_version(preamble.api_version)
                 && !Judge::Request.is_readable(content, &Cell::default())
@@ -452,11 +503,28 @@ impl Side {
         self.search.restart(place);
         self.gap.get_or_insert(Gap::new(self.at))
     }
+
+    /// Passes over the beginning of a response, and keeps it in a new gap.
+    fn keep_front(&mut self, bytes: &[u8]) {
+        let length = frame::length(bytes, FrameKind::Response, MAX_LENGTH).ok();
+        let front = length.map(|length| Front { bytes: bytes.to_vec(), end: self.at + frame::PREFIX + length });
+        self.search_from(Place::Boundary).front = front;
+        self.at += bytes.len();
+    }
+
+    fn front(&self) -> Option<&Front> {
+        self.gap.as_ref()?.front.as_ref()
+    }
+
+    /// The number of bytes to come before the end of the [`Front`].
+    fn left_of_front(&self) -> Option<usize> {
+        Some(self.front()?.end.saturating_sub(self.at + self.buffer.len()))
+    }
 }
 
 impl Gap {
     const fn new(from: usize) -> Self {
-        Gap { from, lost: 0, reason: None }
+        Gap { from, lost: 0, reason: None, front: None }
     }
 }
 

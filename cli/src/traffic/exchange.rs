@@ -1,13 +1,14 @@
 //! Matches the responses on a connection to its requests.
 
 use super::entry::{ClientId, Context, What};
-use super::judge::{MAX_OF_AN_ID, Requests, answered_version, correlation_id};
+use super::judge::{Judge, MAX_OF_AN_ID, Requests, answered_version, correlation_id};
 use crate::inspect::secrets::is_sasl_token;
 use kafka_view::frame::FrameKind;
 use kafka_view::in_flight::{CorrelationError, InFlight, Received, Sent};
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::{ApiKey, Decode};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -23,7 +24,11 @@ const MIN_IN_FLIGHT: usize = 1024;
 const MAX_AGE: u64 = 120_000_000;
 
 /// The approximate memory for a request in flight.
-const REQUEST_SIZE: usize = 200;
+const REQUEST_SIZE: usize = 250;
+
+/// A broker that refuses a Produce with acks=0 closes the connection within this many microseconds. It closes idle
+/// connections after minutes.
+const MAX_REFUSAL_DELAY: u64 = 10_000_000;
 
 /// The requests on a connection that wait for a response.
 #[derive(Default)]
@@ -38,6 +43,8 @@ pub(super) struct Exchange {
     answered: usize,
     /// Requests before this offset may have been answered in bytes that were lost or skipped.
     pub(super) excused: usize,
+    /// The requests without a response since the last one that expects a response.
+    one_way: Option<OneWay>,
     /// The versions in the broker's ApiVersions response.
     supported: Vec<(ApiKey, RangeInclusive<i16>)>,
     pub(super) has_requests: bool,
@@ -59,6 +66,17 @@ pub(super) struct Pending {
     pub(super) request: RequestPreamble,
     pub(super) context: Context,
     pub(super) is_invalid: bool,
+    /// The requests without a response that came right before it.
+    after: Option<OneWay>,
+}
+
+/// Produce requests with acks=0 that follow each other closely.
+pub(super) struct OneWay {
+    /// The first that is invalid, or else the last.
+    pub(super) request: RequestPreamble,
+    pub(super) is_invalid: bool,
+    /// The times of the first and of the last.
+    times: (u64, u64),
 }
 
 impl Exchange {
@@ -85,13 +103,31 @@ impl Exchange {
         self.has_requests = true;
         let (client_id, is_new_client) = self.client_id(content);
         let repeats = self.is_in_flight(preamble.correlation_id);
-        if !one_way {
+        if one_way {
+            self.add_one_way(preamble, time.unwrap_or(0));
+        } else {
             let context = Context { at, time, client_id: client_id.clone() };
-            self.in_flight.insert(at, Pending { request: preamble, context, is_invalid: false });
+            let after = self.one_way.take();
+            self.in_flight.insert(at, Pending { request: preamble, context, is_invalid: false, after });
             self.by_id.insert((preamble.correlation_id, at));
             self.forget_stale(MAX_IN_FLIGHT, time);
         }
         What::Request { preamble, one_way, repeats, client_id, is_new_client }
+    }
+
+    fn add_one_way(&mut self, request: RequestPreamble, time: u64) {
+        let earlier = self.one_way.take().filter(|earlier| time.saturating_sub(earlier.times.1) <= MAX_REFUSAL_DELAY);
+        let times = (earlier.as_ref().map_or(time, |earlier| earlier.times.0), time);
+        let invalid = earlier.filter(|earlier| earlier.is_invalid).map(|earlier| earlier.request);
+        self.one_way = Some(OneWay { request: invalid.unwrap_or(request), is_invalid: invalid.is_some(), times });
+    }
+
+    /// The requests with acks=0 that may have made the broker close the connection at this time. It handles requests in
+    /// order, so a response confirms all requests before it, and it has not read those after an unanswered one.
+    pub(super) fn unconfirmed(&self, closed: u64) -> Option<&OneWay> {
+        let one_way = self.ignored().next().map_or(&self.one_way, |oldest| &oldest.after).as_ref()?;
+        let (first, last) = one_way.times;
+        (first..=last.saturating_add(MAX_REFUSAL_DELAY)).contains(&closed).then_some(one_way)
     }
 
     /// Forgets the oldest requests while they are stale, or more than `limit`. An observer cannot make the client wait.
@@ -121,9 +157,13 @@ impl Exchange {
         Some(pending)
     }
 
-    /// Notes that the request at this offset cannot be decoded.
+    /// Notes that the latest request, which has this offset, cannot be decoded.
     pub(super) fn mark_invalid(&mut self, at: usize) {
-        self.in_flight.entry(at).and_modify(|pending| pending.is_invalid = true);
+        if let Some(pending) = self.in_flight.get_mut(&at) {
+            pending.is_invalid = true;
+        } else if let Some(one_way) = &mut self.one_way {
+            one_way.is_invalid = true;
+        }
     }
 
     /// The client ID of a request, and whether it differs from the one before.
@@ -150,8 +190,13 @@ impl Exchange {
             return What::Token;
         }
         let Some(id) = correlation_id(content) else { return What::Fragment };
+        let at = self.request_of(id, content);
+        // Older requests that may have been answered in lost bytes were answered there. Left in flight, they would claim
+        // later responses with the same ID.
+        while let Some((_, missed)) = self.oldest().filter(|&(_, old)| old < self.excused && Some(old) < at) {
+            self.remove(missed);
+        }
         let oldest = self.oldest();
-        let at = self.offsets(id).next();
         let Some(Pending { request, context, .. }) = at.and_then(|at| self.remove(at)) else {
             return if is_sasl_token(content) { What::Token } else { What::Unmatched { id } };
         };
@@ -168,6 +213,19 @@ impl Exchange {
         let passed_over = oldest.filter(|&(_, at)| at != context.at && self.last_overtaken != oldest);
         self.last_overtaken = passed_over.or(self.last_overtaken);
         What::Response { request, version, context, overtakes: passed_over.map(|(request, _)| request) }
+    }
+
+    /// The offset of the request that a response answers: the oldest with its ID. If a client repeats IDs, that one may have
+    /// been answered in lost bytes, so a later one is better if only that fits.
+    fn request_of(&self, id: i32, content: &[u8]) -> Option<usize> {
+        let mut offsets = self.offsets(id).take(MAX_OF_AN_ID);
+        let oldest = offsets.next()?;
+        let fits = |at: &usize| {
+            let request = self.in_flight.get(at).map(|pending| &pending.request);
+            request.is_some_and(|request| Judge::Response(request).is_message(content, &Cell::default()))
+        };
+        let later = (oldest < self.excused).then(|| offsets.find(fits)).flatten();
+        Some(later.filter(|_| !fits(&oldest)).unwrap_or(oldest))
     }
 
     /// The offsets of the requests with a correlation ID, oldest first.
@@ -219,8 +277,16 @@ impl Exchange {
 
 impl Requests for Exchange {
     fn any(&self, id: i32, accept: &mut dyn FnMut(ApiKey, i16) -> bool) -> bool {
-        let mut requests = self.offsets(id).take(MAX_OF_AN_ID).filter_map(|at| self.in_flight.get(&at));
+        // Brokers answer in order, so bytes that look like the response to an overtaken request are something else.
+        let waiting = self.by_id.range((id, self.answered)..=(id, usize::MAX));
+        let mut requests = waiting.take(MAX_OF_AN_ID).filter_map(|(_, at)| self.in_flight.get(at));
         requests.any(|pending| accept(pending.request.api_key, pending.request.api_version))
+    }
+}
+
+impl Requests for RequestPreamble {
+    fn any(&self, id: i32, accept: &mut dyn FnMut(ApiKey, i16) -> bool) -> bool {
+        id == self.correlation_id && accept(self.api_key, self.api_version)
     }
 }
 

@@ -1,15 +1,19 @@
 //! Finds out whether a connection failed, and the likely cause.
 //!
-//! A broker has no error code for a request that it cannot parse or does not allow yet. It closes the connection.
+//! A broker has no error code for a request that it cannot parse or does not allow yet, and no response for a Produce
+//! with acks=0. It closes the connection.
 
+use super::advertised::Advertisement;
+use super::alert::Alert;
 use super::entry::ClientId;
-use super::exchange::{Exchange, Pending};
+use super::exchange::{Exchange, OneWay, Pending};
 use super::stream::Dir;
 use crate::names::api_and_version;
 use kafka_view::ApiKey;
 use kafka_view::messages::header::RequestPreamble;
 use serde_json::{Value, json};
 use std::fmt;
+use std::rc::Rc;
 
 /// A client that closes the connection after waiting this many microseconds has probably timed out. The default
 /// `request.timeout.ms` is 30 s. Clients that shut down close it sooner, often during a long poll.
@@ -25,6 +29,16 @@ pub struct Failure {
     /// The requests without a response, oldest first.
     pub unanswered: Vec<RequestPreamble>,
     pub client_id: ClientId,
+    evidence: Option<Evidence>,
+}
+
+/// What shows the cause, besides the unanswered requests.
+#[derive(Debug)]
+enum Evidence {
+    /// The last Produce with acks=0 before the broker closed the connection.
+    OneWay(RequestPreamble),
+    Advertisement(Rc<Advertisement>),
+    Alert(Alert),
 }
 
 /// What is known about a connection at its end, besides its messages.
@@ -52,6 +66,17 @@ pub enum Cause {
     Rejected,
     Disconnected,
     Timeout,
+    ProduceRefused,
+    Unreached(Unreached),
+    TlsAlert,
+}
+
+/// How an attempt to connect to an advertised address fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unreached {
+    Refused,
+    Unreachable,
+    Unanswered,
 }
 
 /// A protocol other than Kafka's.
@@ -65,13 +90,23 @@ pub enum Protocol {
 impl Failure {
     pub(super) fn of(exchange: &Exchange, ending: &Ending) -> Option<Self> {
         let oldest = exchange.ignored().next();
+        let mut evidence = None;
         let cause = match (ending.foreign, ending.closed) {
             ((_, Some(protocol)), _) if exchange.has_requests && !exchange.has_responses => {
                 Cause::BrokerProtocol(protocol)
             }
             ((Some(protocol), None), Some((Dir::S2c, _))) if !exchange.has_requests => Cause::ClientProtocol(protocol),
             (_, Some((Dir::S2c, _))) if exchange.awaits_token() => Cause::AuthenticationFailed,
-            (_, Some((Dir::S2c, _))) => Cause::of_close(oldest?, exchange, ending),
+            (_, Some((Dir::S2c, time))) => {
+                let of_oldest = oldest.map(|oldest| Cause::of_close(oldest, exchange, ending));
+                match exchange.unconfirmed(time).filter(|_| !of_oldest.is_some_and(Cause::is_in_request)) {
+                    Some(one_way) => {
+                        evidence = Some(Evidence::OneWay(one_way.request));
+                        Cause::of_one_way(one_way, exchange, ending)
+                    }
+                    None => of_oldest?,
+                }
+            }
             (_, Some((Dir::C2s, time))) => {
                 let Pending { request, context, .. } = oldest?;
                 // JoinGroup waits for the other members, which may take minutes.
@@ -85,28 +120,69 @@ impl Failure {
             Cause::BrokerProtocol(_) => exchange.unanswered().map(|(request, _)| request).collect(),
             _ => exchange.ignored().map(|pending| pending.request).collect(),
         };
-        Some(Failure { cause, unanswered, client_id: exchange.client_id.clone().flatten() })
+        Some(Failure { cause, unanswered, client_id: exchange.client_id.clone().flatten(), evidence })
+    }
+
+    /// A client could not connect to an address that a broker had advertised.
+    pub(super) fn unreached(how: Unreached, advertisement: Rc<Advertisement>) -> Self {
+        let (client_id, evidence) = (advertisement.client_id.clone(), Some(Evidence::Advertisement(advertisement)));
+        Failure { cause: Cause::Unreached(how), unanswered: Vec::new(), client_id, evidence }
+    }
+
+    /// A TLS handshake ended with an alert.
+    pub(super) const fn alerted(alert: Alert) -> Self {
+        let evidence = Some(Evidence::Alert(alert));
+        Failure { cause: Cause::TlsAlert, unanswered: Vec::new(), client_id: None, evidence }
+    }
+
+    /// The requests on the failed connection that may have been lost, oldest first.
+    pub fn requests(&self) -> impl Iterator<Item = RequestPreamble> {
+        let one_way = if let Some(Evidence::OneWay(request)) = self.evidence { Some(request) } else { None };
+        one_way.into_iter().chain(self.unanswered.iter().copied())
+    }
+
+    /// The APIs that the failure concerns.
+    pub fn apis(&self) -> impl Iterator<Item = ApiKey> {
+        let source = if let Some(Evidence::Advertisement(of)) = &self.evidence { Some(of.request) } else { None };
+        source.into_iter().chain(self.requests()).map(|request| request.api_key)
+    }
+
+    /// The direction of the last thing that happened.
+    pub const fn dir(&self) -> Dir {
+        match (self.cause, &self.evidence) {
+            (_, Some(Evidence::Alert(alert))) => alert.dir,
+            (Cause::Timeout | Cause::Unreached(Unreached::Unanswered), _) => Dir::C2s,
+            _ => Dir::S2c,
+        }
     }
 
     pub fn json(&self) -> Value {
-        let unanswered = self.unanswered.iter().map(|request| {
+        let of_request = |request: &RequestPreamble| {
             json!({
                 "api_key": request.api_key.0, "api_version": request.api_version, "api": request.api_key.name(),
                 "correlation_id": request.correlation_id,
             })
+        };
+        let evidence = self.evidence.as_ref().map(|evidence| match evidence {
+            Evidence::OneWay(request) => ("after", of_request(request)),
+            Evidence::Advertisement(advertisement) => ("advertised", advertisement.json()),
+            Evidence::Alert(alert) => ("alert", alert.json()),
         });
-        json!({ "cause": self.cause.key(), "unanswered": unanswered.collect::<Value>() })
+        let unanswered = self.unanswered.iter().map(of_request).collect();
+        [("cause", self.cause.key().into()), ("unanswered", unanswered)].into_iter().chain(evidence).collect()
     }
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let [first, others @ ..] = self.unanswered.as_slice() {
-            write!(f, "no response to {}", api_and_version(first.api_key, first.api_version))?;
-            if !others.is_empty() {
-                write!(f, " and {} more", others.len())?;
-            }
-            f.write_str(": ")?;
+        let name = |request: &RequestPreamble| api_and_version(request.api_key, request.api_version);
+        match (&self.evidence, self.unanswered.as_slice()) {
+            (Some(Evidence::Alert(alert)), _) => return write!(f, "the TLS handshake failed: {alert}"),
+            (Some(Evidence::Advertisement(advertisement)), _) => write!(f, "to {advertisement}: ")?,
+            (Some(Evidence::OneWay(request)), _) => write!(f, "after {} with acks=0: ", name(request))?,
+            (None, []) => {}
+            (None, [only]) => write!(f, "no response to {}: ", name(only))?,
+            (None, [first, others @ ..]) => write!(f, "no response to {} and {} more: ", name(first), others.len())?,
         }
         self.cause.fmt(f)
     }
@@ -133,6 +209,24 @@ impl Cause {
         }
     }
 
+    /// Why a broker closed the connection right after a Produce with acks=0.
+    fn of_one_way(one_way: &OneWay, exchange: &Exchange, ending: &Ending) -> Self {
+        if one_way.is_invalid {
+            Cause::InvalidRequest
+        } else if exchange.is_unsupported(one_way.request.api_key, one_way.request.api_version) {
+            Cause::UnsupportedVersion
+        } else if ending.unfinished > USUAL_SIZE && exchange.ignored().next().is_none() {
+            Cause::RequestTooLarge
+        } else {
+            Cause::ProduceRefused
+        }
+    }
+
+    /// Whether the request itself shows why the broker did not accept it.
+    const fn is_in_request(self) -> bool {
+        matches!(self, Cause::InvalidRequest | Cause::UnsupportedVersion | Cause::RequestTooLarge)
+    }
+
     /// Its name in JSON.
     pub const fn key(self) -> &'static str {
         match self {
@@ -150,6 +244,11 @@ impl Cause {
             Cause::Rejected => "rejected",
             Cause::Disconnected => "disconnected",
             Cause::Timeout => "timeout",
+            Cause::ProduceRefused => "produce_refused",
+            Cause::Unreached(Unreached::Refused) => "advertised_refused",
+            Cause::Unreached(Unreached::Unreachable) => "advertised_unreachable",
+            Cause::Unreached(Unreached::Unanswered) => "advertised_unanswered",
+            Cause::TlsAlert => "tls_alert",
         }
     }
 }
@@ -157,6 +256,7 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const CLOSED: &str = "closed by the broker";
+        const NO_WAY: &str = "check advertised.listeners, routes and firewalls";
         let (fact, guess) = match self {
             Cause::BrokerProtocol(Protocol::Tls) => ("answered in TLS", "set security.protocol to SSL or SASL_SSL"),
             Cause::BrokerProtocol(Protocol::Http) => ("answered in HTTP", "probably the wrong port, or an HTTP proxy"),
@@ -172,6 +272,13 @@ impl fmt::Display for Cause {
             Cause::Rejected => (CLOSED, "probably a TLS listener, a connection limit, or a proxy without a backend"),
             Cause::Disconnected => (CLOSED, "probably a restart, an expired SASL session, or a proxy's timeout"),
             Cause::Timeout => ("closed by the client", "the request probably timed out"),
+            Cause::ProduceRefused => {
+                (CLOSED, "it probably refused records, which acks=0 hides; acks=1 shows the error")
+            }
+            Cause::Unreached(Unreached::Refused) => ("refused", "advertised.listeners is wrong, or the broker is down"),
+            Cause::Unreached(Unreached::Unreachable) => ("unreachable (ICMP)", NO_WAY),
+            Cause::Unreached(Unreached::Unanswered) => ("no answer to SYN", NO_WAY),
+            Cause::TlsAlert => ("ended by a TLS alert", "the handshake failed"),
         };
         write!(f, "{fact}; {guess}")
     }

@@ -4,9 +4,10 @@ use kafka_view::frame::{self, FrameKind};
 use kafka_view::messages::Message;
 use kafka_view::messages::api_versions::ApiVersionsResponseView;
 use kafka_view::messages::header::{RequestHeaderView, ResponseHeaderView};
-use kafka_view::schema::{MessageKind, skip};
+use kafka_view::schema::{Event, FieldType, MessageKind, Value, Walk, skip};
 use kafka_view::{ApiKey, DecodeError};
 use std::cell::Cell;
+use std::ops::RangeInclusive;
 
 /// The longest plausible message. Kafka refuses requests above 100 MiB by default, and no response comes near
 /// this size, so a larger length means that the bytes are not a message.
@@ -24,6 +25,12 @@ const MAX_TRAILING: usize = 8;
 
 /// This many consecutive frames with plausible lengths cannot be a coincidence.
 const CHAIN: usize = 8;
+
+/// Kafka's error codes, with room for future ones.
+const USUAL_ERROR_CODES: RangeInclusive<i64> = -1..=255;
+
+/// The most that a correlation ID grows from one response to the next. Clients count across their connections.
+const MAX_ID_STEP: i32 = 256;
 
 /// The requests that a response may answer.
 pub trait Requests {
@@ -76,6 +83,49 @@ impl Judge<'_> {
             Ok(rest) => rest.saturating_add(more) <= MAX_TRAILING,
             Err(error) => error.is_incomplete() && error.missing as usize <= more,
         })
+    }
+
+    /// Whether the beginning of a response has the values of a real one. Nearly any bytes decode as a beginning.
+    pub fn has_usual_values(self, content: &[u8], effort: &Cell<usize>) -> bool {
+        let (Judge::Response(requests), Some(id)) = (self, correlation_id(content)) else { return false };
+        requests.any(id, &mut |api, version| {
+            let Ok((_, body)) = ResponseHeaderView::split(content, api, version) else { return true };
+            let Some(schema) = Message::of(api, MessageKind::Response).map(Message::schema) else { return true };
+            let Ok(walk) = Walk::new(schema, body, answered_version(api, version, body)) else { return true };
+            walk.map_while(Result::ok).all(|step| {
+                spend(effort, step.end.saturating_sub(step.start) as usize);
+                let field_type = step.field.and_then(|field| schema.field(field)).map(|field| field.field_type());
+                match step.event {
+                    Event::Value(Value::Int(code)) if field_type == Some(FieldType::ErrorCode) => {
+                        USUAL_ERROR_CODES.contains(&code)
+                    }
+                    Event::Value(Value::String(text)) => text.to_str().is_ok_and(|text| !text.contains('\0')),
+                    Event::UnknownTag(_) => false,
+                    _ => true,
+                }
+            })
+        })
+    }
+
+    /// Whether the response with this ID has an unknown API or version.
+    pub fn is_undecodable(self, id: i32) -> bool {
+        matches!(self, Judge::Response(requests) if requests.any(id, &mut |api, version| !api.has_version(version)))
+    }
+
+    /// Whether the bytes after the response with this ID may be more responses, even to requests that were not captured.
+    pub fn may_follow(self, id: i32, bytes: &[u8], effort: &Cell<usize>) -> bool {
+        let next_id = bytes.get(frame::PREFIX..).and_then(correlation_id);
+        let is_in_order = next_id.is_some_and(|next| (1..=MAX_ID_STEP).contains(&next.wrapping_sub(id)));
+        (is_in_order && frame::length(bytes, self.kind(), LIKELY_LENGTH).is_ok())
+            || self.next(bytes, effort) != Next::Other
+    }
+
+    /// Whether `next` begins with the response to another request than `frame` answers. Both include their length.
+    pub fn is_another_response(self, frame: &[u8], next: &[u8], effort: &Cell<usize>) -> bool {
+        let [content, next_content] = [frame, next].map(|bytes| bytes.get(frame::PREFIX..).unwrap_or_default());
+        correlation_id(content) != correlation_id(next_content)
+            && self.has_usual_values(next_content, effort)
+            && self.next(next, effort) != Next::Other
     }
 
     /// Classifies the bytes after a frame.

@@ -3,7 +3,7 @@
 use super::account::Account;
 use super::contents::Contents;
 use super::entry::{ClientId, Entry, What};
-use super::failure::{Cause, Failure};
+use super::failure::Failure;
 use super::lines::{Line, Lines};
 use super::masking::masked;
 use super::observation::{Observation, Outcome, Peers};
@@ -145,7 +145,7 @@ impl Traffic {
         failure: &Failure,
         text: &mut Text<'_>,
     ) -> io::Result<()> {
-        if !self.is_selected(failure.unanswered.iter().map(|request| request.api_key), &failure.client_id) {
+        if !self.is_selected(failure.apis(), &failure.client_id) {
             return Ok(());
         }
         self.summary.add_failure(failure);
@@ -159,10 +159,10 @@ impl Traffic {
                 "note": failure.to_string(), "failure": failure.json(),
                 "client": peers.client.to_string(), "broker": peers.broker.to_string(),
             });
-            return writeln!(text.out, "{line}");
+            return writeln!(text.out, "{}", safe(&line.to_string()));
         }
-        let dir = if failure.cause == Cause::Timeout { Dir::C2s } else { Dir::S2c };
-        let id = &failure.unanswered.first().map_or_else(String::new, |request| format!("#{}", request.correlation_id));
+        let dir = failure.dir();
+        let id = &failure.requests().next().map_or_else(String::new, |request| format!("#{}", request.correlation_id));
         let (name, notes) = ("(connection failed)", &[(BAD, failure.to_string())]);
         self.lines.print(peers, &Line { time: outcome.time, dir, name, id, size: None, latency: None, notes }, text)
     }

@@ -41,6 +41,8 @@ pub struct Search {
     received: usize,
     /// The number of bytes that the last call kept. The latest packet begins after them.
     kept: usize,
+    /// Whether the stream has lost bytes. Each loss is another chance for other bytes to look like a message.
+    is_lossy: bool,
     candidates: Vec<Candidate>,
     /// The number of bytes decoded so far.
     effort: Cell<usize>,
@@ -103,7 +105,13 @@ impl Search {
 
     /// Begins another search in the same stream.
     pub fn restart(&mut self, place: Place) {
-        *self = Search { received: self.received, effort: self.effort.clone(), ..Search::new(place) };
+        let Search { received, is_lossy, .. } = *self;
+        *self = Search { received, is_lossy, effort: self.effort.clone(), ..Search::new(place) };
+    }
+
+    /// Asks for more evidence from now on, because the stream has lost bytes.
+    pub fn note_loss(&mut self) {
+        self.is_lossy = true;
     }
 
     /// Allows more effort, because the stream has grown.
@@ -143,7 +151,9 @@ impl Search {
         if end == End::Open {
             return self.rule_out(self.candidates.first().map_or(self.tried, |first| first.at));
         }
-        match mem::take(&mut self.candidates).iter().find(|candidate| candidate.is_convincing) {
+        // A response has too little in its header to be trusted in the middle of a packet.
+        let is_placed = |candidate: &Candidate| matches!(judge, Judge::Request) || candidate.place < Place::Inside;
+        match mem::take(&mut self.candidates).iter().find(|candidate| candidate.is_convincing && is_placed(candidate)) {
             Some(candidate) => Found::Front(candidate.at),
             None => self.rule_out(bytes.len()),
         }
@@ -249,11 +259,17 @@ impl Search {
         if frame.missing > 0 {
             let is_convincing = place != Place::Inside || id >= DISTINCT_ID || frame.content.len() >= LONG_FRONT;
             let is_valid = judge.may_complete(frame.content, frame.missing, effort);
-            if is_valid { frame.wait(is_convincing) } else { Verdict::No }
+            if is_valid {
+                frame.wait(is_convincing && judge.has_usual_values(frame.content, effort))
+            } else {
+                Verdict::No
+            }
         } else if place > Place::Boundary {
-            (judge.is_message(frame.content, effort) && judge.next(frame.next, effort) != Next::Other).into()
+            (judge.is_message(frame.content, effort) && judge.may_follow(id, frame.next, effort)).into()
         } else {
-            (frame.next.is_empty() || judge.is_padded_message(frame.content, effort)).into()
+            // The length and the leader epoch of a batch read as the length and the ID of an invalid response.
+            let may_be_invalid = frame.next.is_empty() && (!self.is_lossy || judge.is_undecodable(id));
+            (may_be_invalid || judge.is_padded_message(frame.content, effort)).into()
         }
     }
 }

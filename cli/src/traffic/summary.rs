@@ -215,8 +215,11 @@ impl Summary {
         }
         for (cause, &(connections, unanswered)) in &self.failures {
             let connections = count(connections, "connection", "connections");
-            let unanswered = count(unanswered, "request", "requests");
-            text.styled(BAD, &format!("{connections} failed, {unanswered} unanswered: {cause}"))?;
+            let unanswered = match unanswered {
+                0 => String::new(),
+                _ => format!(", {} unanswered", count(unanswered, "request", "requests")),
+            };
+            text.styled(BAD, &format!("{connections} failed{unanswered}: {cause}"))?;
             writeln!(text.out)?;
         }
         let Account { decoded, skipped, lost, other } = self.account;

@@ -1,4 +1,4 @@
-//! Captures that begin and end at any packet, compared with a model that knows the whole streams.
+//! Captures that begin and end at any packet and lose any packets, compared with a model that knows the whole streams.
 
 use super::{execute, pcap, recorded, segments, show, summary};
 use crate::common::cases::one_of;
@@ -107,6 +107,115 @@ impl<'a> Model<'a> {
             self.check(&kept);
         }
     }
+
+    /// Loses single packets and bursts, from few to most.
+    fn check_losses(&self, longest: usize, cases: u64) {
+        for seed in 0..cases {
+            let mut random = Rng::new(seed);
+            let from = if random.one_in(2) { 0 } else { random.below(self.packets.len()) };
+            let (rarity, mut is_lost) = (2 + random.below(12), false);
+            let mut kept: Vec<_> = (from..self.packets.len()).take(2 + random.below(longest)).collect();
+            kept.retain(|_| {
+                is_lost = random.one_in(if is_lost { 3 } else { rarity });
+                !is_lost
+            });
+            self.check(&kept);
+        }
+    }
+}
+
+/// A consumer with small correlation IDs. Its batches are full of numbers that read as a length and one of those IDs.
+fn consumer(random: &mut Rng) -> Recording {
+    let int = |number: usize| u32::try_from(number).unwrap().to_be_bytes();
+    let versions = [frame(&[b"\0\x12\0\0\0\0\0\x01\0\x03app"]), frame(&[b"\0\0\0\x01\0\0\0\0\0\0"])];
+    let mut exchanges = vec![versions];
+    for id in 2..14 {
+        let mut records = Vec::new();
+        for offset in 0..*random.pick(&[0, 1, 3, 40]).unwrap() {
+            // The values imitate the beginning of a response to an earlier, this or the next request.
+            let fake = [int(1 + random.below(9000)), int(id + 1 - random.below(3)), [0; 4], int(1 + random.below(3))];
+            let value = [&fake.concat()[..], b"\0\x01t\0\0\0\x01", &[0; 26], &int(random.below(9000))].concat();
+            let value = if random.one_in(4) { value } else { random.bytes(120) };
+            let header = [&[0; 4][..], &int(1000 * id + offset), &int(50 + value.len()), &int(random.below(14)), &[2]];
+            records.extend(
+                [&header.concat()[..], &random.bytes(4), &[0; 22], &[0xff; 14], &int(1), &[0x9e], &value].concat(),
+            );
+        }
+        let request = frame(&[b"\0\x01\0\x04", &int(id), b"\0\x03app\xff\xff\xff\xff", &[0; 17]]);
+        let topic = [&int(1)[..], b"\0\x06orders", &int(1), &[0; 26], &int(records.len()), &records].concat();
+        exchanges.push([request, frame(&[&int(id), &[0; 4], &topic])]);
+    }
+    // Sometimes two requests are in flight, and their responses share a packet.
+    let (mut writes, mut rest) = (Vec::new(), exchanges.as_slice());
+    while let Some((now, later)) = rest.split_at_checked((1 + random.below(2)).min(rest.len()).max(1)) {
+        writes.extend([0, 1].map(|dir| (dir, now.iter().flat_map(|both| both[dir].clone()).collect::<Vec<_>>())));
+        rest = later;
+    }
+    Recording::of(&writes.iter().map(|(dir, bytes)| (*dir, bytes.as_slice())).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_consumer_loses_any_packets() {
+    for seed in 0..40 / one_of::<u64>(4) {
+        let mut random = Rng::new(seed);
+        let most = *random.pick(&[300, 536, 1448]).unwrap();
+        Model::of(&pcap(&consumer(&mut random).segments(40_000, 1, most))).check_losses(200, 30);
+    }
+}
+
+#[test]
+fn real_captures_lose_any_packets() {
+    let cases = 200 / one_of::<u64>(5);
+    Model::of(&recorded("java-share-consumer.pcap")).check_losses(60, cases);
+    Model::of(&recorded("busy-producer.pcap.zst")).check_losses(15, cases);
+    for capture in CAPTURES {
+        Model::of(&pcap(&segments(capture, 1, 200))).check_losses(150, cases);
+    }
+}
+
+/// A Fetch response whose records contain what reads as the beginning of another response, right at a packet's start.
+#[test]
+fn records_do_not_swallow_the_responses_after_them() {
+    let int = u32::to_be_bytes;
+    let fetch = |id| frame(&[b"\0\x01\0\x04", &int(id), b"\0\x03app\xff\xff\xff\xff", &[0; 17]]);
+    let front = |id, size| [&int(id)[..], &[0; 4], &int(1), b"\0\x01t", &int(1), &[0; 26], &int(size)].concat();
+    for claimed in [150, 250, 280, 100_000] {
+        let mut records = [&[b'x'; 47][..], &int(49 + claimed), &front(2, claimed)].concat();
+        records.resize(347, b'x');
+        let (first, second) = (frame(&[&front(2, 347), &records]), frame(&[&front(3, 0)]));
+        let writes: [(_, &[u8]); 4] = [(0, &fetch(2)), (1, &first), (0, &fetch(3)), (1, &second)];
+        let file = pcap(&Recording::of(&writes).segments(40_000, 1, 100));
+        // The first and the third packet of the first response are lost.
+        Model::of(&file).check(&[0, 1, 2, 4, 6, 7, 8]);
+    }
+}
+
+#[test]
+fn a_cut_response_after_a_gap_is_shown_if_its_end_fits() {
+    let request = frame(&[b"\0\x24\0\0\0\0\0\x02\0\x03app\0\0\0\0"]);
+    let response = frame(&[b"\0\0\0\x02\0\0\xff\xff\0\0\x01\0", &[b'x'; 256]]);
+    let [first, lost] = heartbeat(1);
+    let mut segments =
+        Recording::of(&[(0, &first), (1, &lost), (0, &request), (1, &response)]).segments(40_000, 1, 100);
+    segments.remove(6);
+    segments.remove(3);
+    let file = pcap(&segments);
+    let last = lines(&show(&["--json"], &file)).pop().unwrap();
+    assert!(last["api"] == "SaslAuthenticate" && last["length"] == response.len() - 4, "{last}");
+    let summary = summary(&file);
+    assert!(summary["lost"] == lost.len() + 100 && summary["skipped"] == response.len() - 200, "{summary}");
+}
+
+#[test]
+fn a_lost_response_does_not_take_the_next_one_with_its_id() {
+    let versions = [frame(&[b"\0\x12\0\0\0\0\0\x01\0\x03app"]), frame(&[b"\0\0\0\x01\0\0\0\0\0\0"])];
+    let [request, response] = heartbeat(1);
+    let mut segments =
+        Recording::of(&[(0, &versions[0]), (1, &versions[1]), (0, &request), (1, &response)]).segments(40_000, 1, 1448);
+    segments.remove(3);
+    let last = lines(&show(&["--json"], &pcap(&segments))).pop().unwrap();
+    assert_eq!([&last["dir"], &last["api"]], ["s2c", "Heartbeat"]);
+    assert!(last["json"].is_object() && last["note"].is_null(), "{last}");
 }
 
 #[test]

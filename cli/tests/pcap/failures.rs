@@ -2,6 +2,8 @@
 
 use super::{pcap, recorded, segments, show, summary};
 use crate::common::{CAPTURES, golden, lines};
+use kafka_view::ErrorCode;
+use kafka_view::messages::create_topics::{CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse};
 use serde_json::json;
 use test_support::capture::{Link, Recording, Segment, frame, heartbeat, pcap_header, pcap_packet};
 
@@ -9,10 +11,13 @@ use test_support::capture::{Link, Recording, Segment, frame, heartbeat, pcap_hea
 fn closed_by_broker(writes: &[(usize, &[u8])]) -> Vec<Segment> {
     let mut segments = Recording::of(writes).segments(40_000, 1, 1448);
     segments.retain(|segment| !(segment.fin && segment.dir == 0));
+    // Nothing acknowledges the client's FIN, and nothing follows it.
+    segments.pop();
+    segments.last_mut().unwrap().ack.iter_mut().for_each(|ack| *ack -= 1);
     segments
 }
 
-fn causes(file: &[u8]) -> Vec<String> {
+pub fn causes(file: &[u8]) -> Vec<String> {
     let lines = lines(&show(&["--errors", "--json"], file));
     let causes: Vec<_> = lines.iter().filter_map(|line| Some(line["failure"]["cause"].as_str()?.to_owned())).collect();
     let summary = summary(file);
@@ -37,6 +42,66 @@ fn misconfigured_clients() {
     let selected = lines(&show(&["--errors", "--json", "--api", "ListOffsets"], &file));
     let unanswered = json!([{ "api_key": 2, "api_version": 0, "api": "ListOffsets", "correlation_id": 4 }]);
     assert_eq!((selected.len(), &selected[0]["failure"]["unanswered"]), (1, &unanswered));
+}
+
+/// kcat against Kafka 4.4: a record that is too large with acks=0, a good one, a wrong advertised port, and an unknown CA.
+#[test]
+fn a_first_setup() {
+    let file = recorded("first-setup.pcap");
+    assert_eq!(causes(&file), ["produce_refused", "advertised_refused", "advertised_refused", "tls_alert"]);
+    let output = show(&["--errors"], &file);
+    assert_eq!((output.status, output.stderr.as_str()), (0, ""));
+    golden("pcap-first-setup.txt", output.text());
+    let selected = lines(&show(&["--errors", "--json", "--api", "Produce"], &file));
+    let after = json!({ "api_key": 0, "api_version": 7, "api": "Produce", "correlation_id": 3 });
+    assert_eq!(selected.len(), 1);
+    assert_eq!(selected[0]["failure"], json!({ "cause": "produce_refused", "unanswered": [], "after": after }));
+}
+
+#[test]
+fn a_close_after_acks_0() {
+    let produce = |version: u8, topics: &[u8]| {
+        frame(&[&[0, 0, 0, version], b"\0\0\0\x09\0\x03app\xff\xff\0\0\0\0\0\x01", topics])
+    };
+    let (valid, invalid) = (produce(7, &[0; 4]), produce(7, b"\0\0\0\x01"));
+    let [request, response] = heartbeat(1);
+    let check = |writes: &[(usize, &[u8])], expected: &[&str]| {
+        assert_eq!(causes(&pcap(&closed_by_broker(writes))), expected, "{writes:?}");
+    };
+    check(&[(0, &valid), (0, &valid)], &["produce_refused"]);
+    check(&[(0, &request), (0, &valid), (1, &response)], &["produce_refused"]);
+    check(&[(0, &valid), (0, &request)], &["produce_refused"]);
+    check(&[(0, &invalid), (0, &valid)], &["invalid_request"]);
+    check(&[(0, &valid), (0, &frame(&[&request[4..20]]))], &["invalid_request"]);
+    check(&[(0, &valid), (0, &[b"\x07\0\0\0", &valid[4..]].concat())], &["request_too_large"]);
+    // The broker has not read it, or has accepted it.
+    check(&[(0, &request), (0, &valid)], &["sasl_required"]);
+    check(&[(0, &valid), (0, &request), (1, &response)], &[]);
+    assert!(causes(&pcap(&Recording::of(&[(0, &valid)]).segments(40_000, 1, 1448))).is_empty(), "the client closes");
+    let mut unseen = Recording::of(&[(0, &valid)]).segments(40_000, 1, 1448);
+    unseen.remove(3);
+    assert!(causes(&pcap(&unseen)).is_empty(), "the client's FIN was not captured");
+    let mut idle = closed_by_broker(&[(0, &valid)]);
+    idle[3..].iter_mut().for_each(|segment| segment.time += 600_000_000);
+    assert!(causes(&pcap(&idle)).is_empty(), "connections.max.idle.ms");
+}
+
+#[test]
+fn error_messages_are_whole() {
+    let long = format!("Topic 'a' {}is the cause", "and so on ".repeat(100));
+    let results = [(0, "NONE"), (37, &long), (37, &long), (38, ""), (38, "two\nlines\x1b\u{202e}")];
+    let topics = results.map(|(code, text)| CreatableTopicResult {
+        error_code: ErrorCode(code),
+        error_message: Some(text.into()),
+        ..Default::default()
+    });
+    let answer = CreateTopicsResponse { topics: (&topics).into(), ..Default::default() };
+    let (mut request, mut response) = (Vec::new(), Vec::new());
+    kafka_view::frame::append_request(&CreateTopicsRequest::default(), 4, 1, Some("app".into()), &mut request).unwrap();
+    kafka_view::frame::append_response(&answer, 4, 1, &mut response).unwrap();
+    let output = show(&["--errors"], &pcap(&closed_by_broker(&[(0, &request), (1, &response)])));
+    let notes = format!(r#"INVALID_PARTITIONS in topics[1] and 3 more · "{long}" · "two\nlines\u{{1b}}\u{{202e}}""#);
+    assert!(output.text().lines().any(|line| line.ends_with(&notes)), "{}", output.text());
 }
 
 #[test]
@@ -82,6 +147,9 @@ fn not_every_missing_response_is_a_failure() {
     assert!(causes(&pcap(&idle[..3])).is_empty(), "the capture ends");
     idle.remove(3);
     assert!(causes(&pcap(&idle)).is_empty(), "the response was not captured");
+    let mut cut = closed_by_broker(&[(0, &request), (1, &response)]);
+    cut[2].payload.truncate(20);
+    assert!(causes(&pcap(&cut)).is_empty(), "the end of the request was not captured");
     let mut waiting = Recording::of(&[(0, &request)]).segments(40_000, 1, 1448);
     assert!(causes(&pcap(&waiting)).is_empty(), "the client shuts down");
     waiting[3..].iter_mut().for_each(|segment| segment.time += 30_000_000);

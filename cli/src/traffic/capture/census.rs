@@ -3,6 +3,7 @@
 use super::fragments::Tally;
 use super::tunnel::MAX_DEPTH;
 use crate::traffic::account::Account;
+use crate::traffic::alert::Alert;
 use crate::value::count;
 
 /// What was seen in a capture.
@@ -14,6 +15,8 @@ pub struct Census {
     pub tls: usize,
     /// The number of TLS connections that the server closed without sending a byte.
     pub tls_refused: usize,
+    /// The first alert that ended a TLS handshake.
+    pub alert: Option<Alert>,
     /// The number of connections with packets in one direction only.
     pub one_way: usize,
     /// The number of connections that were also seen with translated addresses.
@@ -41,6 +44,7 @@ impl Census {
             (others, tls) => format!(", and {others} without, of which {tls} with TLS"),
         };
         let mut notes = vec![format!("connections with Kafka messages: {}{others}", self.kafka)];
+        notes.extend(self.alert.map(|alert| format!("in the first failed TLS handshake, {alert}")));
         if self.translated > 0 {
             notes.push(format!("copies of connections behind a NAT, not counted again: {}", self.translated));
         }
@@ -56,10 +60,12 @@ impl Census {
             Census { connections: 0, unknown_link: Some(link), .. } => {
                 format!("its link type, {link}, is not supported")
             }
+            Census { alert: Some(alert), .. } => format!("a TLS handshake failed: {alert}"),
             Census { connections, tls: tls @ 1.., tls_refused, .. } if connections == tls => {
                 let refused =
                     format!("; the server closed {tls_refused} without an answer, as a plaintext listener does");
-                format!("all connections are encrypted with TLS{}", if tls_refused > 0 { &refused } else { "" })
+                let export = "; Wireshark can decrypt and export them, given a key log";
+                format!("all connections are encrypted with TLS{}", if tls_refused > 0 { &refused } else { export })
             }
             Census { connections: 0, .. } if flaws.is_empty() => "it has no TCP connections with data".to_owned(),
             Census { connections, one_way, truncated, .. } if connections == one_way || truncated > 0 => {

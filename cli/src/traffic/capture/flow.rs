@@ -1,10 +1,13 @@
 //! Follows one TCP connection, and finds out whether it speaks Kafka's protocol and which end is the client.
 
 use super::census::Census;
+use super::handshake::Handshake;
 use super::reassembly::{Piece, Reassembly};
 use super::segment::{Path, Segment};
+use crate::traffic::advertised::Advertised;
 use crate::traffic::connection::{Connection, Each, MAX_OF_ALL, MAX_OF_MESSAGE, room};
 use crate::traffic::entry::Entry;
+use crate::traffic::failure::Failure;
 use crate::traffic::observation::{Observation, Observe, Outcome, Peers};
 use crate::traffic::stream::Dir;
 use proxy_header::{ParseConfig, ProxyHeader};
@@ -22,6 +25,7 @@ pub struct Context<'c, 'o> {
     pub census: &'c mut Census,
     /// The addresses that have answered a request.
     pub brokers: &'c mut HashSet<SocketAddr>,
+    pub advertised: &'c mut Advertised,
     pub observe: &'c mut Observe<'o>,
 }
 
@@ -35,8 +39,8 @@ pub struct Flow {
     readings: Vec<(Peers, Connection)>,
     is_kafka: bool,
     is_answered: bool,
-    /// Whether a segment began like a TLS record. That may be chance, so the search for a request goes on.
-    has_tls: bool,
+    /// Present if a segment began like a TLS record. That may be chance, so the search for a request goes on.
+    tls: Option<Handshake>,
     /// The client's address in a PROXY header, until it is reported.
     proxied: Option<SocketAddr>,
     /// The end that opened the connection, if the capture has the handshake.
@@ -57,7 +61,7 @@ impl Flow {
             readings: Vec::new(),
             is_kafka: false,
             is_answered: false,
-            has_tls: false,
+            tls: None,
             proxied: None,
             opener: None,
             closer: None,
@@ -69,6 +73,11 @@ impl Flow {
     /// The number of bytes in memory.
     pub fn held(&self) -> usize {
         self.forward.held + self.backward.held + self.readings.iter().map(|(_, of)| of.held()).sum::<usize>()
+    }
+
+    /// Whether no segment was added yet.
+    pub const fn is_empty(&self) -> bool {
+        !self.forward.is_captured && !self.backward.is_captured
     }
 
     pub fn is_closed(&self) -> bool {
@@ -96,7 +105,8 @@ impl Flow {
         }
         self.pass_waiting(from, false, context)?;
         if segment.fin || segment.rst {
-            self.closer.get_or_insert((from, segment.time));
+            let closer = if self.stream(to).has_unseen_fin() { to } else { from };
+            self.closer.get_or_insert((closer, segment.time));
         }
         if segment.rst || (self.forward.has_ended() && self.backward.has_ended()) {
             self.close(context)?;
@@ -120,7 +130,7 @@ impl Flow {
             return Ok(());
         }
         census.account.other += self.passed() + late;
-        if self.has_tls {
+        if self.tls.is_some() {
             census.tls += 1;
             let closer = self.closer.map(|(closer, _)| self.stream(closer));
             census.tls_refused += usize::from(closer.is_some_and(|stream| stream.is_new && stream.passed() == 0));
@@ -152,12 +162,32 @@ impl Flow {
             return Ok(());
         }
         let bytes = if self.readings.is_empty() { self.begin(from, &piece.bytes) } else { &piece.bytes };
-        self.has_tls |= Connection::is_encrypted(bytes);
+        if !self.is_kafka {
+            self.watch_tls(from, piece.time, bytes, context)?;
+        }
         let room = room(context.others);
         self.read(context, |peers, connection, each| {
             connection.receive(direction(peers, from), piece.time, bytes, room, each)?;
             connection.lose(direction(peers, from), piece.time, piece.lost, each)
         })
+    }
+
+    /// Reports a TLS handshake that fails with these bytes.
+    fn watch_tls(
+        &mut self,
+        from: SocketAddr,
+        time: u64,
+        bytes: &[u8],
+        context: &mut Context<'_, '_>,
+    ) -> io::Result<()> {
+        let path = if from == self.path.from { self.path } else { self.path.reversed() };
+        if self.tls.is_none() && Connection::is_encrypted(bytes) {
+            self.tls = Some(Handshake::new(path, self.opener, bytes));
+        }
+        let Some((peers, alert)) = self.tls.as_mut().and_then(|tls| tls.add(from, bytes)) else { return Ok(()) };
+        context.census.alert.get_or_insert(alert);
+        let outcome = Outcome { time, failure: Some(Failure::alerted(alert)), ..Outcome::default() };
+        (context.observe)(&peers, Observation::End(&outcome))
     }
 
     /// Creates the readings when the first bytes arrive. Returns these without their PROXY header.
@@ -185,6 +215,7 @@ impl Flow {
                 if let Some(source) = self.proxied.take() {
                     (context.observe)(peers, Observation::Proxied { source, time: entry.time.unwrap_or(0) })?;
                 }
+                context.advertised.learn(peers.client, peers.broker, &entry);
                 (context.observe)(peers, Observation::Entry(&entry))
             })?;
             if connection.has_responses() && !mem::replace(&mut self.is_answered, true) {

@@ -1,11 +1,14 @@
 //! Assigns packets to their connections, in bounded memory.
 
+use super::attempts::Attempts;
 use super::census::Census;
+use super::export::Export;
 use super::file::Packet;
 use super::flow::{Context, Flow};
 use super::fragments::Fragments;
 use super::nat::Recent;
 use super::segment::{Content, Path, Segment};
+use crate::traffic::advertised::Advertised;
 use crate::traffic::observation::Observe;
 use lru::LruCache;
 use std::collections::{HashSet, VecDeque};
@@ -27,7 +30,10 @@ pub struct Flows {
     originals: LruCache<Path, Path>,
     recent: Recent,
     fragments: Fragments,
+    export: Export,
     brokers: HashSet<SocketAddr>,
+    advertised: Advertised,
+    attempts: Attempts,
     /// The number of bytes in memory.
     held: usize,
     census: Census,
@@ -41,7 +47,10 @@ impl Flows {
             originals: LruCache::unbounded(),
             recent: Recent::default(),
             fragments: Fragments::new(),
+            export: Export::new(MAX_FLOWS),
             brokers: HashSet::new(),
+            advertised: Advertised::new(),
+            attempts: Attempts::new(),
             held: 0,
             census: Census::default(),
         }
@@ -49,6 +58,7 @@ impl Flows {
 
     /// Adds a packet, and reports what it completes. Fails if `observe` fails.
     pub fn add(&mut self, packet: &Packet, observe: &mut Observe<'_>) -> io::Result<()> {
+        self.attempts.advance(packet.time, observe)?;
         let content = Content::of(packet);
         // A packet may lack only its padding or its checksum.
         if packet.cut > 0 && !matches!(content, Content::Tcp(Segment { cut: 0, .. })) {
@@ -61,6 +71,15 @@ impl Flows {
     fn add_content(&mut self, packet: &Packet, content: Content<'_>, observe: &mut Observe<'_>) -> io::Result<()> {
         match content {
             Content::Tcp(segment) => return self.add_segment(segment, observe),
+            Content::Unreachable(path, seq) => {
+                let path = self.originals.peek(&path).copied().unwrap_or(path);
+                return self.attempts.add_unreachable(path, seq, observe);
+            }
+            Content::Exported => {
+                if let Some(segment) = self.export.segment(packet) {
+                    return self.add_segment(segment, observe);
+                }
+            }
             Content::Other => {}
             Content::Fragment(fragment, depth) => {
                 if let Some(ip) = self.fragments.add(&fragment, packet.time) {
@@ -75,6 +94,7 @@ impl Flows {
 
     /// Ends all connections. Fails if `observe` fails.
     pub fn finish(mut self, observe: &mut Observe<'_>) -> io::Result<Census> {
+        self.attempts.finish(observe)?;
         while let Some((&oldest, _)) = self.flows.peek_lru() {
             self.forget(oldest, observe)?;
         }
@@ -85,8 +105,15 @@ impl Flows {
         segment.path = self.route(&segment, observe)?;
         let key = segment.path.sorted();
         let Some(flow) = self.flows.get_mut(&key) else { return Ok(()) };
+        if segment.is_opening() && flow.is_empty() {
+            if let Some(advertisement) = self.advertised.find(segment.path.from.ip(), segment.path.to) {
+                self.attempts.begin(&segment, advertisement, observe)?;
+            }
+        }
+        self.attempts.add(&segment, observe)?;
         let (others, was_closed) = (self.held - flow.held(), flow.is_closed());
-        flow.add(&segment, &mut Context { others, census: &mut self.census, brokers: &mut self.brokers, observe })?;
+        let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
+        flow.add(&segment, &mut Context { others, census, brokers, advertised, observe })?;
         self.held = others + flow.held();
         if flow.is_closed() && !was_closed {
             self.closed.push_back(key);
@@ -137,6 +164,7 @@ impl Flows {
     fn forget(&mut self, key: Path, observe: &mut Observe<'_>) -> io::Result<()> {
         let Some(flow) = self.flows.pop(&key) else { return Ok(()) };
         self.held -= flow.held();
-        flow.finish(&mut Context { others: self.held, census: &mut self.census, brokers: &mut self.brokers, observe })
+        let (census, brokers, advertised) = (&mut self.census, &mut self.brokers, &mut self.advertised);
+        flow.finish(&mut Context { others: self.held, census, brokers, advertised, observe })
     }
 }

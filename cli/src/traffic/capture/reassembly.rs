@@ -114,6 +114,11 @@ impl Reassembly {
         self.end.is_some_and(|end| self.next >= end)
     }
 
+    /// Whether the receiver has acknowledged a FIN that the capture lacks.
+    pub fn has_unseen_fin(&self) -> bool {
+        self.end.is_none() && self.acked == Some(self.sent + 1)
+    }
+
     /// Whether a segment opens another connection.
     pub fn is_replaced_by(&self, segment: &Segment<'_>) -> bool {
         segment.syn && self.base.is_some_and(|base| base != segment.start())

@@ -3,7 +3,7 @@
 use super::file::Packet;
 use super::fragments::Fragment;
 use super::tunnel;
-use etherparse::{EtherType, LaxNetSlice, LaxSlicedPacket, TransportSlice};
+use etherparse::{EtherType, IpNumber, LaxIpSlice, LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use pcap_parser::Linktype;
 use std::net::{IpAddr, SocketAddr};
 
@@ -33,6 +33,11 @@ impl Segment<'_> {
     /// The sequence number of its first payload byte.
     pub fn start(&self) -> u32 {
         self.seq.wrapping_add(self.syn.into())
+    }
+
+    /// Whether it is a client's SYN.
+    pub const fn is_opening(&self) -> bool {
+        self.syn && self.ack.is_none()
     }
 
     /// The size of its payload on the wire.
@@ -71,17 +76,23 @@ pub enum Vantage {
     Interface((usize, usize)),
     /// Any interface of a host, or the far end of a tunnel.
     Unknown,
+    /// An export from Wireshark, whose sequence numbers are made up and identify no connection.
+    Export,
 }
 
 impl Vantage {
     pub fn may_differ(self, other: Self) -> bool {
-        self == Vantage::Unknown || self != other
+        ![self, other].contains(&Vantage::Export) && (self == Vantage::Unknown || self != other)
     }
 }
 
 /// The content of a packet.
 pub enum Content<'a> {
     Tcp(Segment<'a>),
+    /// An ICMP error: the segment with these addresses and this sequence number cannot be delivered.
+    Unreachable(Path, u32),
+    /// A PDU that Wireshark has exported.
+    Exported,
     /// Any other protocol.
     Other,
     /// A part of an IP packet, inside this many tunnels.
@@ -110,6 +121,7 @@ impl<'a> Content<'a> {
             Linktype::LINUX_SLL2 => cooked(0, 20),
             // 12 and 14 are what some systems write for RAW.
             Linktype::RAW | Linktype::IPV4 | Linktype::IPV6 | Linktype(12 | 14) => LaxSlicedPacket::from_ip(data).ok(),
+            Linktype::WIRESHARK_UPPER_PDU => return Content::Exported,
             _ => return Content::UnknownLink,
         };
         Self::innermost(packet, sliced, 0)
@@ -129,10 +141,35 @@ impl<'a> Content<'a> {
             if let Some(segment) = segment(packet, layer, depth > 0) {
                 return Content::Tcp(segment);
             }
+            if let Some((path, seq)) = undeliverable(layer) {
+                return Content::Unreachable(path, seq);
+            }
             sliced = tunnel::inner(layer);
         }
         if sliced.is_some() { Content::TooDeep } else { Content::Other }
     }
+}
+
+/// The addresses and the sequence number of the TCP segment that an ICMP "destination unreachable" quotes.
+fn undeliverable(layer: &LaxSlicedPacket<'_>) -> Option<(Path, u32)> {
+    const UNREACHABLE_V4: u8 = 3;
+    const UNREACHABLE_V6: u8 = 1;
+    /// This code only asks for smaller packets.
+    const FRAGMENTATION_NEEDED: u8 = 4;
+    let quoted = match layer.transport.as_ref()? {
+        TransportSlice::Icmpv4(icmp) if icmp.type_u8() == UNREACHABLE_V4 && icmp.code_u8() != FRAGMENTATION_NEEDED => {
+            icmp.payload()
+        }
+        TransportSlice::Icmpv6(icmp) if icmp.type_u8() == UNREACHABLE_V6 => icmp.payload(),
+        _ => return None,
+    };
+    let (ip, _) = LaxIpSlice::from_slice(quoted).ok().filter(|(ip, _)| ip.payload_ip_number() == IpNumber::TCP)?;
+    // A router may quote only eight bytes of the TCP header.
+    let (from, rest) = ip.payload().payload.split_first_chunk()?;
+    let (to, rest) = rest.split_first_chunk()?;
+    let from = SocketAddr::new(ip.source_addr(), u16::from_be_bytes(*from));
+    let to = SocketAddr::new(ip.destination_addr(), u16::from_be_bytes(*to));
+    Some((Path { from, to }, u32::from_be_bytes(*rest.first_chunk()?)))
 }
 
 fn segment<'a>(packet: &Packet, layer: &LaxSlicedPacket<'a>, is_tunneled: bool) -> Option<Segment<'a>> {
