@@ -406,3 +406,14 @@ fn trailing_bytes_and_odd_characters() {
     assert!(answers[0].contains("this version does not have tagged fields"), "{out}");
     assert!(answers[1].contains("\"path\":\"\""), "{out}");
 }
+
+#[test]
+fn error_messages_are_whole() {
+    let text = format!("{}is the cause", "and so on ".repeat(20));
+    let json = serde_json::json!({ "errorCode": 15, "errorMessage": text }).to_string();
+    let body = kafka_view(&["encode", "FindCoordinatorResponse", "--version", "2"], json.as_bytes()).stdout;
+    let output = kafka_view(&["explain", "--response", "FindCoordinator", "--version", "2", "--body", "-"], &body);
+    assert!(output.text().contains(&text), "{}", output.text());
+    let heading = output.text().lines().find(|line| line.ends_with("meaning")).unwrap();
+    assert!(heading.len() < text.len(), "{heading}");
+}

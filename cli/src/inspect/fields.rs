@@ -2,11 +2,11 @@
 
 use super::part::Part;
 use super::rows::{Region, Row, Rows};
-use super::{batches, embedded, expected};
+use super::{batches, embedded, error_message, expected};
 use crate::names::type_name;
 use crate::value::{blob, count, first_sentence, hexed, number, quoted, snake_case};
 use kafka_view::messages::Message;
-use kafka_view::schema::{Event, Field, FieldInfo, FieldType, Segment, Step, Value, Walk};
+use kafka_view::schema::{Entity, Event, Field, FieldInfo, FieldType, Segment, Step, Value, Walk};
 use kafka_view::{DecodeErrorKind, ErrorCode, FieldId, Records, Uuid};
 use std::ops::Range;
 
@@ -340,6 +340,9 @@ fn value_row(
         Value::Int(value) => number(value, field_type),
         Value::Float(value) => format!("{value:?}"),
         Value::Uuid(value) => format!("{value:#}"),
+        Value::String(value) if field.entity() == Some(Entity::ErrorMessage) => {
+            with_length(error_message::quoted(value), Some(value.len()))
+        }
         Value::String(value) => with_length(quoted(value.as_bytes()), Some(value.len())),
         Value::Bytes(value) => with_length(blob(value), Some(value.len())),
         Value::Null if field.struct_id().is_some() && !field.is_array() => "null".to_owned(),

@@ -128,7 +128,7 @@ impl Columns {
     /// Fits the columns to their content. On a terminal that is too narrow for that, long types and values do not widen
     /// their columns but shift the rest of their own line, which leaves room for the meaning.
     fn of(lines: &[(&Line, Branch)], terminal: Option<usize>) -> Self {
-        let columns = Columns::with_limits(lines, usize::MAX, usize::MAX);
+        let columns = Columns::with_limits(lines, usize::MAX, MAX_WIDE_VALUE);
         if terminal.is_some_and(|width| columns.about.saturating_add(GOOD_ROOM) > width) {
             return Columns::with_limits(lines, MAX_KIND, MAX_VALUE);
         }
@@ -153,6 +153,8 @@ impl Columns {
 const MAX_KIND: usize = 10;
 /// The widest value that widens its column on a narrow terminal.
 const MAX_VALUE: usize = 24;
+/// The widest value that widens its column at all. A long error message would otherwise widen every row.
+const MAX_WIDE_VALUE: usize = 100;
 /// The preferred width of the column for the meaning.
 const GOOD_ROOM: usize = 40;
 /// The narrowest column in which text is wrapped.
