@@ -3,6 +3,7 @@
 use crate::config::{self, Bootstrap, Config};
 use crate::install::Install;
 use clap::Parser;
+use clap::error::{ContextKind, ContextValue};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -35,6 +36,18 @@ pub struct Args {
 }
 
 impl Args {
+    /// Reads the arguments of the process, or exits with a message that shows no credentials.
+    pub fn of_process() -> Self {
+        Self::try_parse().unwrap_or_else(|mut error| {
+            for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+                if let Some(ContextValue::String(typed)) = error.get(kind) {
+                    error.insert(kind, ContextValue::String(config::masked(typed)));
+                }
+            }
+            error.exit()
+        })
+    }
+
     /// The settings from the file, or from the flags.
     pub fn config(&self) -> Result<Config, config::Error> {
         if let Some(path) = &self.config {

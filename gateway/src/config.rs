@@ -3,6 +3,7 @@
 mod address;
 mod forms;
 pub mod limits;
+mod masked;
 mod secret;
 mod subject;
 #[cfg(test)]
@@ -14,6 +15,7 @@ mod warnings;
 
 pub use address::{Address, Advertised, Bootstrap, socket_address};
 pub use limits::Limits;
+pub use masked::masked;
 pub use secret::SecretError;
 pub use subject::Subject;
 #[cfg(any(test, feature = "hostile"))]
@@ -31,7 +33,7 @@ pub enum Error {
     Read(#[from] FileError),
     #[error("{}: {error}", path.display())]
     InFile { path: PathBuf, error: Box<Error> },
-    #[error("line {line}: {}{hint}", error.message().replace('\n', " "))]
+    #[error("line {line}: {}{hint}", masked::toml_message(error))]
     Syntax { line: usize, error: Box<toml::de::Error>, hint: &'static str },
     #[error(transparent)]
     Invalid(#[from] Invalid),

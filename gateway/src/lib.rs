@@ -27,7 +27,7 @@ mod upstream;
 mod vectors;
 
 use args::Args;
-use clap::{CommandFactory, Parser};
+use clap::CommandFactory;
 use server::Prepared;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -52,7 +52,7 @@ enum Error {
 
 /// Runs the program with the arguments of the process.
 pub fn main() -> ExitCode {
-    let args = Args::parse();
+    let args = Args::of_process();
     let Ok(_log) = log::start(args.log).inspect_err(|error| eprintln!("cannot start the log's thread: {error}")) else {
         return ExitCode::FAILURE;
     };

@@ -1,5 +1,6 @@
 //! Addresses, in the forms that Kafka's clients and brokers accept.
 
+use super::masked::masked;
 use serde::{Serialize, Serializer};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -10,14 +11,16 @@ const DEFAULT_PORT: u16 = 9092;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
-    #[error("{0:?} is not host:port")]
+    #[error("{:?} is not host:port", masked(.0))]
     Syntax(String),
-    #[error("{0:?} needs a port from 1 to 65535")]
+    #[error("{:?} needs a port from 1 to 65535", masked(.0))]
     Port(String),
-    #[error("{0:?} is a web address, but Kafka does not use HTTP: give host:port")]
+    #[error("{:?} is a web address, but Kafka does not use HTTP: give host:port", masked(.0))]
     Http(String),
-    #[error("{0:?} cannot turn on TLS here: give host:port, and configure TLS in its own table")]
+    #[error("{:?} cannot turn on TLS here: give host:port, and configure TLS in its own table", masked(.0))]
     Tls(String),
+    #[error("{:?} cannot carry credentials: give host:port, and put them in [upstream.login]", masked(.0))]
+    Credentials(String),
     #[error("it must be an IP address and a port, such as 127.0.0.1:9092")]
     NotSocket,
 }
@@ -67,6 +70,8 @@ impl FromStr for Bootstrap {
     type Err = AddressError;
 
     fn from_str(text: &str) -> Result<Self, AddressError> {
+        // A password may contain what separates the items.
+        refuse_credentials(text)?;
         let mut bootstrap = Bootstrap::default();
         for item in super::forms::items(text) {
             let (is_tls, rest) = split_scheme(item)?;
@@ -125,9 +130,14 @@ pub fn is_host(text: &str) -> bool {
     text.parse::<IpAddr>().is_ok() || !text.is_empty() && text.chars().all(is_legal)
 }
 
+fn refuse_credentials(text: &str) -> Result<(), AddressError> {
+    if text.contains('@') { Err(AddressError::Credentials(text.into())) } else { Ok(()) }
+}
+
 /// Removes a security protocol or listener name, such as `PLAINTEXT://`, and returns whether it stands for TLS.
 fn split_scheme(text: &str) -> Result<(bool, &str), AddressError> {
     let text = text.trim();
+    refuse_credentials(text)?;
     let Some((scheme, rest)) = text.split_once("://") else { return Ok((false, text)) };
     let scheme = scheme.to_ascii_lowercase();
     let mut words = scheme.split(['_', '-', '+', '.']);

@@ -1,5 +1,6 @@
 //! Reads values in the forms that people type: sizes with units, numbers in quotes, one string for a list.
 
+use super::masked::masked;
 use bytesize::ByteSize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
@@ -27,6 +28,11 @@ pub fn parsed<'de, T: FromStr<Err: Display>, F: From<T>, D: Deserializer<'de>>(f
 pub fn list<'de, T: FromStr<Err: Display>, F: From<Vec<T>>, D: Deserializer<'de>>(from: D) -> Result<F, D::Error> {
     let text = from.deserialize_any(Text { is_list: true })?;
     items(&text).map(str::parse).collect::<Result<Vec<T>, _>>().map(F::from).map_err(D::Error::custom)
+}
+
+/// The same for a `T` that splits the items itself.
+pub fn joined<'de, T: FromStr<Err: Display>, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+    from.deserialize_any(Text { is_list: true })?.parse().map_err(D::Error::custom)
 }
 
 /// Reads an array of texts that may contain commas and spaces, or one such text.
@@ -70,7 +76,7 @@ pub fn size<'de, T: TryFrom<u64>, F: From<T>, D: Deserializer<'de>>(from: D) -> 
 }
 
 fn fit<T: TryFrom<u64>, F: From<T>, E: Error>(text: &str, number: Option<u64>, expected: &str) -> Result<F, E> {
-    let number = number.ok_or_else(|| E::custom(format_args!("{text:?} is not {expected}")))?;
+    let number = number.ok_or_else(|| E::custom(format_args!("{:?} is not {expected}", masked(text))))?;
     T::try_from(number).map(F::from).map_err(|_| E::custom(format_args!("{text} is too large")))
 }
 
@@ -85,7 +91,9 @@ pub fn variant<'de, T, D: Deserializer<'de>, const N: usize>(from: D, variants: 
     let text = text(from)?;
     let names = variants.each_ref().map(|(name, _)| *name).join(", ");
     let found = variants.into_iter().find(|(name, _)| is_same_name(name, &text));
-    found.map(|(_, variant)| variant).ok_or_else(|| D::Error::custom(format_args!("{text:?} is not one of {names}")))
+    found
+        .map(|(_, variant)| variant)
+        .ok_or_else(|| D::Error::custom(format_args!("{:?} is not one of {names}", masked(&text))))
 }
 
 /// Reads `[[tables]]`, or one `[table]`.

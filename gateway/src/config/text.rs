@@ -16,6 +16,8 @@ pub enum FileError {
     TooLarge(PathBuf),
     #[error("{}: the text has an unknown encoding: save it as UTF-8", .0.display())]
     Encoding(PathBuf),
+    #[error("a setting holds PEM text instead of a path: save the text in a file")]
+    Inline,
 }
 
 /// Reads a file in which every character matters.
@@ -25,6 +27,10 @@ pub fn read(path: &Path) -> Result<String, FileError> {
 }
 
 pub fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
+    // The other errors would show it, and it may be a private key.
+    if path.to_string_lossy().contains("-----BEGIN") {
+        return Err(FileError::Inline);
+    }
     let mut bytes = Vec::new();
     match File::open(path).and_then(|file| file.take(MAX_LEN as u64 + 1).read_to_end(&mut bytes)) {
         Ok(..=MAX_LEN) => Ok(bytes),

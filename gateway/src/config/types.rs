@@ -96,8 +96,8 @@ impl Upstream {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "the table [upstream]")]
 struct UpstreamTable {
-    #[serde(deserialize_with = "forms::list::<Bootstrap, _, _>")]
-    bootstrap: Vec<Bootstrap>,
+    #[serde(deserialize_with = "forms::joined")]
+    bootstrap: Bootstrap,
     #[serde(default, deserialize_with = "read_mapping")]
     addresses: BTreeMap<Address, Address>,
     tls: Option<UpstreamTls>,
@@ -106,7 +106,7 @@ struct UpstreamTable {
 
 impl From<UpstreamTable> for Upstream {
     fn from(table: UpstreamTable) -> Self {
-        let Upstream { bootstrap, tls, .. } = Upstream::at(&table.bootstrap);
+        let Upstream { bootstrap, tls, .. } = Upstream::at(&[table.bootstrap]);
         Upstream { bootstrap, addresses: table.addresses, tls: table.tls.or(tls), login: table.login }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::address::is_host;
 use super::limits::{DEFAULT_BUFFER_LEN, Limits};
+use super::masked::masked;
 use super::types::{Config, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
@@ -45,7 +46,7 @@ pub enum Invalid {
     TwoKeyPasswords(&'static str),
     #[error("tls.{0} needs tls.client_ca")]
     NoClientCa(&'static str),
-    #[error("upstream.tls.server_name {0:?} must be a host without a port")]
+    #[error("upstream.tls.server_name {:?} must be a host without a port", masked(.0))]
     ServerName(String),
     #[error("listener {0}: {1}")]
     InListener(SocketAddr, Box<Invalid>),
@@ -55,7 +56,7 @@ pub enum Invalid {
     NoPort,
     #[error("ports must be at least 1, and end at 65535 or before, counted from both listen and advertise")]
     Ports,
-    #[error("node_names {0:?} must be a host with one * for the ID of the node")]
+    #[error("node_names {:?} must be a host with one * for the ID of the node", masked(.0))]
     NodeNames(String),
     #[error("apis: Kafka has no API {0:?}; there are Produce, Fetch, Metadata and others")]
     UnknownApi(String),

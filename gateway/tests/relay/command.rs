@@ -84,6 +84,50 @@ fn check_warns_of_odd_passwords_and_prints_none() {
 }
 
 #[test]
+fn errors_show_no_credentials_that_were_typed_in_the_wrong_place() {
+    let scratch = Scratch::new();
+    let fails = |flags: &str, expected: &str| {
+        let error = scratch.try_sh(&format!("gateway --check {flags}")).unwrap_err();
+        assert!(error.contains(expected) && !error.to_lowercase().contains("hunter"), "{error}");
+    };
+    let in_file = |upstream: &str, listener: &str, expected| {
+        scratch.write("file", format!("[upstream]\n{upstream}\n[listener]\nlisten = 9092\n{listener}"));
+        fails("--config file", expected);
+    };
+    for (typed, shown) in [
+        ("user:hunter2@broker:9092", "***@broker:9092"),
+        ("SASL_SSL://user:hunter,hunter hunter@hunter/@broker", "***@broker"),
+        ("https://user:hunter=hunter@broker", "***"),
+        ("broker:9092?password=hunter2", "broker:9092?password=***"),
+    ] {
+        for flags in ["--upstream", "--upstream a --listen", "--upstream a --advertise", ""] {
+            fails(&format!("{flags} '{typed}'"), shown);
+        }
+        in_file(&format!("bootstrap = '{typed}'"), "", shown);
+        in_file(&format!("bootstrap = ['a', '{typed}']"), "", shown);
+        in_file("bootstrap = 'a'", &format!("advertise = '{typed}'"), shown);
+        for setting in
+            ["addresses.'a:1' = '#'", "addresses.'#' = 'a:1'", "tls.server_name = '#'", "login.mechanism = '#'"]
+        {
+            in_file(&format!("bootstrap = 'a'\n{}", setting.replace('#', typed)), "", shown);
+        }
+    }
+    let plain = |password| format!("login = {{ mechanism = 'PLAIN', user = 'u', {password} }}");
+    for (setting, expected) in [
+        ("login = 'user:hunter2'", "invalid type: string, expected the table [upstream.login]"),
+        (&plain("password = 'hunter2'"), "unknown field `password`"),
+        (&plain("password_env = 'hunter2'"), "variable *** with"),
+        (&plain("password_env = 'ABSENT_2'"), "variable ABSENT_2 with"),
+        (&plain("password_file = 'hunter2'"), "password_file: No such file"),
+        (&plain("password_file = '/absent/password'"), "/absent/password: No such file"),
+        ("login = { mechanism = 'OAUTHBEARER', token_file = 'a.hunter2.c' }", "token_file: No such file"),
+        ("tls.ca = \"-----BEGIN PRIVATE KEY-----\\nhunter2\"", "PEM text instead of a path"),
+    ] {
+        in_file(&format!("bootstrap = 'a'\n{setting}"), "", expected);
+    }
+}
+
+#[test]
 fn a_token_file_holds_only_the_token() {
     let scratch = Scratch::new();
     let check = |token: &str| {

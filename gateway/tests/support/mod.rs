@@ -31,6 +31,11 @@ pub fn mask(id: Uuid) -> Uuid {
     Uuid(*ring::digest::digest(&ring::digest::SHA256, &id.0).as_ref().first_chunk().unwrap())
 }
 
+/// The gateway under test. The variable `GATEWAY` selects another build.
+fn program() -> std::ffi::OsString {
+    std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into())
+}
+
 pub struct Gateway {
     pub process: Child,
     pub port: u16,
@@ -39,13 +44,12 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Starts a gateway. `listener` is added to the settings of its listener. The variable `GATEWAY` selects another build.
+    /// Starts a gateway. `listener` is added to the settings of its listener.
     pub fn start(broker: &str, listener: &str) -> Self {
         let port = free_ports();
         let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
         std::fs::write(&config, configuration(broker, port, listener)).unwrap();
-        let program = std::env::var_os("GATEWAY").unwrap_or(env!("CARGO_BIN_EXE_kafka-view-gateway").into());
-        let mut process = Command::new(program).arg("--config").arg(&config).stderr(Stdio::piped()).spawn().unwrap();
+        let mut process = Command::new(program()).arg("--config").arg(&config).stderr(Stdio::piped()).spawn().unwrap();
         let log = Arc::<Mutex<String>>::default();
         let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
         thread::spawn(move || {

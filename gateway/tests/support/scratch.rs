@@ -29,11 +29,8 @@ impl Scratch {
     /// stderr if it fails.
     pub fn try_sh(&self, script: &str) -> Result<(String, String), String> {
         let output = Command::new("sh")
-            .args([
-                "-ec",
-                &format!("gateway() {{ \"$0\" \"$@\"; }}\n{script}"),
-                env!("CARGO_BIN_EXE_kafka-view-gateway"),
-            ])
+            .args(["-ec", &format!("gateway() {{ \"$0\" \"$@\"; }}\n{script}")])
+            .arg(super::program())
             .env("PASSWORD", "changeit")
             .current_dir(&self.0)
             .output()
