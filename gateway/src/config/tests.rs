@@ -175,10 +175,11 @@ fn a_wildcard_in_advertise_causes_a_warning() {
 }
 
 #[test]
-fn producing_without_producer_ids_causes_a_warning() {
+fn an_api_without_its_companion_causes_a_warning() {
     let warnings = |apis| with("", &format!("apis = '{apis}'")).unwrap().warnings(1024);
     assert!(matches!(warnings("Metadata, produce")[..], [warnings::Warning::NoProducerIds(_)]));
-    assert_eq!([warnings("Produce, init_producer_id"), warnings("Fetch")], [[], []]);
+    assert!(matches!(warnings("ShareFetch")[..], [warnings::Warning::NoAcknowledgements(_)]));
+    assert_eq!(["Produce, init_producer_id", "Fetch", "ShareFetch, ShareAcknowledge"].map(warnings), [[], [], []]);
 }
 
 #[test]

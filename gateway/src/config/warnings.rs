@@ -19,6 +19,8 @@ pub enum Warning {
         "listener {0} allows Produce but not InitProducerId, without which Java's default producer fails: add it to apis"
     )]
     NoProducerIds(SocketAddr),
+    #[error("listener {0} allows ShareFetch but not ShareAcknowledge, which share consumers need too: add it to apis")]
+    NoAcknowledgements(SocketAddr),
     #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
     UnencryptedPassword,
     #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
@@ -46,6 +48,8 @@ impl Config {
             let allows = |api: &str| listener.apis.iter().flatten().any(|name| name == api);
             let lacks_ids = allows("Produce") && !allows("InitProducerId");
             warnings.extend(lacks_ids.then_some(Warning::NoProducerIds(listener.listen)));
+            let lacks_acknowledgements = allows("ShareFetch") && !allows("ShareAcknowledge");
+            warnings.extend(lacks_acknowledgements.then_some(Warning::NoAcknowledgements(listener.listen)));
         }
         if let Some(login) = &self.upstream.login {
             match (login.mechanism, &self.upstream.tls) {
