@@ -164,6 +164,8 @@ fn a_broker_does_not_outlast_its_certificate_by_resumption() {
     let (site, node) = (Site::new(), Node::start());
     node.state().tls = Some(site.ca.server(DAY));
     let gateway = Gateway::start(&node.address, &site.ca.install(&site.files)[1]);
+    // A ticket from discovery's connection must not be the newest one: the next server cannot resume it.
+    gateway.wait_for("the node has a new address");
     node.state().tls = Some(site.ca.server(SHORT));
     eventually(|| is_served(&mut gateway.client().stream));
     std::thread::sleep(SHORT + Duration::from_secs(1));
