@@ -1,6 +1,6 @@
-// Produces with every codec and consumes in a group, with one of three Go clients.
+// Produces with every codec and consumes in a group, with one of three Go clients. Or sends oversized messages.
 //
-// go run . BOOTSTRAP franz-go|sarama|kafka-go
+// go run . BOOTSTRAP franz-go|sarama|kafka-go|oversized
 package main
 
 import (
@@ -14,14 +14,15 @@ import (
 const records = 300
 
 var clients = map[string]func(ctx context.Context, bootstrap, name string){
-	"franz-go": runFranz,
-	"sarama":   runSarama,
-	"kafka-go": runKafkaGo,
+	"franz-go":  runFranz,
+	"sarama":    runSarama,
+	"kafka-go":  runKafkaGo,
+	"oversized": runOversized,
 }
 
 func main() {
 	if len(os.Args) != 3 || clients[os.Args[2]] == nil {
-		log.Fatal("usage: go run . BOOTSTRAP franz-go|sarama|kafka-go")
+		log.Fatal("usage: go run . BOOTSTRAP franz-go|sarama|kafka-go|oversized")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
