@@ -6,6 +6,7 @@ mod support;
 mod relay {
     mod access;
     mod addresses;
+    mod busy;
     mod cache;
     mod capacity;
     mod certificates;
@@ -23,7 +24,6 @@ mod relay {
     mod telemetry;
     mod tenants;
     mod tls;
-    mod tls_memory;
     mod upstream;
 }
 

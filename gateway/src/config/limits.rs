@@ -4,7 +4,7 @@ use super::forms;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// Memory for a message that streams. Larger messages that have to be seen whole take a share of the pool.
+/// Memory for a message that streams, or half as much with TLS. Larger messages that have to be seen whole take a share of the pool.
 pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
 
 /// The defaults suit a machine with 64 MB.

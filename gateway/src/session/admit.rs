@@ -124,7 +124,7 @@ impl Session<'_> {
         let lacks_names = |check: &Check<Values>| self.tenant.is_some() && check.expects_names();
         while check.clear(frame.bytes(), len)? < len
             && lacks_names(&check)
-            && (fits || frame.bytes().len() < DEFAULT_BUFFER_LEN)
+            && (fits || frame.bytes().len() < frame.buffer().own_len())
         {
             frame.receive_more().await?;
         }
@@ -185,6 +185,10 @@ impl Session<'_> {
     pub(super) async fn admit_response(&self, frame: &mut Frame<'_>, response: &mut Matched) -> Result<(), Failure> {
         let Matched { api, version, ref mut context } = *response;
         let len = frame.len();
+        // With TLS, what the cache takes may exceed the connection's own memory.
+        if api == ApiKey::METADATA && self.listener.cache.is_some() && len <= DEFAULT_BUFFER_LEN {
+            frame.try_receive_all().await?;
+        }
         if let Some(tenant) = self.tenant.as_ref().filter(|_| !frame.is_whole() && context.exchange.may_list_others())
             && let Some(mut listing) = Listing::new(tenant, api, version, frame.bytes())?
         {

@@ -16,6 +16,7 @@ use crate::transform::piecewise::{Editor, Piecewise};
 use crate::transport::frame::Frame;
 use crate::transport::writer::Writer;
 use kafka_view::ApiKey;
+use kafka_view::in_flight::gets_response;
 use kafka_view::messages::Message;
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::messages::metadata::MetadataRequest;
@@ -30,7 +31,7 @@ impl Session<'_> {
         mut context: Context,
         broker: &mut Broker<'_>,
     ) -> Result<(), Failure> {
-        let (start, exchange) = (frame.content().to_vec(), std::mem::take(&mut context.exchange));
+        let (start, exchange) = (start_of(frame.content()).to_vec(), std::mem::take(&mut context.exchange));
         let (exchange, end) = self.stream_request(&mut frame, exchange, broker.writer()?).await?;
         self.expect_response(&start, Context { exchange, ..context })?;
         broker.writer()?.write(&end).await
@@ -138,6 +139,13 @@ impl Editor for ResponseRules<'_> {
             Denied::Refused(code) => Violation::CutOff(self.api, code).into(),
         }
     }
+}
+
+/// Enough of a request to match its response. Only a very long client ID or transactional ID needs more than the usual bytes.
+fn start_of(request: &[u8]) -> &[u8] {
+    const USUAL_LEN: usize = 1 << 10;
+    let is_enough = |start: &&[u8]| RequestHeaderView::split(start).is_ok() && gets_response(start).is_some();
+    request.get(..USUAL_LEN).filter(is_enough).unwrap_or(request)
 }
 
 fn prefix_len(listener: &Listener) -> isize {

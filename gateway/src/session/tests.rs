@@ -222,6 +222,21 @@ async fn a_broker_that_hangs_up_ends_the_cache() {
     assert!(client.receive().await.is_none() && misses_cache(&listener).await);
 }
 
+/// These streams count as TLS, where a connection's own memory is smaller.
+#[tokio::test(start_paused = true)]
+async fn the_cache_takes_responses_of_up_to_32_kib() {
+    let (name, asked) = ("t".repeat(30_000), request(&MetadataRequest::default(), 12));
+    let topics = [MetadataResponseTopic { name: Some(name.as_str().into()), ..Default::default() }];
+    let answer = response(&MetadataResponse { topics: (&topics).into(), ..Default::default() }, 12);
+    let (mut client, mut broker, _) = start(&listener("cache_seconds = 60"));
+    client.send(&asked).await;
+    broker.receive().await.unwrap();
+    broker.send(&answer).await;
+    assert!(client.receive().await.as_ref() == Some(&answer));
+    client.send(&asked).await;
+    assert!(client.receive().await == Some(answer) && broker.receive().await.is_none());
+}
+
 #[tokio::test(start_paused = true)]
 async fn an_error_after_many_records_ends_the_cache() {
     let (listener, records) = (listener("cache_seconds = 60"), vec![7; 300_000]);

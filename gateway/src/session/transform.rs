@@ -165,7 +165,7 @@ impl Session<'_> {
             frame.receive_all().await?;
             return addresses::without_listeners(frame.content(), version).map(Some);
         }
-        // The cache takes only what fits into the connection's own memory.
+        // The cache takes only short responses.
         if context.miss.is_none() || !frame.is_whole() || frame.len() > DEFAULT_BUFFER_LEN {
             return Ok(None);
         }

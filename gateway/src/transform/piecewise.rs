@@ -20,15 +20,17 @@ use kafka_view::rewrite::Rewriter;
 use kafka_view::schema::{self, Entity, Field, Value};
 use kafka_view::{Decode, FieldId};
 
-/// Changed bytes are sent when there are this many. Longer payloads pass without a copy.
-const PIECE_LEN: usize = 8 << 10;
+/// Changed bytes are sent when there are this many. A payload that would exceed them passes without a copy.
+///
+/// It leaves room for the last value, so that their memory does not double to 16 KiB.
+const PIECE_LEN: usize = 7 << 10;
 
 /// The tag of the padding, as in the library's rewriter. Kafka's own tags are small and ascending.
 const PADDING_TAG: u8 = 0x7f;
 
 const MAX_VARINT: usize = 5;
 
-/// The new leaders at the end of a response, whose number is unknown until then, may be this many.
+/// The length of a response leaves room for this many new leaders at its end, because their number is unknown until then.
 const MAX_LATE_ADDRESSES: usize = 256;
 
 /// The rules for a message.
@@ -275,7 +277,7 @@ impl<G: Guard, E: Editor> Piecewise<G, E> {
             Token::Payload(len, _) => {
                 self.out.extend(bytes);
                 self.state = State::Copy(len);
-                if len > self.piece_len && self.may_send() {
+                if len > 0 && self.out.len() + len > self.piece_len && self.may_send() {
                     // Its last byte may be the frame's.
                     self.state = State::Copy(1);
                     return self.send(len - 1).map(Some);

@@ -21,9 +21,6 @@ use tokio::time::timeout;
 /// How long a peer may pause while its message is buffered for optional work.
 const OPTIONAL_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Memory for a changed part of a message that streams: the usual amount, and room for longer names.
-const DEFAULT_OUT_LEN: usize = DEFAULT_BUFFER_LEN + DEFAULT_BUFFER_LEN / 4;
-
 /// How an attempt to change a message in the buffer has ended.
 #[derive(PartialEq)]
 #[must_use]
@@ -37,9 +34,12 @@ pub enum Rewritten {
 pub struct Buffer {
     /// The sender.
     pub peer: Side,
+    /// Empty, or at least [`SHORT`] bytes.
     memory: Vec<u8>,
     /// The number of bytes, which are at the start of the memory.
     len: usize,
+    /// The most bytes that it holds without a share of the pool.
+    own: usize,
     /// The maximum size of a message that has to be seen whole.
     limit: usize,
     /// Where changed bytes are written.
@@ -54,9 +54,9 @@ pub struct Buffer {
 
 impl Buffer {
     /// `patience` is the time that a peer may pause within a message.
-    pub fn new(peer: Side, limit: usize, pool: Arc<Pool>, patience: Duration) -> Self {
+    pub fn new(peer: Side, own: usize, limit: usize, pool: Arc<Pool>, patience: Duration) -> Self {
         let (memory, out) = (Vec::new(), Vec::new());
-        Buffer { peer, memory, len: 0, limit, out, message: 0, pool, share: None, patience }
+        Buffer { peer, memory, len: 0, own, limit, out, message: 0, pool, share: None, patience }
     }
 
     /// Changes the arguments of `new` between two messages.
@@ -70,6 +70,16 @@ impl Buffer {
     /// The length of the first message.
     pub fn message_len(&self) -> usize {
         self.message
+    }
+
+    /// The most bytes that it holds without a share of the pool. Longer messages stream.
+    pub fn own_len(&self) -> usize {
+        self.own
+    }
+
+    /// The same for changed bytes, with room for longer names.
+    fn own_room(&self) -> usize {
+        self.own + self.own / 4
     }
 
     /// The received bytes.
@@ -106,11 +116,23 @@ impl Buffer {
 
     /// Returns the memory for a large message. Never more than the usual memory is filled beyond its end.
     fn release(&mut self) -> Option<Share> {
-        let share = self.share.take_if(|_| self.len <= DEFAULT_BUFFER_LEN)?;
-        self.memory.truncate(DEFAULT_BUFFER_LEN);
+        let share = self.share.take_if(|_| self.len <= self.own)?;
+        self.memory.truncate(self.own);
         self.memory.shrink_to_fit();
         self.out = Vec::new();
         Some(share)
+    }
+
+    /// Frees the connection's own memory beyond the received bytes, or beyond `kept` if that is more. A connection that waits for
+    /// its peer thus holds a message only once, and not both before and after a change.
+    fn shrink(&mut self, kept: usize) {
+        if let Some(start) = self.memory.get(..self.len.max(kept).max(SHORT))
+            && start.len() < self.memory.len()
+            && self.share.is_none()
+        {
+            // Shrinking in place would leave a gap that is too small for the next message.
+            self.memory = start.to_vec();
+        }
     }
 
     /// Receives the first message, which has `len` bytes. If it streams, receives only its first `start` bytes.
@@ -121,7 +143,7 @@ impl Buffer {
         start: usize,
     ) -> Result<(), Failure> {
         self.message = len;
-        match len > DEFAULT_BUFFER_LEN {
+        match len > self.own {
             true => self.fill(reader, start).await,
             // If a read does not fill its buffer, tokio knows that nothing more has arrived. So a spare byte saves a system call.
             false => self.receive(reader, len, SHORT.max(len + 1)).await,
@@ -159,9 +181,9 @@ impl Buffer {
         if wanted > self.limit.max(self.memory.len()) {
             return Err(Failure::Buffer(self.limit));
         }
-        let needed = most.min(DEFAULT_BUFFER_LEN).max(wanted);
+        let needed = most.min(self.own).max(wanted);
         if needed > self.memory.len() {
-            if needed > DEFAULT_BUFFER_LEN {
+            if needed > self.own {
                 self.take_share().await?;
             }
             self.memory.resize(needed.next_power_of_two().min(self.message).max(needed), 0);
@@ -190,7 +212,7 @@ impl Buffer {
 
     /// Makes room for changed bytes.
     async fn make_room(&mut self, needed: usize) -> Result<(), Failure> {
-        if needed > DEFAULT_OUT_LEN {
+        if needed > self.own_room() {
             self.take_share().await?;
         }
         if needed > self.room() {
@@ -203,12 +225,12 @@ impl Buffer {
 
     /// The memory for what is made of the first message.
     pub fn room(&self) -> usize {
-        self.share.as_ref().map_or(DEFAULT_OUT_LEN, |share| share.bytes.saturating_sub(self.memory.len()))
+        self.share.as_ref().map_or(self.own_room(), |share| share.bytes.saturating_sub(self.memory.len()))
     }
 
     /// Reserves memory for what is remembered of a message that streams, and returns its size.
     pub async fn reserve(&mut self) -> Result<usize, Failure> {
-        if self.message > DEFAULT_BUFFER_LEN {
+        if self.message > self.own {
             self.take_share().await?;
         }
         Ok(self.room())
@@ -281,8 +303,10 @@ impl Buffer {
     /// Drops the first bytes.
     fn consume(&mut self, n: usize) {
         let n = n.min(self.len);
-        self.memory.copy_within(n..self.len, 0);
-        self.len -= n;
+        if n > 0 {
+            self.memory.copy_within(n..self.len, 0);
+            self.len -= n;
+        }
     }
 
     /// Reads the first message in pieces, after `skipped` bytes that have arrived. `next` takes bytes from the window, and returns `None`
@@ -319,6 +343,7 @@ impl Buffer {
             self.receive(reader, 1, len).await?;
         }
         self.consume(len);
+        self.shrink(0);
         Ok(())
     }
 
@@ -331,7 +356,7 @@ impl Buffer {
     async fn pass(&mut self, mut len: usize, reader: &mut Input, writer: &mut Writer<'_>) -> Result<(), Failure> {
         while len > 0 {
             if self.len == 0 {
-                self.receive(reader, 1, streaming_len(reader, 1, len)).await?;
+                self.receive(reader, 1, len).await?;
             }
             let n = self.len.min(len);
             let bytes = self.bytes().get(..n).unwrap_or_default();
@@ -351,13 +376,14 @@ impl Buffer {
     /// Like `more`, but grows memory that is nearly full, so that reads do not become tiny. It may grow beyond the limit, up to the
     /// listener's pool: such a message is changed piecewise, and needs no room for a copy.
     pub async fn next_chunk(&mut self, reader: &mut (impl AsyncRead + Unpin)) -> Result<(), Failure> {
-        const STEP: usize = 256 << 10;
+        const GROWTH: usize = 256 << 10;
         let wanted = (self.len + SHORT).min(self.message).max(self.len + 1);
         if wanted > self.limit.max(self.memory.len()) {
             self.take_share().await?;
-            let len = (wanted + STEP).min(self.pool.bytes.saturating_sub(2 * DEFAULT_OUT_LEN));
+            let room = self.own_room();
+            let len = (wanted + GROWTH).min(self.pool.bytes.saturating_sub(2 * room));
             let share = self.share.as_mut().filter(|_| wanted <= len).ok_or(Failure::List(self.pool.bytes))?;
-            share.grow(len + DEFAULT_OUT_LEN)?;
+            share.grow(len + room)?;
             self.memory.reserve_exact(len - self.memory.len());
             self.memory.resize(len, 0);
         }
@@ -375,22 +401,31 @@ impl Buffer {
         reader: &mut Input,
         writer: &mut Writer<'_>,
     ) -> Result<Rewritten, Failure> {
-        if self.out.is_empty() {
-            self.out = spare::take();
-            self.out.fill(0);
-        }
         loop {
+            if self.out.is_empty() {
+                self.out = spare::take();
+                self.out.fill(0);
+            }
             let (capacity, out_len, left) = (self.memory.len(), self.out.len(), message.left());
-            let cleared = clear(self.bytes(), left)?;
+            let (cleared, out_start) = (clear(self.bytes(), left)?, self.out.as_ptr().addr());
             let mut window = Window::new(&mut self.memory);
             window.filled(self.len.min(cleared));
-            let (mut taken, mut wanted, mut room) = (0, 0, 0);
+            let (mut wanted, mut room) = (0, 0);
             match message.next(rewriter, &mut window, &mut self.out) {
                 Ok(Piece::Send(bytes)) => {
-                    taken = left - message.left();
+                    let (len, is_changed) = (bytes.len(), bytes.as_ptr().addr() == out_start);
+                    let taken = left - message.left();
                     let rest = if taken == self.len { message.passing().min(cleared - taken) } else { 0 };
-                    message
-                        .passed(writer.write_with_rest(bytes, rest, (self.peer, reader), self.share.as_ref()).await?);
+                    if is_changed {
+                        self.consume(taken);
+                        self.shrink(0);
+                    }
+                    let bytes = if is_changed { &self.out } else { &self.memory }.get(..len).unwrap_or_default();
+                    let unseen = writer.write_with_rest(bytes, rest, (self.peer, reader), self.share.as_ref()).await?;
+                    message.passed(unseen);
+                    self.consume(if is_changed { 0 } else { taken });
+                    // What had to be seen whole has left. The rest streams.
+                    self.release();
                 }
                 Ok(Piece::More) => wanted = self.len + 1,
                 Ok(Piece::End) => return Ok(Rewritten::Sent),
@@ -400,19 +435,17 @@ impl Buffer {
                     None => return Err(error.into()),
                 },
             }
-            if taken > 0 {
-                self.consume(taken);
-                // What had to be seen whole has left. The rest streams.
-                self.release();
-            }
             if message.left() == self.message && (wanted > self.limit || room > self.limit.max(self.room())) {
                 return Ok(Rewritten::TooLarge);
             }
             if room > 0 {
                 self.make_room(room).await?;
                 self.out.resize(room.next_power_of_two().min(self.room()), 0);
+            } else if self.share.is_none() && self.out.len() > SHORT {
+                // Its bytes have left, or will be written again when more have arrived.
+                self.out = Vec::new();
             }
-            self.receive(reader, wanted, streaming_len(reader, wanted, message.left())).await?;
+            self.receive(reader, wanted, message.left()).await?;
         }
     }
 
@@ -434,10 +467,13 @@ impl Buffer {
             match next {
                 Next::Input(wanted) => {
                     self.consume(std::mem::take(&mut taken));
-                    if wanted <= DEFAULT_BUFFER_LEN && message.held() <= DEFAULT_OUT_LEN {
+                    if wanted <= self.own && message.held() <= self.own_room() {
                         self.release();
                     }
-                    self.receive(reader, wanted, streaming_len(reader, wanted, message.left())).await?;
+                    // The changed bytes take the other half.
+                    let most = message.left().min(self.own / 2).max(wanted);
+                    self.shrink(most);
+                    self.receive(reader, wanted, most).await?;
                 }
                 Next::Room(needed) => self.make_room(needed).await?,
                 Next::Send { passing: 0 } => {
@@ -456,12 +492,6 @@ impl Buffer {
             }
         }
     }
-}
-
-/// How many of the `left` bytes of a message to make room for. With TLS, a read yields only one record.
-fn streaming_len(reader: &Input, wanted: usize, left: usize) -> usize {
-    const RECORD_LEN: usize = 16 << 10;
-    if matches!(reader, Input::Right(_)) && wanted <= RECORD_LEN { left.min(RECORD_LEN) } else { left }
 }
 
 /// Charges received bytes to the task's budget, so that a busy connection yields to others after about 64 KB.
@@ -485,7 +515,8 @@ mod tests {
     #[tokio::test]
     async fn an_idle_connection_has_no_memory() {
         let (mut client, mut server) = tokio::io::duplex(1 << 10);
-        let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+        let mut buffer =
+            Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
         client.write_all(&[7; 300]).await.unwrap();
         assert!(buffer.next(&mut server).await.unwrap());
         buffer.fill(&mut server, 300).await.unwrap();
@@ -503,7 +534,8 @@ mod tests {
     #[tokio::test]
     async fn a_peer_that_never_pauses_lets_others_run() {
         let (mut peer, other) = (tokio::io::repeat(7), tokio::spawn(async {}));
-        let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(600));
+        let mut buffer =
+            Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(600));
         buffer.begin(&mut peer, 200_000, SHORT).await.unwrap();
         buffer.skip(&mut peer).await.unwrap();
         assert!(other.is_finished());
@@ -514,7 +546,7 @@ mod tests {
     async fn a_message_that_waits_for_a_peer_gives_up_its_memory_for_others() {
         let (mut client, mut server) = tokio::io::duplex(64 << 10);
         let pool = Pool::new(share(40 << 10, 1 << 20));
-        let mut buffer = Buffer::new(Side::Client, 1 << 20, pool.clone(), Duration::from_secs(600));
+        let mut buffer = Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, pool.clone(), Duration::from_secs(600));
         client.write_all(&[7; 40 << 10]).await.unwrap();
         buffer.begin(&mut server, 40 << 10, SHORT).await.unwrap();
         buffer.fill(&mut server, 40 << 10).await.unwrap();
@@ -548,7 +580,8 @@ mod tests {
             let (mut reader, _open) = split(plain(near));
             let (_also_open, writer) = split(plain(far));
             let mut writer = Writer::new(writer, Side::Cluster, Duration::from_secs(5), &traffic);
-            let mut buffer = Buffer::new(Side::Client, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
+            let mut buffer =
+                Buffer::new(Side::Client, DEFAULT_BUFFER_LEN, 1 << 20, Pool::new(1 << 20), Duration::from_secs(5));
             // Two messages, so that the second one uses the pipe again.
             for len in [3_000_001, 1_999_999] {
                 assert!(buffer.next(&mut reader).await.unwrap());

@@ -6,6 +6,7 @@ use super::memory::Pool;
 use super::pieces::Pieces;
 use super::writer::Writer;
 use crate::config::Limits;
+use crate::config::limits::DEFAULT_BUFFER_LEN;
 use crate::failure::{Failure, Side, Violation};
 use kafka_view::frame::{self, FrameKind, PREFIX};
 use kafka_view::rewrite::{ChunkedRewrite, Field, Rewriter};
@@ -23,7 +24,13 @@ pub struct Frames {
 
 impl Frames {
     pub fn new(peer: Side, from: Input, limits: &Limits, pool: &Arc<Pool>) -> Self {
-        Frames { from, buffer: Buffer::new(peer, limits.buffer, pool.clone(), limits.stall()), limit: limits.message }
+        let own = match from {
+            Input::Left(_) => DEFAULT_BUFFER_LEN,
+            // TLS holds a record of the same size.
+            Input::Right(_) => DEFAULT_BUFFER_LEN / 2,
+        };
+        let buffer = Buffer::new(peer, own, limits.buffer, pool.clone(), limits.stall());
+        Frames { from, buffer, limit: limits.message }
     }
 
     /// The sender.

@@ -8,6 +8,7 @@ mod defect;
 mod handshake;
 mod pem;
 mod repair;
+mod socket;
 mod stream;
 
 pub use acceptor::Acceptor;

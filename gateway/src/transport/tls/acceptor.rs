@@ -2,6 +2,7 @@
 
 use super::certificate::Certificate;
 use super::clients::Clients;
+use super::socket::Socket;
 use super::stream::Stream;
 use super::{Error, MAX_RECORD_LEN, Peer, SESSIONS, identity, provider};
 use crate::config::ListenerTls;
@@ -59,7 +60,7 @@ impl Acceptor {
         let mut config =
             self.builder.clone().with_client_cert_verifier(verifier).with_cert_resolver(self.identity.clone());
         (config.session_storage, config.max_fragment_size) = (sessions, self.max_fragment_size);
-        let result = TlsAcceptor::from(Arc::new(config)).accept(stream).await;
+        let result = TlsAcceptor::from(Arc::new(config)).accept(Socket::new(stream)).await;
         // A resumed session has the certificate of the handshake that began it.
         let proven = result.as_ref().ok().and_then(|stream| stream.get_ref().1.peer_certificates()?.split_first());
         let presented = handshake.and_then(|handshake| lock(&handshake.presented).take());

@@ -1,5 +1,6 @@
 //! Handshakes with brokers.
 
+use super::socket::Socket;
 use super::stream::Stream;
 use super::{Error, Peer, SESSIONS, identity, pem, provider};
 use crate::config::UpstreamTls;
@@ -43,7 +44,7 @@ pub fn connector(config: &UpstreamTls) -> Result<Connector, Error> {
 impl Connector {
     /// Runs a handshake with the broker of this name.
     pub async fn connect(&self, name: ServerName<'static>, stream: TcpStream) -> io::Result<Stream> {
-        let stream = self.config.connect(name.clone(), stream).await?;
+        let stream = self.config.connect(name.clone(), Socket::new(stream)).await?;
         let state = stream.get_ref().1;
         // rustls does not verify a resumed session again, and each one brings tickets for the next.
         if state.handshake_kind() == Some(HandshakeKind::Resumed)

@@ -1,11 +1,11 @@
 //! A TLS connection that keeps little memory for a peer that does not read.
 
 use super::MAX_RECORD_LEN;
+use super::socket::Socket;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_rustls::TlsStream;
 
@@ -19,13 +19,13 @@ const MAX_WRITE_LEN: usize = 4 * MAX_RECORD_LEN;
 static SHARED: Semaphore = Semaphore::const_new(512 << 10);
 
 pub struct Stream {
-    tls: TlsStream<TcpStream>,
+    tls: TlsStream<Socket>,
     /// Held until the socket has taken a larger write.
     share: Option<SemaphorePermit<'static>>,
 }
 
 impl Stream {
-    pub(super) fn new(tls: impl Into<TlsStream<TcpStream>>) -> Self {
+    pub(super) fn new(tls: impl Into<TlsStream<Socket>>) -> Self {
         Stream { tls: tls.into(), share: None }
     }
 
@@ -36,11 +36,30 @@ impl Stream {
             TlsStream::Client(_) => None,
         }
     }
+
+    /// Frees the space of the record that has just been decrypted. rustls does so only when it is about to read the next.
+    fn shrink_receive_buffer(&mut self) {
+        struct Nothing;
+        impl io::Read for Nothing {
+            fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+                Err(io::ErrorKind::WouldBlock.into())
+            }
+        }
+
+        if self.tls.get_ref().0.is_between_records() {
+            let _ = match &mut self.tls {
+                TlsStream::Server(stream) => stream.get_mut().1.read_tls(&mut Nothing),
+                TlsStream::Client(stream) => stream.get_mut().1.read_tls(&mut Nothing),
+            };
+        }
+    }
 }
 
 impl AsyncRead for Stream {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, to: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.tls).poll_read(context, to)
+        ready!(Pin::new(&mut self.tls).poll_read(context, to))?;
+        self.shrink_receive_buffer();
+        Poll::Ready(Ok(()))
     }
 }
 

@@ -1,0 +1,158 @@
+//! The memory of connections that are stuck in both directions, so that all their buffers are full.
+
+use super::pki::{Ca, DAY, Wire};
+use crate::support::{self, Gateway, Scratch};
+use kafka_view::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
+use kafka_view::messages::header::RequestHeaderView;
+use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest};
+use kafka_view::{ApiKey, Encode, Uuid};
+use socket2::{Domain, Socket, Type};
+use std::io::{ErrorKind, Write};
+use std::net::{SocketAddr, TcpListener};
+use std::sync::{Arc, mpsc};
+use std::thread;
+use std::time::Duration;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::version::TLS13;
+
+/// The limit that the manual promises, in KB.
+const LIMIT: u32 = 148;
+
+const TENANT: &str = "prefix = 'a.'";
+
+/// The last version of Fetch and Produce with names.
+const VERSION: i16 = 12;
+
+/// Nearly as many requests as the gateway keeps in flight.
+const FETCHES: usize = 29;
+
+/// More than the gateway can send to a peer that does not read: Linux buffers up to 4 MiB.
+const LARGE: usize = 5 << 20;
+
+/// With these records, a message is just short enough to be held whole: in plaintext, and with TLS.
+const WHOLE: usize = 32_500;
+const WHOLE_WITH_TLS: usize = 16_200;
+
+#[test]
+fn short_messages_stay_within_the_limit() {
+    for (has_tls, len) in [(false, WHOLE), (true, WHOLE_WITH_TLS), (true, WHOLE)] {
+        measure(&format!("{len} bytes"), has_tls, TENANT, &produce(["t"], len), &fetched(len));
+    }
+}
+
+#[test]
+fn messages_that_stream_stay_within_the_limit() {
+    for (has_tls, prefix) in [(false, ""), (true, ""), (true, TENANT)] {
+        measure("streaming", has_tls, prefix, &produce(["t"], LARGE), &fetched(LARGE));
+    }
+}
+
+#[test]
+fn names_beyond_the_buffer_stay_within_the_limit() {
+    // Such short records are copied, whereas longer ones pass.
+    measure("piecewise", true, TENANT, &produce(["t"; 1700], 3000), &fetched(WHOLE_WITH_TLS));
+}
+
+/// Prints and checks what one more connection adds to the peak memory.
+fn measure(case: &str, has_tls: bool, prefix: &str, request: &[u8], response: &[u8]) {
+    const MEASURED: u32 = 40;
+    let (ca, files) = (Ca::new("ca"), Scratch::new());
+    let fetch = support::framed(&support::content_of(&FetchRequest::default(), VERSION));
+    let requests = [fetch.repeat(FETCHES), request.repeat(LARGE.div_ceil(request.len()))].concat();
+    let responses = response.repeat(LARGE.div_ceil(response.len()).min(FETCHES));
+    let responses_len = responses.len();
+    let (broker, stuck) = start_broker(has_tls.then(|| ca.server(DAY)), responses);
+    let [listener, upstream] = ca.install(&files);
+    let tls = if has_tls { format!("{listener}client_ca = {:?}\n{upstream}", files.path("ca.pem")) } else { "".into() };
+    let gateway = Gateway::start(&broker, &format!("{prefix}\n{tls}"));
+    let client = has_tls.then(|| ca.client(&TLS13, Some(&ca.issue("device", DAY))));
+    let stall = || {
+        let socket = small_socket();
+        socket.connect(&SocketAddr::from(([127, 0, 0, 1], gateway.port)).into()).unwrap();
+        let mut wire = Wire::client(socket.into(), client.as_ref()).unwrap();
+        write_until_stuck(&mut wire, &requests);
+        wire
+    };
+    let mut metrics = String::new();
+    // The first ones also take the memory that all connections share.
+    let peaks = [20, MEASURED].map(|count| {
+        let clients: Vec<_> = thread::scope(|scope| {
+            let threads: Vec<_> = (0..count).map(|_| scope.spawn(stall)).collect();
+            threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        });
+        let brokers: Vec<_> = (0..count).map(|_| stuck.recv_timeout(Duration::from_secs(60)).unwrap()).collect();
+        while std::mem::replace(&mut metrics, gateway.page("/metrics").1) != metrics {
+            thread::sleep(Duration::from_millis(500));
+        }
+        (gateway.peak_memory(), clients, brokers)
+    });
+    assert_eq!(gateway.count("WARN"), 0);
+    for (direction, len) in [("to_cluster", requests.len()), ("to_client", responses_len)] {
+        let line = metrics.lines().find(|line| line.contains(direction)).unwrap();
+        let passed: usize = line.rsplit(' ').next().unwrap().parse().unwrap();
+        assert!(passed < 59 * len, "the connections are not stuck: {line}");
+    }
+    let [(Some(before), ..), (Some(after), ..)] = peaks else { return };
+    let result = (after - before) / MEASURED;
+    println!("{result} KB for each connection: {case}, {} {prefix}", if has_tls { "TLS" } else { "plaintext" });
+    assert!(result <= LIMIT);
+}
+
+/// A request with `acks=0`, and records of this length for each topic.
+fn produce<const N: usize>(names: [&str; N], len: usize) -> Vec<u8> {
+    let records = vec![0; len];
+    let partitions = [PartitionProduceData { records: Some(records[..].into()), ..Default::default() }];
+    let topics = crate::topics_with(names.map(|name| (name, Uuid::ZERO)), &partitions);
+    let request = ProduceRequest { acks: 0, topic_data: (&topics).into(), ..Default::default() };
+    support::framed(&support::content_of(&request, VERSION))
+}
+
+/// A response with records of this length.
+fn fetched(len: usize) -> Vec<u8> {
+    let (records, mut body) = (vec![0; len], Vec::new());
+    let partitions = [PartitionData { records: Some(records[..].into()), ..Default::default() }];
+    let topics =
+        [FetchableTopicResponse { topic: "a.t".into(), partitions: (&partitions).into(), ..Default::default() }];
+    FetchResponse { responses: (&topics).into(), ..Default::default() }.append_to(VERSION, &mut body).unwrap();
+    support::respond(&support::content_of(&FetchRequest::default(), VERSION), &body)
+}
+
+/// Starts a broker that sends these responses after the last Fetch, and then reads no more. It hands over the stuck connections.
+fn start_broker(tls: Option<Arc<ServerConfig>>, responses: Vec<u8>) -> (String, mpsc::Receiver<Wire>) {
+    let (socket, responses, (sender, stuck)) = (small_socket(), Arc::new(responses), mpsc::channel());
+    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).and_then(|()| socket.listen(128)).unwrap();
+    let listener = TcpListener::from(socket);
+    let address = listener.local_addr().unwrap();
+    thread::spawn(move || {
+        for socket in listener.incoming().map(Result::unwrap) {
+            let (tls, responses, sender) = (tls.clone(), responses.clone(), sender.clone());
+            thread::spawn(move || {
+                let (mut wire, mut fetches) = (Wire::server(socket, tls.as_ref()).ok()?, 0);
+                while fetches < FETCHES {
+                    let request = support::read_frame(&mut wire)?;
+                    match RequestHeaderView::preamble(&request).unwrap().api_key {
+                        ApiKey::FETCH => fetches += 1,
+                        _ => wire.write_all(&support::answer(&request, address.port())).ok()?,
+                    }
+                }
+                write_until_stuck(&mut wire, &responses);
+                sender.send(wire).ok()
+            });
+        }
+    });
+    (address.to_string(), stuck)
+}
+
+/// A small window and small segments also keep the gateway's send buffer small.
+fn small_socket() -> Socket {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    socket.set_recv_buffer_size(16 << 10).and_then(|()| socket.set_send_buffer_size(16 << 10)).unwrap();
+    socket.set_tcp_mss(1400).unwrap();
+    socket
+}
+
+/// Sends as much as the gateway's socket takes.
+fn write_until_stuck(wire: &mut Wire, bytes: &[u8]) {
+    wire.socket.set_write_timeout(Some(Duration::from_secs(1))).unwrap();
+    assert!(wire.write_all(bytes).err().is_none_or(|error| error.kind() == ErrorKind::WouldBlock));
+}
