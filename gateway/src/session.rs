@@ -98,7 +98,7 @@ impl Session<'_> {
         broker: &mut Broker<'_>,
         responses: Pin<&mut impl Future<Output = Result<(), SessionError>>>,
     ) -> Result<(), SessionError> {
-        self.outlives_client.store(broker.has_unconfirmed_records, Relaxed);
+        self.departure.is_tolerated.store(broker.has_unconfirmed_records, Relaxed);
         let close = async {
             self.in_flight_at_most(usize::from(broker.is_within_request)).await;
             self.hang_up().await;

@@ -28,6 +28,9 @@ impl Session<'_> {
     /// Takes one request through the phases.
     async fn request(&self, mut frame: Frame<'_>, broker: &mut Broker<'_>) -> Result<(), Failure> {
         self.requests.fetch_add(1, Ordering::Relaxed);
+        if self.is_in_vain(RequestHeaderView::preamble(frame.content())?.api_key) {
+            return frame.skip().await;
+        }
         let mut context = Context::new(frame.len());
         let mut admission = self.admit(&mut frame, &mut context, broker).await?;
         if let Admission::Admitted(admitted) = &mut admission {

@@ -15,6 +15,9 @@ impl Session<'_> {
     async fn response(&self, mut frame: Frame<'_>) -> Result<(), Failure> {
         let mut to = self.client_writer().await;
         let Some(mut response) = self.route_response(&mut frame, &mut to).await? else { return Ok(()) };
+        if self.is_in_vain(response.api) {
+            return frame.skip().await;
+        }
         self.admit_response(&mut frame, &mut response).await?;
         if response.api == ApiKey::SASL_AUTHENTICATE && self.withholds_login(&frame, Some(response.version)) {
             return frame.skip().await;

@@ -8,12 +8,12 @@ use crate::telemetry::metrics::Traffic;
 use crate::tenant::{self, Exchange, Lookup};
 use crate::transport::connection::{Input, Output};
 use crate::transport::frame::Frames;
-use crate::transport::writer::Writer;
+use crate::transport::writer::{Departure, Writer};
 use crate::upstream::principal::{Credentials, Principal};
 use crate::upstream::{Link, cache};
 use kafka_view::ApiKey;
 use kafka_view::in_flight::{InFlight, Sent};
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 use tokio::sync::{Notify, oneshot};
@@ -26,8 +26,8 @@ pub struct Session<'l> {
     pub node: Option<i32>,
     /// Locked from the moment when a response leaves `in_flight` until the client has it, so that no other comes between.
     to_client: tokio::sync::Mutex<Writer<'l>>,
-    /// Whether to go on when the client is gone, because records that it sent with acks=0 may still be on their way.
-    pub outlives_client: Arc<AtomicBool>,
+    /// The session goes on when the client is gone, because records that it sent with acks=0 may still be on their way.
+    pub departure: Arc<Departure>,
     /// The requests' direction opens the broker connection, and lends this half to the other direction.
     pub from_broker: Loan<(Input, Arc<Link>)>,
     pub in_flight: Mutex<InFlight<IN_FLIGHT, Pending>>,
@@ -94,13 +94,14 @@ impl Context {
 
 impl<'l> Session<'l> {
     pub fn new(listener: &'l Arc<Listener>, node: Option<i32>, to_client: Output, traffic: &'l [Traffic; 2]) -> Self {
-        let ([sent, received], outlives_client) = (traffic, Arc::new(AtomicBool::new(true)));
+        let [sent, received] = traffic;
+        let departure = Arc::new(Departure { is_tolerated: true.into(), is_noticed: false.into() });
         let to_client = Writer::new(to_client, Side::Client, listener.limits().stall(), received);
         Session {
             listener,
             node,
-            to_client: to_client.outliving_peer(outlives_client.clone()).into(),
-            outlives_client,
+            to_client: to_client.outliving_peer(departure.clone()).into(),
+            departure,
             from_broker: Loan::new(),
             in_flight: Mutex::default(),
             answered: Notify::new(),
@@ -131,6 +132,12 @@ impl<'l> Session<'l> {
         let mut to = self.to_client.lock().await;
         to.patience = self.listener.limits().stall();
         to
+    }
+
+    /// Whether a request or its response can be dropped, because it only reads for a client that is gone. A backlog of them would
+    /// keep the connection's place, the pool and the link to the cluster busy for minutes.
+    pub fn is_in_vain(&self, api: ApiKey) -> bool {
+        matches!(api, ApiKey::FETCH | ApiKey::METADATA) && self.departure.is_noticed.load(Ordering::Relaxed)
     }
 
     /// Remembers a request until its response comes.

@@ -85,6 +85,23 @@ async fn a_refused_one_way_request_closes_the_connection_after_earlier_responses
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_backlog_of_a_client_that_is_gone_loses_only_its_reads() {
+    let ((mut client, mut broker, _session), records) = (start(&listener("")), produce(0, 1, 10));
+    let (fetch, mut fetches) = (request(&FetchRequest::default(), 17), 0);
+    client.send(&[fetch.repeat(200), records.clone()].concat()).await;
+    drop(client);
+    loop {
+        let arrived = broker.receive().await.unwrap();
+        if arrived != fetch {
+            break assert_eq!(arrived, records);
+        }
+        fetches += 1;
+        broker.send(&response(&FetchResponse::default(), 17)).await;
+    }
+    assert!(fetches <= state::IN_FLIGHT, "{fetches}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_shutdown_relays_what_the_client_will_not_send_again() {
     let listener = listener("");
     let ((mut client, mut broker, session), records) = (start(&listener), produce(0, 1, 10));

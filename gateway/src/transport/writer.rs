@@ -18,17 +18,25 @@ pub struct Writer<'c> {
     /// How long the peer may take no bytes.
     pub patience: Duration,
     traffic: &'c Traffic,
-    outlives_peer: Option<Arc<AtomicBool>>,
+    departure: Option<Arc<Departure>>,
+}
+
+/// What happens when the peer has closed the connection.
+pub struct Departure {
+    /// Whether bytes for the peer are then dropped without an error.
+    pub is_tolerated: AtomicBool,
+    /// Whether a write has found the peer gone.
+    pub is_noticed: AtomicBool,
 }
 
 impl<'c> Writer<'c> {
     pub fn new(to: Output, peer: Side, patience: Duration, traffic: &'c Traffic) -> Self {
-        Writer { to, peer, patience, traffic, outlives_peer: None }
+        Writer { to, peer, patience, traffic, departure: None }
     }
 
-    /// While the flag is set, bytes for a peer that has closed the connection are dropped without an error.
-    pub fn outliving_peer(self, flag: Arc<AtomicBool>) -> Self {
-        Writer { outlives_peer: Some(flag), ..self }
+    /// Lets the writer go on without its peer.
+    pub fn outliving_peer(self, departure: Arc<Departure>) -> Self {
+        Writer { departure: Some(departure), ..self }
     }
 
     pub fn into_inner(self) -> Output {
@@ -107,8 +115,11 @@ impl<'c> Writer<'c> {
     }
 
     fn tolerate(&self, failure: Failure) -> Result<(), Failure> {
-        match (failure, &self.outlives_peer) {
-            (Failure::Cut(_), Some(flag)) if flag.load(Ordering::Relaxed) => Ok(()),
+        match (failure, &self.departure) {
+            (Failure::Cut(_), Some(departure)) if departure.is_tolerated.load(Ordering::Relaxed) => {
+                departure.is_noticed.store(true, Ordering::Relaxed);
+                Ok(())
+            }
             (failure, _) => Err(failure),
         }
     }
