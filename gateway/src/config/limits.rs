@@ -7,7 +7,7 @@ use std::time::Duration;
 /// Memory for a message that streams, or half as much with TLS. Larger messages that have to be seen whole take a share of the pool.
 pub const DEFAULT_BUFFER_LEN: usize = 32 << 10;
 
-/// The defaults suit a machine with 64 MB.
+/// The defaults suit a machine with 64 MB and small socket buffers.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, expecting = "the table [limits]")]
 pub struct Limits {
