@@ -17,7 +17,6 @@ use crate::message::{Decode, Encode, Request, Response};
 use crate::messages::api_versions::ApiVersionsResponseView;
 use crate::messages::header::{PlainRequestHeader, RequestHeader, RequestPreamble, ResponseHeader, ResponseHeaderView};
 use crate::schema::{MessageKind, Schema};
-use crate::window::fill;
 use crate::wire::{Pieces, Str, Writer};
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -176,8 +175,8 @@ pub fn encode_request(
     client_id: Option<Str<'_>>,
     buf: &mut [u8],
 ) -> Result<usize, EncodeError> {
-    let (header, header_version) = request_header(request, version, correlation_id, client_id)?;
-    encode(&header, header_version, request, version, buf)
+    let api_key = request_api(request)?;
+    Frame::request(RequestPreamble { api_key, api_version: version, correlation_id }, client_id, buf).encode(request)
 }
 
 /// Appends a request to `out`, ready to send, and returns its length. After an error, `out` is unchanged.
@@ -223,8 +222,7 @@ pub fn encode_request_with_header<R: Request>(
         return Err(EncodeError { kind: EncodeErrorKind::WrongType, field: FieldId::default(), offset: 0 });
     }
     let version = header.request_api_version;
-    let header_version = R::API_KEY.request_header_version(version).ok_or(EncodeError::unsupported_version())?;
-    encode(header, header_version, request, version, buf)
+    Frame::start(header, R::API_KEY.request_header_version(version), R::API_KEY, version, buf).encode(request)
 }
 
 /// Appends a request with this header to `out`, and returns its length. After an error, `out` is unchanged.
@@ -246,8 +244,8 @@ pub fn append_request_with_header(
 /// # Errors
 /// The errors of [`encode_request`], except for a buffer that is too small.
 pub fn request_len(request: &impl Encode, version: i16, client_id: Option<Str<'_>>) -> Result<usize, EncodeError> {
-    let (header, header_version) = request_header(request, version, 0, client_id)?;
-    frame_len(&header, header_version, request, version)
+    let preamble = RequestPreamble { api_key: request_api(request)?, api_version: version, correlation_id: 0 };
+    Frame::request(preamble, client_id, &mut []).count(request)
 }
 
 /// Encodes a request without copying its records. Returns an iterator of the [`Pieces`] to send, which together are what
@@ -289,8 +287,9 @@ pub fn request_pieces<'p, R: Request>(
     client_id: Option<Str<'_>>,
     buf: &'p mut [u8],
 ) -> Result<Pieces<'p, impl Iterator<Item = &'p [u8]> + Clone + use<'p, R>>, EncodeError> {
-    let (header, header_version) = request_header(request, version, correlation_id, client_id)?;
-    let len = encode_apart(&header, header_version, request, version, buf)?;
+    let len = request_len(request, version, client_id)?;
+    let preamble = RequestPreamble { api_key: R::API_KEY, api_version: version, correlation_id };
+    Frame::request(preamble, client_id, buf).encode_apart(request, len)?;
     Ok(Pieces::new(buf, len, request.records(version, R::SCHEMA.is_flexible(version))))
 }
 
@@ -335,8 +334,7 @@ pub fn encode_response(
     correlation_id: i32,
     buf: &mut [u8],
 ) -> Result<usize, EncodeError> {
-    let (header, header_version) = response_header(response, version, correlation_id)?;
-    encode(&header, header_version, response, version, buf)
+    Frame::response(response_api(response)?, version, correlation_id, buf).encode(response)
 }
 
 /// Appends a response to `out`, as [`append_request`] appends a request.
@@ -359,8 +357,7 @@ pub fn append_response(
 /// # Errors
 /// The errors of [`encode_response`], except for a buffer that is too small.
 pub fn response_len(response: &impl Response, version: i16) -> Result<usize, EncodeError> {
-    let (header, header_version) = response_header(response, version, 0)?;
-    frame_len(&header, header_version, response, version)
+    Frame::response(response_api(response)?, version, 0, &mut []).count(response)
 }
 
 /// Encodes a response without copying its records, as [`request_pieces`] encodes a request. The same applies to the size of
@@ -374,8 +371,8 @@ pub fn response_pieces<'p, R: Response>(
     correlation_id: i32,
     buf: &'p mut [u8],
 ) -> Result<Pieces<'p, impl Iterator<Item = &'p [u8]> + Clone + use<'p, R>>, EncodeError> {
-    let (header, header_version) = response_header(response, version, correlation_id)?;
-    let len = encode_apart(&header, header_version, response, version, buf)?;
+    let len = response_len(response, version)?;
+    Frame::response(R::API_KEY, version, correlation_id, buf).encode_apart(response, len)?;
     Ok(Pieces::new(buf, len, response.records(version, R::SCHEMA.is_flexible(version))))
 }
 
@@ -386,34 +383,17 @@ pub fn response_pieces<'p, R: Response>(
 /// [`BufferTooSmall`](EncodeErrorKind::BufferTooSmall) with the exact length; [`TooLong`](EncodeErrorKind::TooLong)
 /// above 2^31 - 1 bytes.
 pub fn encode_raw(content: &[u8], buf: &mut [u8]) -> Result<usize, EncodeError> {
-    let mut w = Writer::new(buf, 0, false);
-    w.place(PREFIX, |_| ());
-    w.raw(content);
-    finish(w.finish()?, buf)
+    let mut frame = Frame::new(buf, 0, false);
+    frame.w.raw(content);
+    frame.finish()
 }
 
-/// The header of a request, and its version.
-fn request_header<'a, R: Encode>(
-    _: &R,
-    version: i16,
-    correlation_id: i32,
-    client_id: Option<Str<'a>>,
-) -> Result<(PlainRequestHeader<'a>, i16), EncodeError> {
-    let api_key = const { api_of(R::SCHEMA, MessageKind::Request) }?;
-    let header_version = api_key.request_header_version(version).ok_or(EncodeError::unsupported_version())?;
-    let preamble = RequestPreamble { api_key, api_version: version, correlation_id };
-    Ok((PlainRequestHeader { preamble, client_id }, header_version))
+fn request_api<R: Encode>(_: &R) -> Result<ApiKey, EncodeError> {
+    const { api_of(R::SCHEMA, MessageKind::Request) }
 }
 
-/// The header of a response, and its version.
-fn response_header<R: Encode>(
-    _: &R,
-    version: i16,
-    correlation_id: i32,
-) -> Result<(ResponseHeader<'static>, i16), EncodeError> {
-    let api_key = const { api_of(R::SCHEMA, MessageKind::Response) }?;
-    let header_version = api_key.response_header_version(version).ok_or(EncodeError::unsupported_version())?;
-    Ok((ResponseHeader { correlation_id, ..Default::default() }, header_version))
+fn response_api<R: Encode>(_: &R) -> Result<ApiKey, EncodeError> {
+    const { api_of(R::SCHEMA, MessageKind::Response) }
 }
 
 /// The API of a message. A message of another kind has no version that can be framed.
@@ -426,68 +406,91 @@ const fn api_of(schema: &Schema, kind: MessageKind) -> Result<ApiKey, EncodeErro
     }
 }
 
-fn encode<H: Encode, M: Encode>(
-    header: &H,
-    header_version: i16,
-    body: &M,
-    version: i16,
-    buf: &mut [u8],
-) -> Result<usize, EncodeError> {
-    let mut w = start(header, header_version, M::SCHEMA, version, buf)?;
-    body.write(&mut w);
-    finish(w.finish()?, buf)
+/// A frame that is being written. The code before and after the body is not generic, so all messages share it.
+struct Frame<'b> {
+    /// The room for the length. Empty if the buffer is too small for it.
+    prefix: &'b mut [u8],
+    w: Writer<'b>,
 }
 
-fn frame_len<H: Encode, M: Encode>(
-    header: &H,
-    header_version: i16,
-    body: &M,
-    version: i16,
-) -> Result<usize, EncodeError> {
-    let mut w = start(header, header_version, M::SCHEMA, version, &mut [])?;
-    body.write(&mut w);
-    finish(w.count()?, &mut [])
-}
-
-/// Encodes a frame without its records. Returns the length of the frame with them.
-fn encode_apart<H: Encode, M: Encode>(
-    header: &H,
-    header_version: i16,
-    body: &M,
-    version: i16,
-    buf: &mut [u8],
-) -> Result<usize, EncodeError> {
-    let len = frame_len(header, header_version, body, version)?;
-    let mut w = start(header, header_version, M::SCHEMA, version, buf)?;
-    w.leave_records();
-    body.write(&mut w);
-    w.finish()?;
-    finish(len, buf)
-}
-
-/// Starts a frame: leaves room for its length, and writes the header. A body with this schema and version comes next.
-fn start<'b, H: Encode>(
-    header: &H,
-    header_version: i16,
-    body: &Schema,
-    version: i16,
-    buf: &'b mut [u8],
-) -> Result<Writer<'b>, EncodeError> {
-    let mut w = H::SCHEMA.writer(buf, header_version)?;
-    w.place(PREFIX, |_| ());
-    header.write(&mut w);
-    if !body.has_version(version) {
-        return Err(EncodeError::unsupported_version());
+impl<'b> Frame<'b> {
+    #[inline]
+    fn new(buf: &'b mut [u8], version: i16, flexible: bool) -> Self {
+        let mut frame = Frame { prefix: &mut [], w: Writer::new(buf, version, flexible) };
+        frame.prefix = frame.w.room(PREFIX).unwrap_or_default();
+        frame
     }
-    (w.version, w.flexible) = (version, body.is_flexible(version));
-    Ok(w)
+
+    inline_on_hosts! {
+        fn request(preamble: RequestPreamble, client_id: Option<Str<'_>>, buf: &'b mut [u8]) -> Self {
+            let RequestPreamble { api_key, api_version, .. } = preamble;
+            let header = PlainRequestHeader { preamble, client_id };
+            Self::start(&header, api_key.request_header_version(api_version), api_key, api_version, buf)
+        }
+    }
+
+    inline_on_hosts! {
+        fn response(api_key: ApiKey, version: i16, correlation_id: i32, buf: &'b mut [u8]) -> Self {
+            let header = ResponseHeader { correlation_id, ..Default::default() };
+            Self::start(&header, api_key.response_header_version(version), api_key, version, buf)
+        }
+    }
+
+    /// Writes the header for a body of this API and version. If the API lacks the version, the writer keeps that error.
+    #[inline]
+    fn start<H: Encode>(
+        header: &H,
+        header_version: Option<i16>,
+        api_key: ApiKey,
+        version: i16,
+        buf: &'b mut [u8],
+    ) -> Self {
+        let header_version = header_version.unwrap_or_default();
+        let mut frame = Self::new(buf, header_version, H::SCHEMA.is_flexible(header_version));
+        header.write(&mut frame.w);
+        if !api_key.has_version(version) {
+            frame.w.reject_version();
+        }
+        frame.w.version = version;
+        frame.w.flexible = api_key.flexible_from().is_some_and(|first| version >= first);
+        frame
+    }
+
+    /// Writes the body, and returns the size of the frame.
+    fn encode(mut self, body: &impl Encode) -> Result<usize, EncodeError> {
+        body.write(&mut self.w);
+        self.finish()
+    }
+
+    /// Returns the size of the frame with this body, even if it does not fit.
+    fn count(mut self, body: &impl Encode) -> Result<usize, EncodeError> {
+        body.write(&mut self.w);
+        set_length(self.prefix, self.w.count()?)
+    }
+
+    /// Writes the body without its records. `size` is the result of [`count`](Self::count).
+    fn encode_apart(mut self, body: &impl Encode, size: usize) -> Result<usize, EncodeError> {
+        self.w.leave_records();
+        body.write(&mut self.w);
+        self.w.finish()?;
+        set_length(self.prefix, size)
+    }
+
+    inline_on_hosts! {
+        fn finish(&mut self) -> Result<usize, EncodeError> {
+            set_length(self.prefix, self.w.finish()?)
+        }
+    }
 }
 
-/// Writes the length of a frame of `size` bytes in front of it, and returns `size`.
-fn finish(size: usize, buf: &mut [u8]) -> Result<usize, EncodeError> {
+/// Writes the length of a frame of `size` bytes into its prefix, and returns `size`.
+#[inline]
+fn set_length(prefix: &mut [u8], size: usize) -> Result<usize, EncodeError> {
     let Ok(length) = i32::try_from(size - PREFIX) else {
         return Err(EncodeError { kind: EncodeErrorKind::TooLong, field: FieldId::default(), offset: 0 });
     };
-    fill(buf, &length.to_be_bytes());
+    if let Some(prefix) = prefix.first_chunk_mut() {
+        *prefix = length.to_be_bytes();
+    }
     Ok(size)
 }

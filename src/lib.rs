@@ -132,6 +132,8 @@
 extern crate alloc;
 
 #[macro_use]
+mod inline;
+#[macro_use]
 mod show;
 #[macro_use]
 mod message;

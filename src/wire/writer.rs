@@ -118,6 +118,12 @@ impl<'b> Writer<'b> {
         }
     }
 
+    /// Keeps the error that the message does not have the version.
+    #[inline]
+    pub(crate) fn reject_version(&mut self) {
+        self.state = State::Failed(EncodeError::unsupported_version());
+    }
+
     /// Runs `write`, which is rare, on a copy of the writer.
     ///
     /// The compiler keeps a writer in registers as long as no function gets its address. Small targets have too few registers.
@@ -138,7 +144,7 @@ impl<'b> Writer<'b> {
     }
 
     /// Returns the length of the message. A buffer that was too small is an error.
-    pub fn finish(self) -> Result<usize, EncodeError> {
+    pub fn finish(&self) -> Result<usize, EncodeError> {
         match self.state {
             State::Failed(error) => Err(error),
             _ if self.over > 0 => Err(EncodeError {
@@ -151,13 +157,13 @@ impl<'b> Writer<'b> {
     }
 
     /// Returns the length of the message, even if it did not fit.
-    pub fn count(self) -> Result<usize, EncodeError> {
+    pub fn count(&self) -> Result<usize, EncodeError> {
         if let State::Failed(error) = self.state { Err(error) } else { Ok(self.position()) }
     }
 
     inline_on_hosts! {
         /// Returns the next `n` bytes of the buffer. If it has fewer, they are counted, and so is everything after them.
-        fn room(&mut self, n: usize) -> Option<&'b mut [u8]> {
+        pub(crate) fn room(&mut self, n: usize) -> Option<&'b mut [u8]> {
             let free = core::mem::take(&mut self.free);
             let left = free.len();
             let Some((room, free)) = free.split_at_mut_checked(n) else {
