@@ -3,7 +3,7 @@
 //! The writer counts what does not fit, so the same code also gives the length of a message. It keeps the first error.
 
 use super::{
-    Fixed, Items, Read, Reader, Records, SMALL, Str, TaggedField, TaggedFields, TaggedFieldsIter, array::Elements,
+    Fixed, Items, Read, Reader, Records, SMALL, Str, TaggedFields, array::Elements,
     pieces::Position, tagged::knows,
 };
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
@@ -372,25 +372,20 @@ impl<'b> Writer<'b> {
             known: u16,
             tags: &[u32],
             present: u32,
-            unknown: &TaggedFields<'t>,
+            unknown: &'t TaggedFields<'t>,
         ) -> UnknownTags<'t> {
             if unknown.is_plainly_empty() {
                 self.uvarint(present);
-                return UnknownTags(None);
+                return UnknownTags { fields: None, written: 0 };
             }
-            self.out_of_line(|w| w.unknown_section(known, tags, present, unknown))
+            self.out_of_line(|w| w.unknown_section(known, tags, present, unknown));
+            UnknownTags { fields: Some(unknown), written: 0 }
         }
     }
 
     #[cold]
     #[inline(never)]
-    fn unknown_section<'t>(
-        &mut self,
-        known: u16,
-        tags: &[u32],
-        present: u32,
-        unknown: &TaggedFields<'t>,
-    ) -> UnknownTags<'t> {
+    fn unknown_section(&mut self, known: u16, tags: &[u32], present: u32, unknown: &TaggedFields<'_>) {
         let mut count = present;
         let mut last = None;
         for field in unknown.iter() {
@@ -407,8 +402,6 @@ impl<'b> Writer<'b> {
             count = count.wrapping_add(1);
         }
         self.uvarint(count);
-        let mut rest = unknown.iter();
-        UnknownTags(rest.next().map(|next| (next, rest)))
     }
 
     inline_on_hosts! {
@@ -452,35 +445,49 @@ impl<'b> Writer<'b> {
     }
 }
 
-/// The unknown tagged fields that are not written yet: the next one, and those after it.
-pub struct UnknownTags<'t>(Option<(TaggedField<'t>, TaggedFieldsIter<'t>)>);
+/// The unknown tagged fields of a struct, which go between its known ones.
+pub struct UnknownTags<'t> {
+    fields: Option<&'t TaggedFields<'t>>,
+    /// The number of those that are written.
+    written: usize,
+}
 
 impl UnknownTags<'_> {
-    /// Writes those with a tag below that of a known field.
-    #[inline]
-    pub fn write_below(&mut self, tag: u32, w: &mut Writer<'_>) {
-        if self.0.is_some() {
-            w.out_of_line(|w| self.write_while(|field| field.tag < tag, w));
+    inline_on_hosts! {
+        /// Writes those with a tag below that of a known field.
+        pub fn write_below(&mut self, tag: u32, w: &mut Writer<'_>) {
+            if let Some(fields) = self.fields {
+                self.written = w.out_of_line(|w| write_unknown(fields, self.written, Some(tag), w));
+            }
         }
     }
 
     /// Writes the rest.
     #[inline]
-    pub fn write_rest(&mut self, w: &mut Writer<'_>) {
-        if self.0.is_some() {
-            w.out_of_line(|w| self.write_while(|_| true, w));
+    pub fn write_rest(self, w: &mut Writer<'_>) {
+        if let Some(fields) = self.fields {
+            w.out_of_line(|w| write_unknown(fields, self.written, None, w));
         }
     }
+}
 
-    #[cold]
-    fn write_while(&mut self, wanted: impl Fn(&TaggedField<'_>) -> bool, w: &mut Writer<'_>) {
-        while let Some((field, mut rest)) = self.0.filter(|(field, _)| wanted(field)) {
+/// Writes the fields from number `first` on, until a tag reaches `end`. Returns the number of the next field.
+#[cold]
+#[inline(never)]
+fn write_unknown(fields: &TaggedFields<'_>, first: usize, end: Option<u32>, w: &mut Writer<'_>) -> usize {
+    let mut number = 0;
+    for field in fields.iter() {
+        if number >= first {
+            if end.is_some_and(|end| field.tag >= end) {
+                break;
+            }
             w.uvarint(field.tag);
             w.tag_size(field.bytes.len());
             w.raw(field.bytes);
-            self.0 = rest.next().map(|next| (next, rest));
         }
+        number = number.wrapping_add(1);
     }
+    number
 }
 
 impl Transcode for Str<'_> {
