@@ -89,7 +89,7 @@ impl<'p, R: Iterator<Item = &'p [u8]>> Pieces<'p, R> {
             if !self.first.is_empty() {
                 return;
             }
-            let (Some(records), Some((written, position))) = (self.records.next(), self.written.split_last_chunk())
+            let (Some(records), Some((written, position))) = (self.next_records(), self.written.split_last_chunk())
             else {
                 self.first = self.written.get(..self.left).unwrap_or_default();
                 return;
@@ -100,6 +100,12 @@ impl<'p, R: Iterator<Item = &'p [u8]>> Pieces<'p, R> {
             self.second = records;
             // The writer counted its notes, too.
             self.at = position.saturating_add(size_of::<Position>());
+        }
+    }
+
+    inline_on_hosts! {
+        fn next_records(&mut self) -> Option<&'p [u8]> {
+            self.records.next()
         }
     }
 }

@@ -3,8 +3,7 @@
 //! The writer counts what does not fit, so the same code also gives the length of a message. It keeps the first error.
 
 use super::{
-    Fixed, Items, Read, Reader, Records, SMALL, Str, TaggedFields, array::Elements,
-    pieces::Position, tagged::knows,
+    Fixed, Items, Read, Reader, Records, SMALL, Str, TaggedFields, array::Elements, pieces::Position, tagged::knows,
 };
 use crate::error::{EncodeError, EncodeErrorKind as Kind, FieldId, clamp};
 use crate::varint::{zigzag, zigzag_long};
@@ -568,13 +567,22 @@ impl<T: Write, V> Write for Items<'_, T, V> {
     /// An array of the same version stays where it is as a whole.
     #[inline]
     fn records(&self, version: i16, flexible: bool) -> impl Iterator<Item = &[u8]> + Clone {
-        let (slice, whole) = match &self.0 {
+        let (slice, mut whole) = match &self.0 {
             Elements::Slice(slice) => (*slice, None),
             Elements::Array { array, .. } if T::HAS_RECORDS && array.is_of(version, flexible) => {
                 (&[][..], Some(array.as_bytes()))
             }
             _ => (&[][..], None),
         };
-        whole.into_iter().chain(slice.iter().flat_map(move |value| value.records(version, flexible)))
+        // `flat_map` can also run backwards, which doubles its code and its state with each level of arrays.
+        let (mut values, mut current) = (slice.iter(), None);
+        core::iter::from_fn(move || {
+            loop {
+                if let Some(records) = whole.take().or_else(|| current.as_mut().and_then(Iterator::next)) {
+                    return Some(records);
+                }
+                current = Some(values.next()?.records(version, flexible));
+            }
+        })
     }
 }
