@@ -53,6 +53,7 @@ struct OpenStruct {
 struct OpenStructs {
     innermost: OpenStruct,
     around: [OpenStruct; MAX_DEPTH - 1],
+    /// The number of open structs; 0 after the end of the message.
     depth: u8,
 }
 
@@ -81,27 +82,46 @@ impl OpenStructs {
         self.depth = self.depth.wrapping_sub(1);
     }
 
-    /// Reads the next event. The result is only valid if the reader has not failed.
-    #[cfg_attr(not(kafka_view_small), inline(always))]
-    fn next<'a, E: ReadEvent<'a>, const MODE: u8>(&mut self, r: &mut Reader<'a>) -> Option<(E, PartEnd)> {
-        // After the end of a struct, the next struct of its array begins, or the outer struct continues.
-        while self.innermost.next_field == 0 {
-            if let Some(left) = self.innermost.left.checked_sub(1) {
-                self.innermost.left = left;
-                break;
-            }
+    /// Gives up the rest of the message.
+    #[inline]
+    fn end(&mut self) {
+        self.depth = 0;
+    }
+
+    #[inline]
+    fn has_ended(&self) -> bool {
+        self.depth == 0
+    }
+
+    /// Leaves the arrays that have ended. Returns whether the message has another part.
+    #[inline]
+    fn find_part(&mut self) -> bool {
+        while self.innermost.next_field == 0 && self.innermost.left == 0 {
             self.close();
-            if self.depth == 0 {
-                return None;
+            if self.has_ended() {
+                return false;
             }
         }
-        let (event, end) = E::read_event::<MODE>(self.innermost.struct_id, self.innermost.next_field, r);
+        true
+    }
+
+    /// Reads the next part, but does not move past it. The result is only valid if the reader has not failed.
+    #[cfg_attr(not(kafka_view_small), inline(always))]
+    fn read_part<'a, E: ReadEvent<'a>, const MODE: u8>(&self, r: &mut Reader<'a>) -> (E, PartEnd) {
+        E::read_event::<MODE>(self.innermost.struct_id, self.innermost.next_field, r)
+    }
+
+    /// Moves past a part.
+    #[inline]
+    fn pass_part<const MODE: u8>(&mut self, end: PartEnd) {
+        if self.innermost.next_field == 0 {
+            self.innermost.left = self.innermost.left.wrapping_sub(1);
+        }
         self.innermost.next_field = end.next_field;
         // `ChunkedEvents` reads the content of bytes and records fields before it asks for the next event.
         if end.next_field != 0 && !(MODE == CHUNKED && end.content >= PartEnd::RECORDS) {
             self.open(end.content, end.count);
         }
-        Some((event, end))
     }
 }
 
@@ -140,7 +160,9 @@ impl<'a, M: Decode<'a>> Iterator for Events<'a, M> {
         if self.ended {
             return None;
         }
-        if let Some((event, _)) = self.place.next::<M::Event, IN_PARTS>(&mut self.r) {
+        if self.place.find_part() {
+            let (event, end) = self.place.read_part::<M::Event, IN_PARTS>(&mut self.r);
+            self.place.pass_part::<IN_PARTS>(end);
             if !self.r.failed() {
                 return Some(Ok(event));
             }

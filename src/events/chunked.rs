@@ -110,7 +110,6 @@ pub struct ChunkedEvents<M> {
     seen: usize,
     content: Content,
     is_raw: bool,
-    has_ended: bool,
     records: ChunkedRecords,
     of: PhantomData<fn() -> M>,
 }
@@ -189,6 +188,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     ///
     /// # Errors
     /// [`UnsupportedVersion`](Kind::UnsupportedVersion).
+    #[cfg_attr(kafka_view_small, inline(never))]
     pub fn new(len: usize, version: i16) -> Result<Self, DecodeError> {
         if !Self::SCHEMA.has_version(version) {
             return Err(DecodeError::new(Kind::UnsupportedVersion, 0));
@@ -203,7 +203,6 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             seen: 0,
             content: Content::None,
             is_raw: false,
-            has_ended: false,
             records: ChunkedRecords::new(),
             of: PhantomData,
         })
@@ -260,7 +259,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     /// Skips the rest of the message, even after an error. Returns `false` if parts of it have not arrived: receive more and
     /// call again.
     pub fn skip_rest(&mut self, window: &mut Window<'_>) -> bool {
-        self.has_ended = true;
+        self.place.end();
         self.content = Content::None;
         let skipped = window.unread().len().min(self.left());
         window.consume(skipped);
@@ -277,20 +276,26 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     ///
     /// # Errors
     /// Same as [`next`](Self::next).
+    #[cfg_attr(kafka_view_small, inline(never))]
     pub fn next_part<'x>(
         &mut self,
         window: &'x mut Window<'_>,
     ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
         let (mut input, unread) = window.input(self.at, self.end);
-        self.is_raw = true;
-        let result = if self.has_ended { Ok(Next::End) } else { self.part(&mut input) };
+        if !find_part(&mut self.place, &input)? {
+            return Ok((Next::End, 0));
+        }
+        let mut r = Reader::new(input.bytes(), self.version, self.is_flexible);
+        let (event, end) = self.place.read_part::<EventOf<'x, M>, CHUNKED>(&mut r);
+        let result = pass_part(&mut self.place, &r, end, &mut input);
         *unread += input.at() - self.at;
-        self.at = match core::mem::replace(&mut self.content, Content::None) {
-            Content::Bytes { end } => end.max(input.at()),
-            _ => input.at(),
-        };
+        self.at = input.at();
         match result {
-            Ok(next) => Ok((next, self.at - input.at())),
+            Ok(()) => {
+                let content_len = if end.content >= PartEnd::RECORDS { end.count as usize } else { 0 };
+                self.at += content_len;
+                Ok((Next::Event(event), content_len))
+            }
             Err(Halt::NeedsInput(_)) => Ok((Next::More, 0)),
             Err(Halt::Error(error)) => Err(error),
         }
@@ -407,48 +412,18 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             Content::None | Content::Records { .. } => {}
         }
         self.content = Content::None;
-        if self.has_ended { Ok(Next::End) } else { self.part(input) }
+        self.part(input)
     }
 
     /// Reads a struct, or a part of a struct.
     fn part<'x>(&mut self, input: &mut Input<'x>) -> Result<Next<'x, EventOf<'x, M>>, Halt> {
-        let bytes = input.bytes();
-        let mut r = Reader::new(bytes, self.version, self.is_flexible);
-        let before = self.place;
-        let Some((event, end)) = self.place.next::<EventOf<'x, M>, CHUNKED>(&mut r) else {
-            self.has_ended = true;
-            if input.left() > 0 {
-                return Err(DecodeError::new(Kind::TrailingBytes, input.at()).into());
-            }
+        if !find_part(&mut self.place, input)? {
             return Ok(Next::End);
-        };
-        if let Err(error) = r.check() {
-            // Once the rest of the body is available, the error is the same as for a whole body.
-            if !error.is_incomplete() || bytes.len() == input.left() {
-                return Err(self.fail(error.shifted(input.at())));
-            }
-            let needed = bytes.len().saturating_add(error.missing as usize);
-            if needed > input.left() {
-                // The number is capped at 32 bits. Its true value is unknown until all possible bytes are available.
-                let is_unknown = error.missing == u32::MAX || needed == usize::MAX;
-                let most = input.left().min(input.capacity());
-                if is_unknown && bytes.len() < most {
-                    self.place = before;
-                    return Err(Halt::NeedsInput(most));
-                }
-                return Err(self.fail(incomplete(if is_unknown { usize::MAX } else { needed }, input)));
-            }
-            self.place = before;
-            if needed > input.capacity() {
-                return Err(ReadError::WindowTooSmall { needed }.into());
-            }
-            return Err(Halt::NeedsInput(needed.max(input.twice())));
         }
-        input.advance(r.position());
+        let mut r = Reader::new(input.bytes(), self.version, self.is_flexible);
+        let (event, end) = self.place.read_part::<EventOf<'x, M>, CHUNKED>(&mut r);
+        pass_part(&mut self.place, &r, end, input)?;
         let count = end.count as usize;
-        if end.next_field != 0 && count > input.left() {
-            return Err(self.fail(incomplete(count, input)));
-        }
         let start = input.at();
         self.content = match end.content {
             _ if end.next_field == 0 => Content::None,
@@ -461,11 +436,61 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         };
         Ok(Next::Event(event))
     }
+}
 
-    fn fail(&mut self, error: DecodeError) -> Halt {
-        self.has_ended = true;
-        error.into()
+/// Returns whether the message has another part. If not, the body has to end here.
+#[inline]
+fn find_part(place: &mut OpenStructs, input: &Input<'_>) -> Result<bool, DecodeError> {
+    if place.has_ended() {
+        return Ok(false);
     }
+    let has_part = place.find_part();
+    if !has_part && input.left() > 0 {
+        return Err(DecodeError::new(Kind::TrailingBytes, input.at()));
+    }
+    Ok(has_part)
+}
+
+/// Moves past the part that `r` has read, unless it is invalid or incomplete. All messages share this code.
+#[inline]
+fn pass_part(place: &mut OpenStructs, r: &Reader<'_>, end: PartEnd, input: &mut Input<'_>) -> Result<(), Halt> {
+    if let Err(error) = r.check() {
+        let halt = explain(error, input);
+        if matches!(halt, Halt::Error(ReadError::Decode(_))) {
+            place.end();
+        }
+        return Err(halt);
+    }
+    input.advance(r.position());
+    if end.next_field != 0 && end.count as usize > input.left() {
+        place.end();
+        return Err(incomplete(end.count as usize, input).into());
+    }
+    place.pass_part::<CHUNKED>(end);
+    Ok(())
+}
+
+/// Decides what an error in the received bytes means: an invalid body, a window that is too small, or waiting for more.
+fn explain(error: DecodeError, input: &Input<'_>) -> Halt {
+    let received = input.bytes().len();
+    // Once the rest of the body is available, the error is the same as for a whole body.
+    if !error.is_incomplete() || received == input.left() {
+        return error.shifted(input.at()).into();
+    }
+    let needed = received.saturating_add(error.missing as usize);
+    if needed > input.left() {
+        // The number is capped at 32 bits. Its true value is unknown until all possible bytes are available.
+        let is_unknown = error.missing == u32::MAX || needed == usize::MAX;
+        let most = input.left().min(input.capacity());
+        if is_unknown && received < most {
+            return Halt::NeedsInput(most);
+        }
+        return incomplete(if is_unknown { usize::MAX } else { needed }, input).into();
+    }
+    if needed > input.capacity() {
+        return ReadError::WindowTooSmall { needed }.into();
+    }
+    Halt::NeedsInput(needed.max(input.twice()))
 }
 
 /// The error for a body that ends before its next `needed` bytes.
@@ -501,6 +526,53 @@ mod tests {
         let partitions = [PartitionData { records: Some(field[..len].into()), ..Default::default() }];
         let topics = [ShareFetchableTopicResponse { partitions: (&partitions).into(), ..Default::default() }];
         ShareFetchResponse { responses: (&topics).into(), ..Default::default() }.encode(1, body).unwrap()
+    }
+
+    /// `next_part` returns the events and the error of `next`, and the lengths of the content that `next` returns.
+    #[test]
+    fn parts_agree_with_events() {
+        let mut rng = TestRng::deterministic_rng(RngAlgorithm::XorShift);
+        let mut below = |n: usize| rng.next_u32() as usize % n;
+        let (mut contents, mut errors) = (0, 0);
+        for _ in 0..1000 {
+            let mut body = [0; 2100];
+            let len = response(&mut below, &mut body);
+            body[below(60)] ^= 1 << below(8);
+            let (mut all, mut some, mut socket) = (body, [0; 2100], &body[..len]);
+            let (mut whole, mut window) = (Window::new(&mut all), Window::new(&mut some));
+            whole.filled(len);
+            let mut parts = ChunkedEvents::<ShareFetchResponseView>::new(len, 1).unwrap();
+            let mut events = parts.clone().raw();
+            loop {
+                let wanted = match parts.next_part(&mut window) {
+                    Ok((Next::More, _)) => 1 + below(30),
+                    Ok((Next::End, _)) => break assert_eq!(events.next(&mut whole), Ok(Next::End)),
+                    Ok((next, 0)) => {
+                        assert_eq!(events.next(&mut whole), Ok(next));
+                        continue;
+                    }
+                    Ok((next, content_len)) => {
+                        assert_eq!(events.next(&mut whole), Ok(next));
+                        let bytes = &body[parts.position() - content_len..parts.position()];
+                        assert_eq!(events.next(&mut whole), Ok(Next::Bytes { bytes, left: 0 }));
+                        window.consume(window.unread().len());
+                        socket = &body[parts.position()..len];
+                        contents += 1;
+                        continue;
+                    }
+                    Err(error) => {
+                        errors += 1;
+                        assert_eq!(events.next(&mut whole), Err(error));
+                        continue;
+                    }
+                };
+                let (chunk, rest) = socket.split_at(wanted.min(socket.len()));
+                window.space()[..chunk.len()].copy_from_slice(chunk);
+                window.filled(chunk.len());
+                socket = rest;
+            }
+        }
+        assert!(contents > 500 && errors > 50, "{contents} {errors}");
     }
 
     /// Each call has the same result with and without the fast path, whatever the window, chunks, damage and skipping.
