@@ -13,6 +13,7 @@ use crate::compression::Decompressor;
 use crate::error::{DecodeError, DecodeErrorKind as Kind};
 use crate::read_error::ReadError;
 use crate::window::{Halt, Window};
+use crate::wire::SMALL;
 
 /// Reads the payload of one batch from a [`Window`] as bytes, and computes its checksum.
 ///
@@ -146,9 +147,12 @@ impl<'a> BatchHeader<'a> {
     #[inline(always)]
     pub fn decode_record<'r>(&self, bytes: &'r [u8]) -> Result<(Record<'r>, &'r [u8]), DecodeError> {
         let base = self.fields.map_or(Base::ZERO, HeaderFields::base);
-        let mut r = Short { bytes, at: 0 };
-        if let Some(record) = Record::read_short(&mut r, &base) {
-            return Ok((record, bytes.get(r.at..).unwrap_or_default()));
+        // On a microcontroller, the fast path would take 800 bytes of flash.
+        if !SMALL {
+            let mut r = Short { bytes, at: 0 };
+            if let Some(record) = Record::read_short(&mut r, &base) {
+                return Ok((record, bytes.get(r.at..).unwrap_or_default()));
+            }
         }
         Record::decode_sized(bytes, &base).map(|(record, size)| (record, bytes.get(size..).unwrap_or_default()))
     }
