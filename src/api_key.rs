@@ -23,10 +23,10 @@ use core::ops::RangeInclusive;
 #[repr(transparent)]
 pub struct ApiKey(pub i16);
 
-/// The versions of an API. They are the same for its request and its response.
+/// The versions of an API. They are the same for its request and its response. Bytes keep the table small for devices.
 struct Facts {
-    versions: RangeInclusive<i16>,
-    kafka_versions: Option<RangeInclusive<i16>>,
+    first: u8,
+    last: u8,
     /// The first versions whose requests have header 1, 2 and 3, or [`NONE`].
     request_headers: [u8; 3],
 }
@@ -34,14 +34,21 @@ struct Facts {
 /// In [`Facts::request_headers`]: no version has this header.
 const NONE: u8 = u8::MAX;
 
-/// The column of the table as the field of [`Facts`].
-#[expect(clippy::panic, reason = "evaluated at compile time")]
-const fn request_headers(first_versions: &[u8]) -> [u8; 3] {
-    match *first_versions {
-        [one] => [one, NONE, NONE],
-        [one, two] => [one, two, NONE],
-        [one, two, three] => [one, two, three],
-        _ => panic!("there are three headers with a client ID"),
+impl Facts {
+    /// Converts the columns of a row.
+    #[expect(clippy::panic, reason = "evaluated at compile time")]
+    const fn new(versions: RangeInclusive<u8>, request_headers: &[u8]) -> Self {
+        let request_headers = match *request_headers {
+            [one] => [one, NONE, NONE],
+            [one, two] => [one, two, NONE],
+            [one, two, three] => [one, two, three],
+            _ => panic!("there are three headers with a client ID"),
+        };
+        Facts { first: *versions.start(), last: *versions.end(), request_headers }
+    }
+
+    fn versions(&self) -> RangeInclusive<i16> {
+        self.first.into()..=self.last.into()
     }
 }
 
@@ -85,14 +92,14 @@ macro_rules! apis {
 
             /// Separate from the name, so that programs that print no names do not contain any.
             fn facts(self) -> Option<&'static Facts> {
-                match self.0 {
-                    $($key => Some(const { &Facts {
-                        versions: $versions,
-                        kafka_versions: $kafka_versions,
-                        request_headers: request_headers(&$request_headers),
-                    } }),)+
-                    _ => None,
-                }
+                // The keys start at 0 and have no gaps.
+                const FACTS: &[Facts] = &[$(Facts::new($versions, &$request_headers)),+];
+                FACTS.get(usize::try_from(self.0).ok()?)
+            }
+
+            fn accepted_by_kafka(self) -> Option<RangeInclusive<i16>> {
+                const ACCEPTED: &[Option<RangeInclusive<i16>>] = &[$($kafka_versions),+];
+                ACCEPTED.get(usize::try_from(self.0).ok()?)?.clone()
             }
         }
     };
@@ -200,7 +207,7 @@ impl ApiKey {
     /// The versions that this crate supports: all of Kafka 3.9 to 4.4. `None` if the API is unknown.
     #[must_use]
     pub fn versions(self) -> Option<RangeInclusive<i16>> {
-        Some(self.facts()?.versions.clone())
+        self.facts().map(Facts::versions)
     }
 
     /// Whether this crate supports a version of the API.
@@ -213,7 +220,7 @@ impl ApiKey {
     /// ```
     #[must_use]
     pub fn has_version(self, version: i16) -> bool {
-        self.facts().is_some_and(|facts| facts.versions.contains(&version))
+        self.facts().is_some_and(|facts| facts.versions().contains(&version))
     }
 
     /// The versions that are both between `min` and `max`, as a broker lists them in its ApiVersions response, and
@@ -264,7 +271,7 @@ impl ApiKey {
     /// ```
     #[must_use]
     pub fn kafka_versions(self) -> Option<RangeInclusive<i16>> {
-        self.facts()?.kafka_versions.clone()
+        self.accepted_by_kafka()
     }
 
     /// The first version with compact lengths and tagged fields (KIP-482). `None` if no version has them.
@@ -294,10 +301,10 @@ impl ApiKey {
     #[must_use]
     pub fn request_header_version(self, version: i16) -> Option<i16> {
         let facts = self.facts()?;
-        let version = if self == Self::API_VERSIONS { version.min(*facts.versions.end()) } else { version };
+        let version = if self == Self::API_VERSIONS { version.min(facts.last.into()) } else { version };
         // Each header is in use from its first version on, so the number of first versions is the version of the header.
         let headers = || facts.request_headers.iter().map(|first| i16::from(version >= i16::from(*first)));
-        facts.versions.contains(&version).then(|| headers().sum())
+        facts.versions().contains(&version).then(|| headers().sum())
     }
 
     /// The header version of a response. `None` if the API or the version is unknown.
