@@ -449,7 +449,7 @@ macro_rules! read_field {
     };
     ($part:ident $r:ident $v:ident $field:ident ([$name:ident, $view:ident] $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field ([$name, $view] $nullable $versions [] $default)
-            MODE != WHOLE, $view::STRUCT_ID, |count| $r.pending(count))
+            MODE != WHOLE, $view::STRUCT_ID, $crate::Array::pending)
     };
     ($part:ident $r:ident $v:ident $field:ident (bytes $nullable:tt $versions:tt [] $default:tt)) => {
         read_field!(@ $part $r $v $field (bytes $nullable $versions [] $default)

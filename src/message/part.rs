@@ -284,27 +284,29 @@ impl PartReader {
         PartReader { is_reading: first == 0, first, next_field: 0, content: 0, count: 0 }
     }
 
-    /// Reads the count of a field at which the part ends unless the count is 0. `None` is null.
-    #[inline]
-    pub(crate) fn stop_at<const MODE: u8>(
-        &mut self,
-        r: &mut Reader<'_>,
-        number: u8,
-        is_nullable: bool,
-        content: u8,
-    ) -> Option<u32> {
-        // In chunks, only the beginning of the elements may be in the buffer yet.
-        let count = if MODE == CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
-        if let Some(count @ 1..) = count {
-            (self.next_field, self.content, self.count) = (number.wrapping_add(1), content, count);
+    inline_on_hosts! {
+        /// Reads the count of a field at which the part ends unless the count is 0. `None` is null.
+        pub(crate) fn stop_at<const MODE: u8>(
+            &mut self,
+            r: &mut Reader<'_>,
+            number: u8,
+            is_nullable: bool,
+            content: u8,
+        ) -> Option<u32> {
+            // In chunks, only the beginning of the elements may be in the buffer yet.
+            let count = if MODE == CHUNKED { r.long_length(is_nullable).map(clamp) } else { r.count(is_nullable) };
+            if let Some(count @ 1..) = count {
+                (self.next_field, self.content, self.count) = (number.wrapping_add(1), content, count);
+            }
+            count
         }
-        count
     }
 
-    /// Moves on from a field at which a part may end.
-    #[inline]
-    pub(crate) fn pass_stop(&mut self, number: u8) {
-        self.is_reading = self.first <= number.wrapping_add(1) && self.next_field == 0;
+    inline_on_hosts! {
+        /// Moves on from a field at which a part may end.
+        pub(crate) fn pass_stop(&mut self, number: u8) {
+            self.is_reading = self.first <= number.wrapping_add(1) && self.next_field == 0;
+        }
     }
 
     /// Makes a part of what was read.

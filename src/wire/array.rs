@@ -55,6 +55,12 @@ impl<'a, T> Array<'a, T> {
         Array { bytes, count, version, flexible, of: PhantomData }
     }
 
+    /// An array of which only the count was read.
+    #[inline]
+    pub(crate) fn pending(count: u32) -> Self {
+        Array::new(&[], count, 0, false)
+    }
+
     /// The number of elements.
     #[must_use]
     pub const fn len(&self) -> usize {

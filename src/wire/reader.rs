@@ -378,16 +378,17 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// An array of which only the count was read.
-    #[inline]
-    pub fn pending<T>(&self, count: u32) -> Array<'a, T> {
-        Array::new(&[], count, self.version, self.flexible)
-    }
-
     /// Reads the count of an array of this type. One check is enough for an array of numbers: that of its size.
     #[inline]
     fn element_count<T: Read<'a>>(&mut self, nullable: bool) -> Option<usize> {
         if T::WIDTH > 0 { self.long_length(nullable) } else { self.count(nullable).map(|n| n as usize) }
+    }
+
+    /// Reads an array of numbers that must not be null. Messages have many, so microcontrollers share the code.
+    #[inline(never)]
+    fn numbers<T: Read<'a>>(&mut self) -> Array<'a, T> {
+        let count = self.long_length(false).unwrap_or(0);
+        self.elements(count)
     }
 
     /// Reads an array after its count.
@@ -588,6 +589,9 @@ impl<'a, T: Read<'a>> Read<'a> for Array<'a, T> {
     #[cfg_attr(not(kafka_view_small), inline(always))]
     #[cfg_attr(kafka_view_small, inline)]
     fn read(r: &mut Reader<'a>) -> Self {
+        if SMALL && T::WIDTH > 0 {
+            return r.numbers();
+        }
         let count = r.element_count::<T>(false).unwrap_or(0);
         r.elements(count)
     }
