@@ -186,6 +186,7 @@ impl<const N: usize> Acknowledgements<N> {
     }
 
     /// Moves the entry at `position`, which is past the end, to the end.
+    #[cfg_attr(kafka_view_small, inline(never))]
     fn keep(&mut self, position: usize) {
         if let (Some(entry), Some(slot)) = (self.entries.get(position).copied(), self.entries.get_mut(self.len)) {
             *slot = entry;
@@ -243,6 +244,7 @@ struct Entry {
 }
 
 impl Entry {
+    #[cfg_attr(kafka_view_small, inline(never))]
     const fn new(first: i64, last: i64, kind: AcknowledgeType) -> Self {
         let (first_offset, last_offset) = (I64::new(first), I64::new(last));
         Entry { first_offset, last_offset, types_length: 2, acknowledge_type: kind.0, tag_count: 0 }
