@@ -17,16 +17,12 @@ mod krabka;
 
 use std::path::Path;
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use workloads::timing::print_times;
 use workloads::workload::{Workload, encoded};
 use workloads::{checksum, offset_fetch, share_fetch};
 
 /// The way of this build's views and functions.
 const OURS: &str = if cfg!(feature = "native") { "native" } else { "view" };
-
-// The Go and Java programs use the same values.
-const ROUNDS: usize = 160;
-const MIN_ROUND: Duration = Duration::from_millis(1);
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
@@ -79,33 +75,4 @@ fn write_inputs(folder: &Path) {
     for (name, bytes) in share_fetch::responses().into_iter().chain([offsets]) {
         std::fs::write(folder.join(name), bytes).expect("the folder is writable");
     }
-}
-
-/// Prints the best time of all rounds. Each round runs every workload, so a busy moment of the machine affects all.
-fn print_times(mut all: Vec<Workload>) {
-    let mut times = vec![(1, f64::INFINITY); all.len()];
-    for _ in 0..ROUNDS {
-        for (w, (operations, best)) in all.iter_mut().zip(&mut times) {
-            let mut time = time_of(w, *operations);
-            while time < MIN_ROUND {
-                *operations *= 2;
-                time = time_of(w, *operations);
-            }
-            *best = best.min(time.as_nanos() as f64 / f64::from(*operations));
-        }
-        // A way finds caches and branch predictors warm if the one before it ran the same code, so the order alternates.
-        all.reverse();
-        times.reverse();
-    }
-    for (w, (_, best)) in all.iter().zip(times) {
-        println!("{}\t{}\t{best:.2}", w.name, w.way);
-    }
-}
-
-fn time_of(w: &mut Workload, operations: u32) -> Duration {
-    let start = Instant::now();
-    for _ in 0..operations {
-        std::hint::black_box(w.measured_operation());
-    }
-    start.elapsed()
 }

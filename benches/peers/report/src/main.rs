@@ -14,12 +14,11 @@ use std::path::{Path, PathBuf};
 fn main() -> Result<()> {
     let mut args = std::env::args_os().skip(1).map(PathBuf::from);
     let results = Results::load(&args.next().context("usage: report RESULTS [REPOSITORY]")?)?;
-    let (all, codecs, targets) = (tables::all(&results), tables::codecs(&results)?, tables::targets(&results)?);
-    print!("{all}\n{codecs}\n{targets}");
+    let (all, codecs) = (tables::all(&results), tables::codecs(&results)?);
+    print!("{all}\n{codecs}");
     if let Some(root) = args.next() {
         let setup = &results.setup;
         fs::write(root.join("docs/performance/peers.svg"), chart::svg(&results)?)?;
-        replace(&root.join("docs/performance.md"), "targets", &format!("{targets}\n{setup}"))?;
         replace(&root.join("docs/performance.md"), "codecs", &codecs)?;
         replace(&root.join("docs/performance/peers.md"), "results", &format!("{setup}\n{all}"))?;
     }

@@ -14,7 +14,6 @@ pub struct Results {
     /// Names the machine and the versions.
     pub setup: String,
     sizes: HashMap<String, f64>,
-    device: HashMap<String, f64>,
 }
 
 /// One way of one workload, on the host.
@@ -49,12 +48,7 @@ impl Results {
             }
         }
         rows.sort_by(|a, b| a.workload.cmp(&b.workload));
-        Ok(Results {
-            rows,
-            setup: read(&folder.join("setup.txt"))?,
-            sizes: numbers(&folder.join("sizes.tsv"))?,
-            device: numbers(&folder.join("device.tsv"))?,
-        })
+        Ok(Results { rows, setup: read(&folder.join("setup.txt"))?, sizes: numbers(&folder.join("sizes.tsv"))? })
     }
 
     pub fn micros(&self, workload: &str, way: &str) -> Result<f64> {
@@ -75,11 +69,6 @@ impl Results {
             self.time_ratio(&format!("compress JSON, {codec}"), way, baseline)?,
             size(way)? / size(baseline)?,
         ])
-    }
-
-    /// The instructions of an operation on the Cortex-M3.
-    pub fn device(&self, operation: &str) -> Result<f64> {
-        self.device.get(operation).copied().with_context(|| format!("'{operation}' was not counted"))
     }
 }
 
