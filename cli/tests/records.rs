@@ -372,23 +372,60 @@ fn a_wrong_length_hides_no_batch() {
     }
 }
 
+#[test]
+fn a_damaged_length_and_content_hide_no_other_batch() {
+    let legacy = [0, 1, 2, 3].map(|offset| message(offset, 0, &[b'v'; 93]));
+    // Compaction leaves gaps between offsets.
+    for batches in [legacy, [0, 1, 2, 3].map(|at| timed(at, &[0])), [0, 10, 20, 30].map(|at| timed(at, &[0]))] {
+        let (intact, _) = batches_of(&batches.concat()[..]);
+        for (damaged, bit) in (0..3).flat_map(|at| (0..32).map(move |bit| (at, bit))) {
+            let mut batches = batches.clone();
+            batches[damaged][8 + bit / 8] ^= 1 << (bit % 8);
+            *batches[damaged].last_mut().unwrap() ^= 1;
+            let (mut found, errors) = batches_of(&batches.concat()[..]);
+            found.retain(|batch| batch.get("error").is_none());
+            assert_eq!(found, [&intact[..damaged], &intact[damaged + 1..]].concat(), "{damaged}, {bit}: {errors}");
+            assert!(!errors.is_empty(), "batch {damaged}, bit {bit}");
+        }
+    }
+}
+
+#[test]
+fn batches_within_a_value_are_not_part_of_the_log() {
+    let outer = holding(&[timed(1, &[0]), timed(2, &[0]), vec![7; 40]].concat());
+    let (intact, _) = batches_of(&outer[..]);
+    let mut wrong_length = outer.clone();
+    wrong_length[8] = 0x40;
+    let (found, errors) = batches_of(&wrong_length[..]);
+    assert!(found.len() == 1 && found[0]["records"] == intact[0]["records"], "{errors}");
+
+    let outer = holding(&[timed(1, &[0]), vec![7; 40]].concat());
+    assert_eq!(batches_of(&outer[..outer.len() - 1]), (Vec::new(), String::new()));
+}
+
 /// A batch with one record of this size.
 fn large(size: usize) -> Vec<u8> {
-    let (value, mut buf) = (vec![0; size], vec![0; size + 100]);
+    holding(&vec![0; size])
+}
+
+fn holding(value: &[u8]) -> Vec<u8> {
+    let mut buf = vec![0; value.len() + 100];
     let mut builder = RecordBatchBuilder::new(&mut buf, BatchSettings::default()).unwrap();
-    builder.push(&NewRecord { value: Some(&value), ..Default::default() }).unwrap();
+    builder.push(&NewRecord { value: Some(value), ..Default::default() }).unwrap();
     builder.finish().unwrap().as_bytes().to_vec()
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn a_wrong_length_does_not_load_the_segment() {
-    for (at, byte, lines) in [(8, 0x40, 65), (8, 0x02, 65), (16, 9, 1)] {
-        let mut segment = large(1 << 20).repeat(64);
+    let batch = large(1 << 20);
+    for (at, byte, lines, mib) in [(8, 0x40, 65, 16), (8, 0x02, 65, 16), (16, 9, 1, 16), (99, 1, 65, 48)] {
+        let mut segment: Vec<_> =
+            (0..64_i64).map(|offset| [&offset.to_be_bytes(), &batch[8..]].concat()).collect::<Vec<_>>().concat();
         segment[8] = 0x40;
         segment[at] = byte;
         let output = std::process::Command::new("sh")
-            .args(["-c", "ulimit -d 16384; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kafka-view")])
+            .args(["-c", &format!("ulimit -d {}; exec \"$0\" \"$@\"", mib << 10), env!("CARGO_BIN_EXE_kafka-view")])
             .args(["records", "--verify", Temporary::new(&segment).path()])
             .output()
             .unwrap();

@@ -13,7 +13,6 @@ use crate::inspect::payload::each_record;
 use crate::inspect::secrets::{Mask, Secrets};
 use crate::value::{count, safe};
 use entries::{Entries, Entry};
-use kafka_view::DecodeError;
 use kafka_view::records::{Record, RecordBatch};
 use kafka_view::storage::Topic;
 use serde_json::{Value, json};
@@ -92,8 +91,14 @@ pub(crate) fn print_from(
                 batch.size()
             }
             Entry::Unknown { error, size } => {
-                printer.fault(error.into());
-                printer.unreadable(error, size, text)?;
+                let fault = Fault::from(error).shifted(printer.position).to_string();
+                printer.unreadable(size, &error.kind.to_string(), fault, text)?;
+                size
+            }
+            Entry::Damaged { size } => {
+                let skipped = format!("skipped {} at byte {}", count(size, "byte", "bytes"), printer.position);
+                let fault = format!("damaged length and content: {skipped}, up to the next intact batch");
+                printer.unreadable(size, "damaged length and content", fault, text)?;
                 size
             }
             Entry::End { error, tail } => {
@@ -231,14 +236,14 @@ impl Printer<'_> {
         *self.source.next_offset = Some(batch.next_offset());
     }
 
-    /// Prints an entry in an unknown format.
-    fn unreadable(&mut self, error: DecodeError, size: usize, text: &mut Text<'_>) -> Result<(), Error> {
+    /// Prints bytes that are not a readable batch, and adds their `error`. The table shows the shorter `cause`.
+    fn unreadable(&mut self, size: usize, cause: &str, error: String, text: &mut Text<'_>) -> Result<(), Error> {
+        self.faults.add(|| error.clone());
         if self.options.json {
-            let error = Fault::from(error).shifted(self.position).to_string();
             return self
                 .print_json(text, json!({ "batches": [{ "size": size, "error": error }], "trailing_bytes": 0 }));
         }
-        writeln!(text.out, "{}", table::unreadable(self.position, size, &error.kind.to_string()))?;
+        writeln!(text.out, "{}", table::unreadable(self.position, size, cause))?;
         Ok(())
     }
 

@@ -1,6 +1,7 @@
-//! Reads a segment one entry at a time, and repairs a length that the checksum disproves.
+//! Reads a segment one entry at a time, repairs a length that the checksum disproves, and resumes after other damage.
 
 use super::tail::{Tail, TailKind};
+use crate::inspect::cut::CutBatch;
 use kafka_view::records::{Batches, HEADER_LEN, RecordBatch};
 use kafka_view::{DecodeError, DecodeErrorKind};
 use std::io::{self, Read};
@@ -14,6 +15,7 @@ const HEAD: usize = MAGIC + 1;
 
 /// How much is read on the word of a length field, and how far a batch is followed beyond a length that is too small.
 const WINDOW: usize = 16 << 20;
+const MAX_ALLOWANCE: usize = 4 * WINDOW;
 
 pub(super) enum Entry<'a> {
     Batch {
@@ -25,6 +27,8 @@ pub(super) enum Entry<'a> {
     },
     /// An entry in an unknown format.
     Unknown { error: DecodeError, size: usize },
+    /// Bytes without a usable length or checksum, up to the next intact batch.
+    Damaged { size: usize },
     /// No whole entry is left. There is an error if the next one has an invalid length.
     End { error: Option<DecodeError>, tail: Tail },
 }
@@ -35,23 +39,38 @@ pub(super) struct Entries<'i> {
     buffer: Vec<u8>,
     /// The offset of the next entry in `buffer`.
     start: usize,
-    /// How many bytes may still be searched beyond declared lengths. It keeps the time linear if many batches are damaged.
+    /// The last batch with a correct checksum, or else the first one.
+    previous: Option<Head>,
+    /// How many bytes may still be searched beyond the likely end of a batch. It keeps the time linear if many are damaged.
     allowance: usize,
+}
+
+/// Where a batch ends.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    /// Nothing disproves its length field.
+    Declared,
+    /// Its checksum matches at this other size.
+    Proven(usize),
+    /// Its checksum matches nowhere, and an intact batch begins at this size, within the declared one.
+    BeforeIntact(usize),
 }
 
 impl<'i> Entries<'i> {
     pub(super) fn new(input: &'i mut dyn Read) -> Self {
-        Entries { input, has_ended: false, buffer: Vec::new(), start: 0, allowance: 4 * WINDOW }
+        Entries { input, has_ended: false, buffer: Vec::new(), start: 0, previous: None, allowance: MAX_ALLOWANCE }
     }
 
     /// Reads beyond the entry only if it is damaged or very large.
     pub(super) fn next(&mut self) -> io::Result<Entry<'_>> {
-        let Some(head) = self.fill(HEAD)?.first_chunk().copied().map(Head).filter(|head| head.0 != [0; HEAD]) else {
+        let Some(head) = Head::of(self.fill(HEAD)?).filter(|head| head.0 != [0; HEAD]) else {
             return self.end();
         };
         let declared = match Batches::new(&head.0).next() {
             Some(Err(error)) if matches!(error.kind, DecodeErrorKind::UnsupportedMagic(_)) => {
-                return self.skip(error, head.size().unwrap_or(HEAD));
+                let size = head.size().unwrap_or(HEAD);
+                let size = self.next_intact(size)?.unwrap_or(size);
+                return self.skip(error, size);
             }
             Some(Err(error)) if error.is_incomplete() => head.size(),
             _ => None,
@@ -61,8 +80,20 @@ impl<'i> Entries<'i> {
             let checksums = first_batch(self.fill(size)?).map(|batch| (batch.compute_crc(), batch.crc()));
             crc = checksums.filter(|(computed, stored)| computed == stored).map(|(crc, _)| crc);
         }
-        let proven = if crc.is_some() { None } else { self.search(head, declared)? };
-        let proven = proven.filter(|&size| Some(size) != declared);
+        let end = if crc.is_some() { End::Declared } else { self.search(head, declared)? };
+        let (proven, damaged) = match end {
+            End::Proven(size) => (Some(size), None),
+            End::BeforeIntact(size) => (None, Some(size)),
+            End::Declared if declared.is_none() => {
+                self.previous.get_or_insert(head);
+                (None, self.next_intact(WINDOW)?)
+            }
+            End::Declared => (None, None),
+        };
+        if let Some(size) = damaged {
+            self.advance(size);
+            return Ok(Entry::Damaged { size });
+        }
         if let Some(length) = proven.and_then(|size| i32::try_from(size - LENGTH.end).ok()) {
             if let Some(field) = self.buffer.get_mut(self.start..).and_then(|entry| entry.get_mut(LENGTH)) {
                 field.copy_from_slice(&length.to_be_bytes());
@@ -70,42 +101,101 @@ impl<'i> Entries<'i> {
         }
         let Some(size) = first_batch(self.bytes()).map(|batch| batch.size()) else { return self.end() };
         let start = self.start;
-        self.start += size;
-        self.allowance = self.allowance.saturating_add(size);
+        self.advance(size);
+        if crc.is_some() || proven.is_some() || self.previous.is_none() {
+            self.previous = Some(head);
+        }
         let batch = first_batch(self.buffer.get(start..).unwrap_or_default()).ok_or(io::ErrorKind::InvalidData)?;
         let wrong_size = proven.map(|_| i64::from(head.length()) + LENGTH.end as i64);
         Ok(Entry::Batch { batch, crc: crc.unwrap_or_else(|| batch.compute_crc()), wrong_size })
     }
 
-    /// Returns the first size at which the batch may end and its checksum matches.
-    fn search(&mut self, head: Head, declared: Option<usize>) -> io::Result<Option<usize>> {
-        const CHUNK: usize = 1 << 16;
-        let Some(layout) = Layout::of(head) else { return Ok(None) };
+    /// Finds the end of a batch whose checksum does not confirm its declared size.
+    fn search(&mut self, head: Head, declared: Option<usize>) -> io::Result<End> {
+        let Some(layout) = Layout::of(head) else { return Ok(End::Declared) };
         let within = declared.unwrap_or(0);
-        let is_followed = |bytes: &[u8]| bytes.get(within..within + HEAD).is_some_and(|next| head.precedes(next));
-        let ends_within = within > WINDOW || (within > 0 && is_followed(self.fill(within + HEAD)?));
-        let limit = if ends_within { within } else { within.max(WINDOW.min(self.allowance)) };
+        // After a length that was too small, the head is only a part of the previous batch, and has no real offset.
+        let earlier = self.previous.filter(|previous| !previous.precedes(&head.0)).unwrap_or(head);
+        let is_next = |rest: &[u8]| rest.is_empty() || (rest.len() >= HEAD && head.precedes(rest));
+        let is_followed =
+            (1..=WINDOW).contains(&within) && self.fill(within + HEAD)?.get(within..).is_some_and(is_next);
+        let limit = if is_followed { within } else { within.max(WINDOW.min(self.allowance)) };
         let stored = self.fill(layout.crc.end)?.get(layout.crc.clone()).and_then(<[u8]>::first_chunk).copied();
+        let successor = CutBatch::new(self.fill(HEADER_LEN)?).and_then(|it| Some(it.header()?.next_offset()));
         let (mut crc, mut checked) = (0, layout.crc.end);
-        for size in layout.min_size..=limit {
-            if self.bytes().len() < size + HEAD {
-                self.fill(size + CHUNK)?;
+        let (mut end, mut is_successor) = (End::Declared, false);
+        for size in 1..=limit {
+            // An intact batch may be only a record's value, so the search for a matching checksum continues for a while.
+            let has_intact = end != End::Declared;
+            if has_intact && (self.allowance == 0 || (is_successor && size > WINDOW)) {
+                break;
             }
-            if size > within {
+            if has_intact || size > within {
                 self.allowance = self.allowance.saturating_sub(1);
             }
-            let Some((batch, rest)) = self.bytes().split_at_checked(size) else { break };
+            let Some((batch, rest)) = self.split_at(size)? else { break };
             // This also finds the end before preallocated zeros, or before another damaged batch.
             let differs_by_a_bit =
-                ((size - LENGTH.end) as u64 ^ u64::from(head.length().cast_unsigned())).count_ones() <= 1;
-            if differs_by_a_bit || head.precedes(rest) {
+                (size.saturating_sub(LENGTH.end) as u64 ^ u64::from(head.length().cast_unsigned())).count_ones() <= 1;
+            if size >= layout.min_size && (differs_by_a_bit || head.precedes(rest)) {
                 (crc, checked) = ((layout.append)(crc, batch.get(checked..).unwrap_or_default()), size);
                 if stored == Some(crc.to_be_bytes()) {
-                    return Ok(Some(size));
+                    return Ok(if Some(size) == declared { End::Declared } else { End::Proven(size) });
+                }
+            }
+            if !has_intact && !is_followed && size < within && earlier.precedes(rest) {
+                if let Some(next) = self.intact_at(size, earlier)? {
+                    (end, is_successor) = (End::BeforeIntact(size), successor == Some(next.offset()));
                 }
             }
         }
+        Ok(end)
+    }
+
+    /// Returns the distance to the first intact batch after the previous one, if that is below `limit`.
+    fn next_intact(&mut self, limit: usize) -> io::Result<Option<usize>> {
+        let Some(previous) = self.previous else { return Ok(None) };
+        for at in 1..limit.min(WINDOW) {
+            if self.split_at(at)?.is_none() {
+                break;
+            }
+            if self.intact_at(at, previous)?.is_some() {
+                return Ok(Some(at));
+            }
+        }
         Ok(None)
+    }
+
+    /// Returns the head at `at` if it begins a valid batch that comes after `earlier`, and that the log continues from.
+    fn intact_at(&mut self, at: usize, earlier: Head) -> io::Result<Option<Head>> {
+        let head = self.bytes().get(at..).and_then(Head::of);
+        let head = head.filter(|head| earlier.precedes(&head.0) && head.offset() > earlier.offset());
+        let size = head.and_then(Head::size).filter(|&size| size <= WINDOW && self.allowance > 0);
+        let (Some(head), Some(size)) = (head, size) else { return Ok(None) };
+        let bytes = self.fill(at + size + HEAD)?.get(at..).unwrap_or_default();
+        let is_continued = |rest: &[u8]| head.precedes(rest) || rest.starts_with(&[0; HEAD]);
+        let batch = first_batch(bytes).filter(|_| bytes.get(size..).is_some_and(is_continued));
+        let Some(batch) = batch else { return Ok(None) };
+        if batch.compute_crc() == batch.crc() {
+            return Ok(Some(head));
+        }
+        self.allowance = self.allowance.saturating_sub(size);
+        Ok(None)
+    }
+
+    /// Splits the bytes after reading enough for a head at `at`. Returns `None` if the input is shorter than `at`.
+    fn split_at(&mut self, at: usize) -> io::Result<Option<(&[u8], &[u8])>> {
+        const CHUNK: usize = 1 << 16;
+        if self.bytes().len() < at + HEAD {
+            self.fill(at + CHUNK)?;
+        }
+        Ok(self.bytes().split_at_checked(at))
+    }
+
+    /// Moves to the entry after these bytes, which have been read.
+    fn advance(&mut self, size: usize) {
+        self.start += size;
+        self.allowance = self.allowance.saturating_add(size).min(MAX_ALLOWANCE);
     }
 
     /// Skips an entry without loading it.
@@ -155,6 +245,10 @@ fn first_batch(bytes: &[u8]) -> Option<RecordBatch<'_>> {
 struct Head([u8; HEAD]);
 
 impl Head {
+    fn of(bytes: &[u8]) -> Option<Self> {
+        bytes.first_chunk().copied().map(Head)
+    }
+
     fn offset(self) -> i64 {
         self.0.first_chunk().copied().map_or(0, i64::from_be_bytes)
     }
@@ -169,7 +263,7 @@ impl Head {
 
     /// Whether `rest` is the end of the input, or looks like the next entry of the same log.
     fn precedes(self, rest: &[u8]) -> bool {
-        let Some(next) = rest.first_chunk().copied().map(Head) else { return true };
+        let Some(next) = Head::of(rest) else { return true };
         (self.0[MAGIC]..=2).contains(&next.0[MAGIC])
             && next.offset().checked_sub(self.offset()).is_some_and(|gap| u32::try_from(gap).is_ok())
             && Layout::of(next).zip(next.size()).is_some_and(|(layout, size)| size >= layout.min_size)
