@@ -74,10 +74,15 @@ fn a_cut_message_shows_its_first_fields() {
             {
                 let output = run(&args, &hex[..2 * len]);
                 let is_cut = output.status == 1 && output.stderr.contains(&format!("incomplete at byte {len}"));
-                assert!(is_cut && output.text().contains(shown), "{args}, {len}: {}{}", output.text(), output.stderr);
+                // A program that reads the JSON must not get a part of the message.
+                let text = if args.starts_with("json") { &output.stderr } else { output.text() };
+                assert!(is_cut && text.contains(shown), "{args}, {len}: {}{}", output.text(), output.stderr);
+                assert_eq!(output.stdout.is_empty(), args.starts_with("json"), "{args}, {len}");
             }
         }
     }
+    let output = run("json ConsumerProtocolAssignment", &ASSIGNMENT[4..]);
+    assert!(output.stdout.is_empty() && output.stderr.contains("add --version"), "{}", output.stderr);
 }
 
 #[test]

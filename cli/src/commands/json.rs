@@ -16,7 +16,7 @@ use crate::output::json::{decode_start, decode_with_path};
 use crate::output::text::Text;
 use crate::value::{count, safe};
 use kafka_view::schema::MessageKind;
-use std::io::{BufRead, Write};
+use std::io::{self, BufRead, Write};
 
 /// Runs the command. Notes that are not part of the output go to `notes`.
 pub(crate) fn run(
@@ -43,14 +43,11 @@ pub(crate) fn run(
         writeln!(notes, "kafka-view: hint: {hint}")?;
     }
     let mask = Mask::new(shared.secrets, true);
-    let bytes = mask.body(&bytes, start, message, version);
-    let body = bytes.get(start..).unwrap_or_default();
-    let decoded = decode_with_path(message, version, body);
+    let masked = mask.body(&bytes, start, message, version);
+    let decoded = decode_with_path(message, version, masked.get(start..).unwrap_or_default());
     // Some clients state a version, but omit its last fields.
     if decoded.as_ref().is_err_and(|fault| fault.missing.is_some()) && layout.prefix != Prefix::None {
-        writeln!(text.out, "{}", safe(&format!("{:#}", decode_start(message, version, body))))?;
-        writeln!(notes, "kafka-view: note: the input is cut, so the JSON has only the fields before the cut")?;
-        mask.report(notes)?;
+        note_start(&bytes, layout, args.version.is_some(), &Mask::new(shared.secrets, false), notes)?;
     }
     let decoded = decoded.map_err(|fault| Error::input(fault.shifted(start as u64)))?;
     writeln!(text.out, "{}", safe(&format!("{:#}", decoded.json)))?;
@@ -63,6 +60,20 @@ pub(crate) fn run(
         let at = bytes.len().saturating_sub(decoded.rest);
         let rest = count(decoded.rest, "byte", "bytes");
         writeln!(notes, "kafka-view: note: {rest} after the body, from byte {at} on; Kafka ignores them")?;
+    }
+    Ok(())
+}
+
+/// Shows the fields of a cut message. They are only a note, because a program would take them for the whole message.
+fn note_start(bytes: &[u8], layout: Layout, has_version: bool, mask: &Mask, notes: &mut dyn Write) -> io::Result<()> {
+    let Layout { message, version, .. } = layout;
+    let bytes = mask.body(bytes, layout.start(), message, version);
+    let fields = decode_start(message, version, bytes.get(layout.start()..).unwrap_or_default());
+    if fields.as_object().is_some_and(|fields| !fields.is_empty()) {
+        writeln!(notes, "kafka-view: note: the fields before the cut: {}", safe(&fields.to_string()))?;
+        mask.report(notes)?;
+    } else if !has_version {
+        writeln!(notes, "kafka-view: hint: if the input does not begin with a version or type, add --version")?;
     }
     Ok(())
 }
