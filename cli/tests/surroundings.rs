@@ -54,6 +54,9 @@ fn any_notation_within_any_text() {
             "bytes=30 out=@ replicas=[1,2,3,4,5].len",
             "26 Dec 2026 10:00:00,123 wrote @ to broker 12",
             "@ (30 bytes)",
+            "00:00:01 client @",
+            "sent @ to port 9092 at 10:00:01",
+            "@ is a request",
             "I send `@` and it hangs after 30 seconds.",
             "Hello,\n\n@\n\nThanks",
             "My client sends this:\n```\n@\n```\nThen the broker hangs up.",
@@ -81,6 +84,38 @@ fn any_notation_within_any_text() {
     ] {
         assert_reads("explain", &text, METADATA);
     }
+}
+
+#[test]
+fn a_word_among_the_bytes_drops_none_of_them() {
+    let both = [VERSIONS, METADATA].concat();
+    let notations: [fn(&[u8]) -> String; 5] = [
+        |bytes| hex::encode(bytes),
+        |bytes| bytes.iter().map(|byte| format!("{byte:02x} ")).collect(),
+        |bytes| bytes.iter().map(|byte| format!("{byte:02x}:")).collect(),
+        |bytes| bytes.iter().map(|byte| format!("{byte:#04x}, ")).collect(),
+        |bytes| bytes.iter().map(|byte| format!("{byte} ")).collect(),
+    ];
+    let whole = kafka_view(&["explain", "-"], &bytes(&both));
+    for print in notations {
+        let text = print(&bytes(&both));
+        // Near the end of the first message, either part may be valid by itself.
+        let seam = print(&bytes(VERSIONS)).len();
+        for (at, word) in (seam - 2..seam + 2).flat_map(|at| ["oops", " oops ", " and so on "].map(|word| (at, word))) {
+            for label in ["", "DEBUG out: "] {
+                let text = [label, &text[..at], word, text[at..].trim_end_matches([':', ',', ' '])].concat();
+                let output = kafka_view(&["explain", "--hex", "-"], text.as_bytes());
+                assert!(output.status == 1 || output.text() == whole.text(), "{text}\n{}", output.stderr);
+            }
+        }
+    }
+    for text in
+        ["00 1b oops 00 05", "00 1 oops b 00 19", "001b0019\noops\n000f", "[0, 2 oops 7, 0]", "AAAAGw oops AAA="]
+    {
+        let output = kafka_view(&["json", "HeartbeatResponse", "--version", "0", "--hex"], text.as_bytes());
+        assert!(output.status == 1 && output.stderr.contains("a word interrupts"), "{text}: {}", output.stderr);
+    }
+    assert_reads("json HeartbeatResponse --version 0", "00 1b want 00 19", "001b");
 }
 
 #[test]
@@ -132,6 +167,7 @@ fn each_direction_of_a_connection_is_read() {
             let file = Temporary::new(text.as_bytes());
             let output = kafka_view(&["conversation", "--json", "--hex", file.path(), file.path()], b"");
             assert_eq!(output.text(), expected.text(), "{text}\n{}", output.stderr);
+            assert!(!output.stderr.contains("both directions"), "{}", output.stderr);
         }
     }
 }

@@ -43,7 +43,7 @@ pub(crate) fn run(
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     input::check_standard_input([Some(&args.c2s), Some(&args.s2c), args.timing.as_ref()])?;
-    let reading = shared.reading(false);
+    let reading = Reading { reads_both: args.c2s == args.s2c, ..shared.reading(false) };
     let c2s = input::read_as(&args.c2s, reading, stdin, notes)?;
     let s2c = input::read_as(&args.s2c, Reading { is_response: true, ..reading }, stdin, notes)?;
     let timing = args.timing.as_ref().map(|path| input::read_json(path, stdin, notes)).transpose();

@@ -13,6 +13,7 @@ mod packets;
 mod pieces;
 mod runs;
 mod sides;
+mod stray;
 mod strings;
 mod whole;
 mod wireshark;
@@ -124,7 +125,8 @@ fn one_direction(text: &str, reading: Reading<'_>) -> Result<Candidate, String> 
     match (whole, log::read(text, reading)) {
         // The list or string was only a detail beside the message.
         (Ok(_), Ok(Some(found))) if found.bytes.len() >= runs::LONG && (reading.fits)(&found.bytes) => Ok(found),
-        (Ok(found), _) | (Err(_), Ok(Some(found))) => Ok(found),
+        (Ok(found), _) => Ok(found),
+        (Err(_), Ok(Some(found))) => stray::check(found, &unicode::plain_text(text), reading),
         (Err(_), Err(error)) | (Err(error), Ok(None)) => Err(error),
     }
 }

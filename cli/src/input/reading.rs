@@ -66,6 +66,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) form: Option<Form>,
     /// Whether to take the broker's side if pasted packets have both directions.
     pub(crate) is_response: bool,
+    /// Whether the subcommand reads the other direction from the same input.
+    pub(crate) reads_both: bool,
     /// Whether the input may hold several messages, one after the other.
     pub(crate) is_stream: bool,
     /// Whether bytes are what the subcommand expects. It decides between two readings of a text.
@@ -78,6 +80,7 @@ impl Reading<'_> {
         Reading {
             form,
             is_response: false,
+            reads_both: false,
             is_stream: true,
             fits: &|bytes| frame::split(bytes, FrameKind::Response, usize::MAX).is_ok(),
         }

@@ -180,9 +180,18 @@ fn rank(found: &Result<Candidate, String>, before: &str, looks_like_bytes: bool,
 
 /// `may_lead` says whether the value counts at the start of a line, where a log has its date.
 fn is_announced(before: &str, may_lead: bool) -> bool {
+    (may_lead && begins_line(before)) || announces_bytes(&label(before).to_ascii_lowercase())
+}
+
+fn announces_bytes(label: &str) -> bool {
     const LABELS: &str = "base64 body buf buffer bytes data frame hex message msg packet payload raw value";
-    let label = label(before).to_ascii_lowercase();
-    (may_lead && begins_line(before)) || LABELS.split(' ').any(|it| it == label) || Side::named_in(&label).is_some()
+    LABELS.split(' ').any(|it| it == label) || Side::named_in(label).is_some()
+}
+
+/// Whether words introduce another value even without a colon, as in the message of a failed test.
+pub(super) fn is_label(words: &str) -> bool {
+    let label = label(words).to_ascii_lowercase();
+    announces_bytes(&label) || ["actual", "expected", "got", "want"].contains(&label.as_str())
 }
 
 fn begins_line(before: &str) -> bool {

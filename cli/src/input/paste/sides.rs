@@ -89,9 +89,10 @@ pub(super) fn choose(mut sides: [Result<Candidate, String>; 2], reading: Reading
     let (wanted, other) = if is_mistaken && holds(&other, reading.fits) { (other, wanted) } else { (wanted, other) };
     let ignored = other.map_or_else(|_| "the bytes".to_owned(), |other| count(other.bytes.len(), "byte", "bytes"));
     let sender = if reading.is_response { "client" } else { "broker" };
-    Ok(wanted?.remark(format!(
+    let remark = format!(
         "the text has both directions: ignored {ignored} from the {sender}; `conversation --hex FILE FILE` reads both"
-    )))
+    );
+    Ok(wanted?.remark_if(!reading.reads_both, remark))
 }
 
 /// Whether bytes begin with the frame of a valid request.
