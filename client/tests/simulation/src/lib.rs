@@ -13,6 +13,7 @@ pub mod model;
 mod network;
 pub mod schedule;
 mod tamper;
+pub mod transcript;
 mod world;
 pub mod writer;
 

@@ -1,10 +1,12 @@
-//! Runs many schedules on all cores, or traces one.
+//! Runs many schedules on all cores, traces one, or prints the digests of their wire transcripts.
 
 use client_simulation::schedule::{self, Client};
+use client_simulation::transcript;
 use std::process::ExitCode;
 
 const USAGE: &str = "usage: simulate all|producer|consumer|share|hostile COUNT [FIRST_SEED]
-       simulate producer|consumer|share|hostile --trace SEED";
+       simulate producer|consumer|share|hostile --trace SEED
+       simulate all|producer|consumer|share|hostile --transcripts COUNT";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();
@@ -27,6 +29,10 @@ fn run(args: &[&str]) -> Option<ExitCode> {
             client.run(seed.parse().ok()?);
             return Some(ExitCode::SUCCESS);
         }
+        ([_, ..], ["--transcripts", count]) => {
+            print_transcripts(&clients, count.parse().ok()?);
+            return Some(ExitCode::SUCCESS);
+        }
         ([_, ..], [count]) => (count.parse().ok()?, 0),
         ([_, ..], [count, first]) => (count.parse().ok()?, first.parse().ok()?),
         _ => return None,
@@ -45,4 +51,12 @@ fn run(args: &[&str]) -> Option<ExitCode> {
         }
     }
     Some(ExitCode::SUCCESS)
+}
+
+fn print_transcripts(clients: &[Client], count: u64) {
+    for client in clients {
+        for seed in 0..count {
+            println!("{} {seed} {:016x}", client.name(), transcript::of(|| client.run(seed)));
+        }
+    }
 }

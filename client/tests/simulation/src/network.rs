@@ -2,6 +2,7 @@
 
 use crate::model::{Cluster, Connection, Fault, Served};
 use crate::tamper::Tamper;
+use crate::transcript;
 use kafka_view_client::{Action, NetworkError, Socket};
 use std::collections::VecDeque;
 use std::io::Read;
@@ -106,6 +107,7 @@ impl Network {
         let len = len.min(1 + self.rng.below(self.max_chunk));
         link.to_client.read_exact(&mut input[..len]).unwrap();
         link.stall.0 = link.stall.0.saturating_sub(len);
+        transcript::record((now, index, "read", &input[..len]));
         socket.received(len);
         true
     }
@@ -119,6 +121,7 @@ impl Network {
                 assert!(link.is_none(), "socket {index} connects without having been closed");
                 let (id, node) = (self.attempts.len(), cluster.node_at(address.host, address.port));
                 trace!("c{id}: socket {index} connects to {address}, node {node:?}");
+                transcript::record((cluster.now, index, "connect", address.host, address.port));
                 self.attempts.push(cluster.now);
                 let mut others = self.other_clusters.iter().enumerate();
                 let other = others.find_map(|(at, other)| Some((Some(at), other.node_at(address.host, address.port)?)));
@@ -139,6 +142,7 @@ impl Network {
                 return self.write(cluster, link.expect("a socket should connect before it writes"), socket);
             }
             Action::Close => {
+                transcript::record((cluster.now, index, "close"));
                 if let Some(link) = link {
                     trace!("c{}: the client closes", self.links[link].broker.id);
                     self.links[link].socket = None;
@@ -175,6 +179,7 @@ impl Network {
             }
         }
         link.broker.input.truncate(start + len);
+        transcript::record((cluster.now, link.socket, "write", &link.broker.input[start..]));
         link.used_at = cluster.now;
         self.write_budget -= len;
         socket.written(len);
