@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use test_support::project;
 
-const SCRIPTS: [&str; 1] = ["tests/embedded/run builds"];
+const SCRIPTS: [&str; 2] = ["tests/embedded/run builds", "firmware/try"];
 
 #[test]
 fn a_script_installs_nothing_unasked() {
