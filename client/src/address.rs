@@ -21,7 +21,6 @@ impl<'a> Address<'a> {
         list.as_bytes().split(|byte| matches!(byte, b',' | ..=b' ')).filter(|entry| !entry.is_empty()).map(Self::parse)
     }
 
-    #[inline(never)]
     fn parse(entry: &'a [u8]) -> Option<Self> {
         // Other schemes are refused: they ask for TLS or SASL, which an address cannot turn on.
         let entry = entry.strip_prefix(b"PLAINTEXT://").unwrap_or(entry);

@@ -2,25 +2,38 @@
 //!
 //! The producer and the consumers are built on [`Cluster`]. Use it directly for other requests.
 
+// From the bottom up: `context` has the clock; `topics`, `nodes` and `links` are the tables; `brokers` combines them with
+// `probes`, `queue` and `refresh`; `call` and `refusal` are the request engine; `metadata` is its first user.
 mod backoff;
+mod brokers;
+mod call;
+mod context;
 mod coordinator;
+mod link;
+mod links;
 mod memory;
 mod metadata;
 mod nodes;
 mod probes;
-mod recovery;
-mod requests;
+mod queue;
+mod refresh;
+mod refusal;
 mod routing;
-mod sockets;
 mod state;
 mod topics;
 
 pub(crate) use backoff::Backoff;
+pub(crate) use brokers::Brokers;
+pub(crate) use call::{Arriving, Call, Channel, Throttled, Ticket};
+pub(crate) use context::Context;
 pub(crate) use coordinator::Coordinator;
+pub(crate) use links::Links;
 pub use memory::Memory;
 pub(crate) use memory::Tables;
-pub(crate) use nodes::Lane;
+#[cfg(test)]
+pub(crate) use memory::with_brokers;
+pub(crate) use queue::Lane;
+pub(crate) use refusal::Refusal;
 pub use routing::{Route, Target};
 pub use state::Cluster;
-pub(crate) use state::Ticket;
-pub(crate) use topics::{Partition, Topics};
+pub(crate) use topics::{Coverage, Partition, Topics};

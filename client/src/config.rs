@@ -71,7 +71,6 @@ impl<'a> Config<'a> {
         Ok(count)
     }
 
-    #[inline(never)]
     pub(crate) fn bootstrap_address(&self, index: usize) -> Address<'a> {
         Address::list(self.bootstrap).nth(index).flatten().unwrap_or_default()
     }

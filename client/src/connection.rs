@@ -1,16 +1,20 @@
 //! One connection to one broker.
+//!
+//! [`Connection`] combines a `Pipeline`, which carries any request, with the `Login`, which sends the first ones.
 
-mod call;
+mod in_flight;
 mod incoming;
 mod login;
+mod login_failure;
 mod outgoing;
-mod requests;
-mod responses;
+mod pipeline;
 mod state;
 mod timers;
 mod versions;
 
+pub(crate) use in_flight::MAX_IN_FLIGHT;
+pub use login_failure::LoginFailure;
 pub(crate) use outgoing::{Payload, Splice};
-pub use responses::Status;
+pub(crate) use pipeline::Phase;
+pub use pipeline::Status;
 pub use state::Connection;
-pub(crate) use state::{MAX_IN_FLIGHT, Phase};

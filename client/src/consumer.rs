@@ -3,18 +3,19 @@
 //! [`Consumer`] is sans-IO. Most programs use it through [`adapters::Consumer`](crate::adapters::Consumer) or
 //! [`blocking::Consumer`](crate::blocking::Consumer).
 
-mod answers;
+// `state` is the facade. It combines `assignment`, `positions` and `leaders` with the group's `Offsets`.
 mod assignment;
 mod config;
-mod group;
 mod leaders;
 mod memory;
-mod poll;
+mod partition;
+mod positions;
 mod state;
+mod status;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
-pub use assignment::PartitionStatus;
 pub use config::{ConsumerConfig, Reset, Start};
 pub use memory::Memory;
-pub use poll::Fetched;
+pub use positions::Fetched;
 pub use state::Consumer;
+pub use status::PartitionStatus;

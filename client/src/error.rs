@@ -85,7 +85,8 @@ pub enum NetworkError {
     Resolve,
     /// Nothing listens on the port.
     Refused,
-    /// The peer closed or reset the connection. A broker that expects a login does so after any other request.
+    /// The peer closed or reset the connection. A listener that expects SASL or TLS does so to a client without it: see
+    /// [`LoginFailure`](crate::LoginFailure).
     Closed,
     /// TLS failed, for example because a certificate is not trusted.
     Tls,
@@ -100,7 +101,7 @@ impl fmt::Display for NetworkError {
         f.write_str(match self {
             NetworkError::Resolve => "the host name cannot be resolved",
             NetworkError::Refused => "the connection was refused",
-            NetworkError::Closed => "the broker closed the connection",
+            NetworkError::Closed => "the broker closed the connection; if it always does, it may expect SASL or TLS",
             NetworkError::Tls => "TLS failed",
             NetworkError::TimedOut => "the connection timed out",
             NetworkError::Other => "the connection failed",

@@ -8,15 +8,18 @@
 //! checksum, and the next Fetch asks for the first record that was left out.
 
 mod aborted;
+mod answers;
 mod buffer;
 mod codecs;
 mod consume_error;
+mod cursor;
 mod fetch;
 mod fetcher;
 mod field;
 mod heap_extras;
 #[cfg(feature = "legacy")]
 mod legacy;
+mod next_error;
 mod progress;
 mod selection;
 #[cfg(test)]
@@ -24,10 +27,14 @@ mod tests;
 mod unreadable;
 
 pub(crate) use aborted::Aborted;
+pub(crate) use answers::Answers;
 pub(crate) use consume_error::Problem;
 pub use consume_error::{ConsumeError, TopicName};
+pub(crate) use cursor::Cursor;
 pub(crate) use fetch::{BY_ID, FETCH_PARTITION_LEN, Limits};
-pub(crate) use fetcher::{Cursor, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_LEN, report_refusal};
+pub(crate) use fetcher::{DEFAULT_WINDOW_LEN, Fetcher, Layout, REQUEST_LEN};
 pub(crate) use heap_extras::HeapExtras;
-pub(crate) use selection::{MAX_PARTITIONS, Selection, signed};
+pub(crate) use next_error::AssignedBy;
+pub(crate) use progress::Position;
+pub(crate) use selection::{Selection, signed};
 pub use unreadable::Unreadable;

@@ -29,7 +29,8 @@
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `alloc` | `Memory::on_heap`, and compression with gzip |
-//! | `defmt` | `defmt::Format` for configurations, errors and outcomes |
+//! | `log` | tracing through the `log` crate |
+//! | `defmt` | tracing through `defmt`, and `defmt::Format` for configurations, errors and outcomes |
 
 #![no_std]
 #![forbid(unsafe_code)]
@@ -51,6 +52,9 @@ extern crate alloc;
 #[cfg(any(feature = "std", test))]
 extern crate std;
 
+#[macro_use]
+mod trace;
+
 pub mod adapters;
 mod address;
 pub mod blocking;
@@ -61,15 +65,17 @@ mod connection;
 pub mod consumer;
 mod error;
 mod fetched;
+mod group;
 mod machine;
 pub mod producer;
 mod sasl;
 pub mod share;
+mod slot;
 mod time;
 
 pub use address::Address;
 pub use config::Config;
-pub use connection::{Connection, Status};
+pub use connection::{Connection, LoginFailure, Status};
 pub use error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource};
 /// The protocol library, whose types appear in this API.
 pub use kafka_view;

@@ -37,20 +37,31 @@ pub enum Action<'a> {
 
 /// A client's side of one socket.
 pub struct Socket<'a, 'm> {
-    pub(crate) connection: &'a mut Connection<'m>,
+    connection: &'a mut Connection<'m>,
     /// Only set while connecting.
-    pub(crate) address: Address<'a>,
-    pub(crate) payload: Payload<'a>,
+    address: Address<'a>,
+    payload: Payload<'a>,
 }
 
-impl<'a> Socket<'a, '_> {
+impl<'a, 'm> Socket<'a, 'm> {
+    /// `address` is only called while the connection has to be connected.
+    pub(crate) fn new(connection: &'a mut Connection<'m>, address: impl FnOnce() -> Address<'a>) -> Self {
+        let address = if connection.phase() == Phase::Connecting { address() } else { Address::default() };
+        Socket { connection, address, payload: Payload::default() }
+    }
+
+    /// Adds the records that the latest request refers to.
+    pub(crate) fn with_payload(self, payload: Payload<'a>) -> Self {
+        Socket { payload, ..self }
+    }
+
     /// What to do next, besides reading.
     #[must_use]
     pub fn action(&self) -> Option<Action<'a>> {
-        match self.connection.phase {
+        match self.connection.phase() {
             Phase::Connecting => Some(Action::Connect(self.address)),
             Phase::Closing => Some(Action::Close),
-            _ => (!self.connection.outgoing.is_empty()).then_some(Action::Write),
+            _ => self.connection.is_writing().then_some(Action::Write),
         }
     }
 
@@ -62,17 +73,13 @@ impl<'a> Socket<'a, '_> {
 
     /// Reports that the socket is connected, or that it is connecting and will accept bytes later.
     pub fn connected(&mut self) {
-        if self.connection.phase == Phase::Connecting {
-            self.connection.phase = Phase::Negotiating;
-        }
+        self.connection.connected();
     }
 
     /// The bytes to write, in pieces that are not empty.
     pub fn output(&self) -> impl Iterator<Item = &[u8]> {
         let mut skip = 0;
-        core::iter::from_fn(move || {
-            self.connection.outgoing.piece(self.payload, skip).inspect(|piece| skip += piece.len())
-        })
+        core::iter::from_fn(move || self.connection.output(self.payload, skip).inspect(|piece| skip += piece.len()))
     }
 
     /// Reports that the first `len` bytes of the output were written.
@@ -82,7 +89,7 @@ impl<'a> Socket<'a, '_> {
 
     /// The room for received bytes. Do not read while it is empty.
     pub fn input(&mut self) -> &mut [u8] {
-        if self.connection.phase > Phase::Connecting { self.connection.window().space() } else { &mut [] }
+        if self.connection.phase() > Phase::Connecting { self.connection.window().space() } else { &mut [] }
     }
 
     /// Reports that `len` bytes were read into the input.
@@ -97,8 +104,7 @@ impl<'a> Socket<'a, '_> {
 
     /// Reports that the socket is closed.
     pub fn closed(&mut self) {
-        self.failed(NetworkError::Closed);
-        self.connection.phase = Phase::Closed;
+        self.connection.closed();
     }
 }
 
@@ -115,8 +121,7 @@ impl<'m> Machine<'m> for Connection<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        let address =
-            if self.phase == Phase::Connecting { self.config.bootstrap_address(0) } else { Address::default() };
-        (index == 0).then_some(Socket { connection: self, address, payload: Payload::default() })
+        let config = self.config();
+        (index == 0).then(|| Socket::new(self, || config.bootstrap_address(0)))
     }
 }

@@ -2,22 +2,23 @@
 //!
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
-// A record passes `accept`, `assign` if its partition is not known yet, `dispatch`, `response`, `settle` and `delivery`.
-// `sequencer` has the rules of idempotence, and `sticky` those for records without a key.
-mod accept;
-mod assign;
+// `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
+// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence.
 mod batch;
+mod block;
 mod config;
 mod delivery;
 mod dispatch;
 mod identity;
 mod memory;
+mod numbering;
 mod outcome;
+mod partitioner;
+mod partitions;
 mod pool;
 mod record;
 mod response;
 mod sequencer;
-mod settle;
 mod state;
 mod sticky;
 

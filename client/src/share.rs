@@ -6,25 +6,32 @@
 //! A response lists the acquired offsets after the records. So the consumer stores the records that fit, and all offsets. It
 //! reads the remaining records with Fetch while it holds their locks, because releasing them would use up a delivery.
 
-mod acknowledge;
+// `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `handover` and
+// `heartbeat` work.
+mod acks;
 mod config;
+mod demand;
+mod handover;
+mod heartbeat;
 mod locks;
-mod membership;
 mod memory;
 mod pace;
+mod partition;
 mod pieces;
-mod poll;
+mod ranges;
+mod receipt;
 mod request;
 mod response;
+mod session;
 mod sessions;
 mod state;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
-pub use acknowledge::Acknowledged;
 pub use config::ShareConfig;
+pub use handover::Acquired;
 pub use kafka_view::records::RecordPart;
 pub use kafka_view::share::AcknowledgeType;
 pub use memory::Memory;
 pub use pieces::{Piece, PieceReader};
-pub use poll::Acquired;
-pub use state::{Receipt, ShareConsumer};
+pub use receipt::{Acknowledged, Receipt};
+pub use state::ShareConsumer;

@@ -4,8 +4,8 @@ use super::driver::drive;
 use super::network::Network;
 use crate::cluster::{self, Memory, Route, Target, Ticket};
 use crate::config::Config;
-use crate::connection::Status;
 use crate::error::{Error, Resource};
+use crate::slot::{Slot, SocketSlot};
 use crate::time::NEVER;
 use kafka_view::Request;
 
@@ -44,24 +44,28 @@ impl<'m, N: Network> Cluster<'m, N> {
     pub async fn call<R: Request>(&mut self, target: Target<'_>, request: &R) -> Result<R::Response<'_>, Error> {
         let Cluster { network, machine, previous } = self;
         if let Some(ticket) = previous.take() {
-            machine.abandon(ticket);
+            ticket.abandon(&mut machine.brokers.links);
         }
-        let deadline = network.now().uptime() + u64::from(machine.config.request_timeout_ms);
+        let deadline = network.now().uptime() + u64::from(machine.brokers.context.config().request_timeout_ms);
         let found = drive(network, &mut Route::new(machine, target), deadline, |route| route.result()).await;
-        let socket = found.ok_or(machine.cause())??;
-        let id = machine.connection(socket).ok_or(Error::TimedOut)?.start_call(request)?;
-        let ticket = *previous.insert(Ticket { socket, id });
-        drive(network, machine, NEVER, |machine| machine.connection(socket)?.has_result(id).then_some(())).await;
-        let (is_lost, cause) = (machine.status(ticket) == Status::Lost, machine.cause());
-        match machine.connection(socket).ok_or(cause)? {
-            connection if is_lost => Err(connection.error().unwrap_or(cause)),
-            connection => connection.end_call::<R>(id),
-        }
+        let socket = SocketSlot::at(found.ok_or(machine.brokers.context.cause())??);
+        let id = machine.brokers.links[socket].connection.start_call(request)?;
+        let ticket = *previous.insert(Ticket::new(socket, id));
+        drive(network, machine, NEVER, |machine| machine.brokers.links[socket].connection.has_result(id).then_some(()))
+            .await;
+        let (is_lost, cause) = (ticket.is_over(&machine.brokers.links), machine.brokers.context.cause());
+        let connection = &mut machine.brokers.links[socket].connection;
+        if is_lost { Err(connection.error().unwrap_or(cause)) } else { connection.end_call::<R>(id) }
     }
 
     /// Makes the next call look up its leader again, for example after `NOT_LEADER_OR_FOLLOWER`.
     pub fn refresh(&mut self) {
         self.machine.refresh();
+    }
+
+    /// The sans-IO cluster, which has the latest error and the details of a failed login.
+    pub fn machine(&self) -> &cluster::Cluster<'m> {
+        &self.machine
     }
 
     /// The network.

@@ -57,7 +57,7 @@ impl<'m, N: Network> Connection<'m, N> {
         if let Some(id) = self.previous.take() {
             self.machine.finish(id);
         }
-        let mut may_reopen = self.machine.phase != connection::Phase::Connecting;
+        let mut may_reopen = self.machine.phase() != connection::Phase::Connecting;
         let check = |machine: &mut connection::Connection<'m>| {
             if machine.is_closed() {
                 match machine.error() {

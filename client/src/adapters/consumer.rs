@@ -42,7 +42,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// Those of [`poll`](consumer::Consumer::poll).
     #[inline]
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        if !self.machine.is_ready() {
+        if self.machine.poll_ready().is_pending() {
             self.wait(NEVER).await;
         }
         self.machine.take()
@@ -55,7 +55,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// Those of `recv`.
     #[inline]
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
-        if !self.machine.is_ready() {
+        if self.machine.poll_ready().is_pending() {
             self.wait(millis(timeout)).await;
         }
         self.machine.poll()
@@ -89,8 +89,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// A topic does not exist, a broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn offsets(&mut self) -> Result<impl Iterator<Item = PartitionStatus<'_>>, Error> {
         self.machine.query_offsets();
-        self.complete(|machine| machine.query_result().or_else(|| machine.fetcher.cluster.take_error().map(Err)))
-            .await?;
+        self.complete(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err))).await?;
         Ok(self.machine.partitions())
     }
 
@@ -166,13 +165,13 @@ impl<'m, N: Network> Consumer<'m, N> {
 
     /// Waits until there is something to poll.
     pub(crate) fn wait(&mut self, timeout_ms: u64) -> impl Future {
-        self.run(timeout_ms, |machine| machine.is_ready().then_some(Ok(())))
+        self.run(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
     }
 
     /// The time limit leaves room for one request that is lost.
     async fn complete(&mut self, goal: Goal<'m>) -> Result<(), Error> {
-        let timeout_ms = 2 * u64::from(self.machine.fetcher.cluster.config.request_timeout_ms);
-        self.run(timeout_ms, goal).await.unwrap_or(Err(self.machine.fetcher.cluster.cause()))
+        let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
+        self.run(timeout_ms, goal).await.unwrap_or(Err(self.machine.context().cause()))
     }
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<Result<(), Error>>> {
@@ -184,5 +183,5 @@ impl<'m, N: Network> Consumer<'m, N> {
 fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Error>> {
     // The error of a topic does not hold up a commit. It comes again with the next metadata.
     let is_relevant = |error: &Error| !matches!(error, Error::Broker(ApiKey::METADATA, _));
-    machine.commit_result().or_else(|| machine.fetcher.cluster.take_error().filter(is_relevant).map(Err))
+    machine.commit_result().or_else(|| machine.context().take_error().filter(is_relevant).map(Err))
 }

@@ -87,11 +87,12 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// The login fails, or there is no answer within [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        self.machine.cluster.refresh();
-        let deadline = self.network.now().uptime() + u64::from(self.machine.cluster.config.request_timeout_ms);
+        self.machine.brokers().refresh();
+        let deadline =
+            self.network.now().uptime() + u64::from(self.machine.brokers().context.config().request_timeout_ms);
         match self.run(Goal::Metadata, deadline).await {
             Err(ProduceError::Client(error)) => Err(error),
-            _ if self.machine.cluster.is_refreshing() => Err(self.machine.cluster.cause()),
+            _ if self.machine.brokers().is_refreshing() => Err(self.machine.brokers().context.cause()),
             _ => Ok(()),
         }
     }
@@ -131,7 +132,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            if self.is_due(now) || self.machine.send(&record, now).is_err() {
+            if self.machine.is_due(now) || self.machine.send(&record, now).is_err() {
                 self.send_record(&record).await?;
                 now = self.network.now();
             }
@@ -194,12 +195,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    /// Whether to do I/O before the next record: after each new batch, and once per millisecond.
-    #[inline]
-    fn is_due(&self, now: Time) -> bool {
-        now.uptime() >= self.machine.due_at || now.uptime() != self.machine.cluster.now()
-    }
-
     /// All waiting comes before the record is accepted. That makes cancellation unambiguous.
     #[inline]
     async fn accept(
@@ -207,7 +202,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
     ) -> Result<(), ProduceError> {
         let mut now = self.network.now();
-        let mut wait = self.is_due(now).then_some((Goal::Deadline, 0));
+        let mut wait = self.machine.is_due(now).then_some((Goal::Deadline, 0));
         loop {
             if let Some((goal, deadline)) = wait {
                 self.run(goal, deadline).await?;
@@ -224,12 +219,12 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         let Producer { machine, network, outcomes } = self;
         let dequeued = machine.dequeued();
         let is_flush = matches!(goal, Goal::Empty);
-        machine.is_awaited = false;
+        machine.set_awaited(false);
         let check = move |machine: &mut producer::Producer<'m>| {
-            machine.is_awaited = is_flush;
+            machine.set_awaited(is_flush);
             outcomes.collect(machine);
             let (is_reached, reports) = match goal {
-                Goal::Metadata => (!machine.cluster.is_refreshing(), false),
+                Goal::Metadata => (!machine.brokers().is_refreshing(), false),
                 Goal::Room => (machine.dequeued() != dequeued, outcomes.handler.is_none()),
                 Goal::Empty => (machine.is_empty(), machine.is_empty()),
                 Goal::Deadline => (false, outcomes.handler.is_none()),
@@ -251,7 +246,7 @@ impl<H: FnMut(&mut Delivery<'_, '_>)> Outcomes<H> {
                 handler(&mut delivery);
             }
             let (outcome @ (Outcome::Refused(cause) | Outcome::Unknown(cause)), false) =
-                (delivery.outcome(), delivery.is_sent_again)
+                (delivery.outcome(), delivery.is_sent_again())
             else {
                 continue;
             };

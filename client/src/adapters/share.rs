@@ -165,8 +165,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.flush();
-        self.run(millis(duration), |machine| machine.fetcher.cluster.has_error()).await;
-        self.machine.fetcher.cluster.take_error().map_or(Ok(()), Err)
+        self.run(millis(duration), |machine| machine.context().has_error()).await;
+        self.machine.context().take_error().map_or(Ok(()), Err)
     }
 
     /// Flushes, releases all other records, and leaves the group. A canceled call can be repeated.
@@ -176,8 +176,8 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// Those of [`flush`](Self::flush), or it takes longer than twice `request_timeout_ms`.
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
-        let timeout_ms = 2 * u64::from(self.machine.fetcher.cluster.config.request_timeout_ms);
-        self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.fetcher.cluster.cause())?;
+        let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
+        self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.context().cause())?;
         self.failures.take().map_or(Ok(()), Err)
     }
 
@@ -203,15 +203,16 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     /// Returns whether there is something to take.
     async fn wait(&mut self, timeout_ms: u64) -> bool {
-        if self.machine.is_closing {
+        if self.machine.is_closing() {
             return false;
         }
         // The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
-        if self.network.now().uptime() > self.machine.fetcher.cluster.now() {
-            self.machine.wants_records = true;
+        if self.network.now().uptime() > self.machine.context().now() {
+            self.machine.set_wants_records(true);
             self.run(0, |_| false).await;
         }
-        self.machine.is_ready() || self.run(timeout_ms, share::ShareConsumer::is_ready).await.is_some()
+        let is_ready: Goal<'m> = |machine| machine.poll_ready().is_ready();
+        is_ready(&mut self.machine) || self.run(timeout_ms, is_ready).await.is_some()
     }
 
     fn await_results(&mut self) -> impl Future<Output = Option<()>> {

@@ -1,7 +1,7 @@
 //! Requests to leaders, coordinators and other brokers.
 
 use crate::adapters::{self, Blocking, Network, block_on};
-use crate::cluster::{Memory, Target};
+use crate::cluster::{self, Memory, Target};
 use crate::config::Config;
 use crate::error::Error;
 use kafka_view::Request;
@@ -28,6 +28,11 @@ impl<'m, N: Network + Blocking> Cluster<'m, N> {
     /// Makes the next call look up its leader again, for example after `NOT_LEADER_OR_FOLLOWER`.
     pub fn refresh(&mut self) {
         self.0.refresh();
+    }
+
+    /// The sans-IO cluster, which has the latest error and the details of a failed login.
+    pub fn machine(&self) -> &cluster::Cluster<'m> {
+        self.0.machine()
     }
 
     /// The network.

@@ -24,7 +24,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
     /// Waits for the next record. See [`adapters::Consumer::recv`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        if !self.0.machine.is_ready() {
+        if self.0.machine.poll_ready().is_pending() {
             block_on(self.0.wait(NEVER));
         }
         self.0.machine.take()
@@ -33,7 +33,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
     /// Waits for the next record for a time. See [`adapters::Consumer::recv_timeout`].
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
-        if !self.0.machine.is_ready() {
+        if self.0.machine.poll_ready().is_pending() {
             block_on(self.0.wait(millis(timeout)));
         }
         self.0.machine.poll()

@@ -1,18 +1,18 @@
 //! The memory of a cluster. Only these types are generic over sizes.
 
-use super::backoff::Backoff;
-use super::nodes::{Candidate, Node, Peer};
-use super::state::{Cause, Cluster, Refresh, Slot, Usage};
+use super::brokers::Brokers;
+use super::context::Context;
+use super::link::Link;
+use super::links::Links;
+use super::nodes::{Node, Nodes};
 use super::topics::{Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
-use crate::connection::Connection;
 use crate::error::Error;
-use core::array::from_fn;
 use heapless::Vec;
 use oorandom::Rand32;
 
-/// The memory of one [`Cluster`]: bytes for its sockets, and its tables.
+/// The memory of one [`Cluster`](super::Cluster): bytes for its sockets, and its tables.
 ///
 /// The sockets share the bytes evenly. Each takes [`Config::request_buffer_len`], and receives in the rest of its share.
 /// The tables count only what is used as a [`Target`](super::Target), whatever the size of the cluster.
@@ -35,6 +35,12 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     }
 }
 
+impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
+    pub(super) fn parts(&mut self) -> (&mut Tables<'m, S, P, T, N>, &mut [u8]) {
+        (&mut self.tables, self.bytes.as_mut())
+    }
+}
+
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
     /// Memory on the heap: tables for a host, and `len` bytes.
@@ -46,95 +52,52 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
 }
 
 pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
-    slots: [Slot<'m>; SOCKETS],
-    partitions: Vec<Partition, PARTITIONS>,
+    links: [Link<'m>; SOCKETS],
+    partitions: Vec<Option<Partition>, PARTITIONS>,
     topics: Vec<Topic, TOPICS>,
     nodes: Vec<Node, BROKERS>,
 }
 
-impl<const S: usize, const P: usize, const T: usize, const N: usize> Tables<'_, S, P, T, N> {
+impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
     #[inline]
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
-        Tables {
-            slots: from_fn(|_| Slot {
-                usage: Usage::new(Peer::Retired, false),
-                connection: Connection::unused(),
-                events: None,
-            }),
-            partitions: Vec::new(),
-            topics: Vec::new(),
-            nodes: Vec::new(),
-        }
-    }
-}
-
-impl<'m> Cluster<'m> {
-    /// Creates a client that connects on demand. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
-    ///
-    /// # Errors
-    ///
-    /// A setting is invalid, or the memory is too small.
-    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
-        config: &'m Config<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
-        entropy: [u8; 32],
-    ) -> Result<Self, Error> {
-        Self::with_tables(config, &mut memory.tables, memory.bytes.as_mut(), entropy)
+        let links = core::array::from_fn(|_| Link::unused());
+        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new() }
     }
 
+    /// Checks the settings, and divides `bytes` among the sockets.
     #[inline]
-    pub(crate) fn with_tables<const S: usize, const P: usize, const T: usize, const N: usize>(
+    pub(super) fn brokers(
+        &'m mut self,
         config: &'m Config<'m>,
-        tables: &'m mut Tables<'m, S, P, T, N>,
         mut bytes: &'m mut [u8],
         entropy: [u8; 32],
-    ) -> Result<Self, Error> {
+    ) -> Result<Brokers<'m>, Error> {
         let bootstrap_len = config.check(S, bytes.len())?;
         // Member IDs reveal the generator's seed. It depends on all of the entropy, and says nothing about the secret half.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
-        let mut random = Rand32::new_inc(seed, stream);
         let share = bytes.len() / S;
-        for (index, slot) in tables.slots.iter_mut().enumerate() {
-            slot.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
+        for (index, link) in self.links.iter_mut().enumerate() {
+            link.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
         }
-        Ok(Cluster {
-            now: 0,
-            wake_at: 0,
-            config,
-            slots: &mut tables.slots,
-            nodes: &mut tables.nodes,
-            topics: Topics::new(&mut tables.topics, &mut tables.partitions),
-            probe: Candidate::NEW,
-            probes: random.rand_u32() as usize,
-            probe_late_at: 0,
-            asked: Peer::Retired,
-            is_changing_broker: false,
-            is_bound: false,
-            is_replaced: false,
-            cluster_id: None,
-            routed: None,
+        Ok(Brokers::new(
+            Context::new(config, Rand32::new_inc(seed, stream)),
+            Links::new(&mut self.links)?,
+            Topics::new(&mut self.topics, &mut self.partitions),
+            Nodes::new(&mut self.nodes),
             bootstrap_len,
-            turns: 0,
-            kept_node: -1,
-            last_error: None,
-            unreported_error: None,
-            random,
-            refresh: Refresh {
-                is_wanted: false,
-                next_topic: 0,
-                request: None,
-                topic: None,
-                backoff: Backoff::NONE,
-                expires_at: 0,
-                cause: Cause::Age,
-                for_missing_topics: 0,
-                for_other_causes: 0,
-                has_earlier_epoch: false,
-                earlier_epochs: 0,
-                due_at: 0,
-            },
-        })
+        ))
     }
+}
+
+/// Runs a unit test with one closed socket, and room for four partitions of two topics.
+#[cfg(test)]
+pub(crate) fn with_brokers<T>(test: impl FnOnce(&mut Brokers<'_>) -> T) -> T {
+    let (config, mut tables) = (Config::new("bootstrap"), Tables::<1, 4, 2, 2>::new());
+    let mut bytes = std::vec![0; 2 * config.request_buffer_len];
+    let mut brokers = tables.brokers(&config, &mut bytes, [0; 32]).unwrap();
+    brokers.begin(0);
+    test(&mut brokers)
 }

@@ -1,17 +1,15 @@
 //! Asks for metadata, and reads responses of any size through the window.
 
-use super::nodes::{Candidate, Lane, MAX_HOST_LEN, Node, Peer};
-use super::state::{Cause, Cluster, Ticket};
-use super::topics::Topics;
+use super::brokers::Brokers;
+use super::call::{Call, Channel, Ticket};
+use super::nodes::{FoundNode, Peer};
 use crate::config::IS_HOST;
-use crate::connection::Status;
-use crate::error::{Error, ProtocolError, Resource};
-use heapless::VecView;
+use crate::error::{Error, ProtocolError};
+use crate::slot::{SocketSlot, TopicSlot};
+use core::task::{Poll, ready};
 use kafka_view::events::Next;
-use kafka_view::messages::metadata::{
-    MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event, MetadataResponseTopicView,
-};
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Part, Str};
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event};
+use kafka_view::{ApiKey, ErrorCode, Str};
 
 const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
@@ -23,264 +21,220 @@ const TOPICS_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
 const REQUEST_OVERHEAD: usize = 24;
 const TOPIC_OVERHEAD: usize = 20;
 
-impl Cluster<'_> {
-    pub(super) fn update_metadata(&mut self) {
-        if let Some((ticket, end)) = self.refresh.request {
-            match self.read_metadata(ticket, true) {
-                None => return,
-                Some(true) => self.complete_metadata(end),
-                Some(false) => {
-                    self.refresh.cause = Cause::Failure;
-                    self.count_refresh();
-                }
+/// After this many refreshes in a row with an earlier leader epoch, the cluster has gone back, as after a restore.
+const REFRESHES_PER_EPOCH: u8 = 16;
+
+pub(super) struct Metadata {
+    call: Call,
+    /// The number of topics that are up to date once the request in flight has succeeded.
+    asked: usize,
+    listing: Listing,
+}
+
+/// Stores the topics and leaders of a refresh.
+struct Listing {
+    /// The topic whose partitions are arriving.
+    topic: Option<TopicSlot>,
+    /// Whether a leader was ignored for its epoch, and in how many refreshes in a row before.
+    has_earlier_epoch: bool,
+    earlier_epochs: u8,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    Refresh,
+    /// Only the cluster ID counts.
+    Check,
+}
+
+impl Metadata {
+    pub const NEW: Self = Metadata {
+        call: Call::NEW,
+        asked: 0,
+        listing: Listing { topic: None, has_earlier_epoch: false, earlier_epochs: 0 },
+    };
+
+    /// Reads the response of a refresh, and sends its next request.
+    pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
+        if let Poll::Ready((_, has_succeeded)) =
+            self.call.poll(|ticket| self.listing.poll(brokers, ticket, Purpose::Refresh))
+        {
+            let (now, max_age_ms) = (brokers.context.now(), brokers.context.config().metadata_max_age_ms);
+            if !has_succeeded {
+                brokers.refresh.request_failed();
+                brokers.count_refresh(self.call.backoff());
+            } else if brokers.refresh.answered(self.asked, now, max_age_ms) {
+                brokers.count_refresh(self.call.backoff());
+                self.listing.count_earlier_epochs(brokers);
             }
-            self.refresh.request = None;
+        }
+        if self.call.ticket().is_some() || !brokers.is_refreshing() {
+            return;
         }
         // Only the start of a refresh waits. Its other requests and new topics do not.
-        if self.is_refreshing() && (!self.refresh.is_wanted || self.is_due(self.refresh.backoff.until)) {
-            self.refresh.request =
-                self.any_socket().and_then(|socket| self.request_metadata(socket, self.refresh.next_topic));
+        if !brokers.refresh.is_starting() || self.call.poll_due(&mut brokers.context).is_ready() {
+            self.asked = brokers.refresh.done();
+            self.call.start(brokers.any_socket().and_then(|socket| send(brokers, socket, &mut self.asked)));
         }
     }
 
     /// Asks a new connection for its cluster ID, because its address may have passed to another cluster since the client
-    /// learned it. Returns `None` until the ID has matched.
-    pub(super) fn check_cluster(&mut self, socket: usize) -> Option<()> {
-        let id = match self.connection(socket)?.oldest_of(API) {
-            Some(id) => id,
-            None => self.request_metadata(socket, usize::MAX)?.0.id,
-        };
-        self.read_metadata(Ticket { socket, id }, false)?.then_some(())
+    /// learned it. Ready once the ID has matched.
+    pub fn poll_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
+        let mut all_topics = brokers.topics.len();
+        let sent = Ticket::oldest(&brokers.links, socket, API).map(|(ticket, _)| ticket);
+        let ticket = sent.or_else(|| send(brokers, socket, &mut all_topics));
+        match ticket.map(|ticket| self.listing.poll(brokers, ticket, Purpose::Check)) {
+            Some(Poll::Ready(true)) => Poll::Ready(()),
+            _ => Poll::Pending,
+        }
+    }
+}
+
+/// Asks for the topics after the first `done`, as far as they fit, and adds them to `done`.
+fn send(brokers: &mut Brokers<'_>, socket: SocketSlot, done: &mut usize) -> Option<Ticket> {
+    if !brokers.links[socket].connection.is_ready() {
+        return None;
+    }
+    let (channel, config) = (Channel::open(&mut brokers.links, socket, API, 4..=13)?, brokers.context.config());
+    let mut topics = [MetadataRequestTopic::default(); TOPICS_PER_REQUEST];
+    let (mut count, mut len) = (0, REQUEST_OVERHEAD + config.client_id.len());
+    for slot in brokers.topics.slots().skip(*done) {
+        let Some(entry) = topics.get_mut(count) else { break };
+        if !brokers.topics.is_retired(slot) {
+            let name = brokers.topics.name(slot);
+            len += TOPIC_OVERHEAD + name.len();
+            if count > 0 && len > config.request_buffer_len {
+                break;
+            }
+            entry.name = Some(name.into());
+            count += 1;
+        }
+        *done += 1;
+    }
+    let request = MetadataRequest {
+        allow_auto_topic_creation: config.create_topics,
+        ..MetadataRequest::new(topics.get(..count)?)
+    };
+    channel.send(&mut brokers.links, &request, 0)
+}
+
+impl Listing {
+    /// Reads what has arrived. The result is whether the response is complete, and from the client's cluster.
+    fn poll(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: Purpose) -> Poll<bool> {
+        let socket = ticket.socket();
+        let result = ticket.poll(brokers, |brokers, arriving| {
+            brokers.links[socket].begin_metadata(arriving.version, arriving.len);
+            let result = ready!(self.read(brokers, ticket, purpose));
+            brokers.links[socket].end_metadata();
+            if let Some(error) = result.err().filter(|error| calls_for_bootstrap(brokers, socket, purpose, error)) {
+                warn!("{}: {}; starting again from the bootstrap list", brokers.describe(socket), error);
+                brokers.rebootstrap(error);
+            }
+            Poll::Ready(result)
+        });
+        result.map(|result| result.is_ok() && brokers.cluster_id().is_some())
     }
 
-    /// Asks for the topics from `slot` on, as far as they fit. Returns the slot after the last.
-    #[inline(never)]
-    fn request_metadata(&mut self, socket: usize, mut slot: usize) -> Option<(Ticket, usize)> {
-        self.connection(socket)?.is_ready().then_some(())?;
-        let version = self.version(socket, API, 4..=13)?;
-        let mut topics = [MetadataRequestTopic::default(); TOPICS_PER_REQUEST];
-        let (mut count, mut len) = (0, REQUEST_OVERHEAD + self.config.client_id.len());
-        while let (Some(entry), Some(topic)) = (topics.get_mut(count), self.topics.get(slot)) {
-            if !topic.is_retired {
-                len += TOPIC_OVERHEAD + topic.name().len();
-                if count > 0 && len > self.config.request_buffer_len {
-                    break;
-                }
-                entry.name = Some(topic.name().into());
-                count += 1;
-            }
-            slot += 1;
-        }
-        let request = MetadataRequest {
-            allow_auto_topic_creation: self.config.create_topics,
-            ..MetadataRequest::new(topics.get(..count)?)
-        };
-        let sent = self.slots.get_mut(socket)?.connection.send(&request, version, 0);
-        Some((self.ticket(socket, sent)?, slot))
-    }
-
-    /// Reads what has arrived. Returns `None` until the request has ended, and then whether it has succeeded.
-    #[inline(never)]
-    fn read_metadata(&mut self, ticket: Ticket, is_refresh: bool) -> Option<bool> {
-        let slot = self.slots.get_mut(ticket.socket)?;
-        match slot.connection.status(ticket.id) {
-            Status::Pending => return None,
-            Status::Lost => return Some(false),
-            Status::Arriving { version, len } if slot.events.is_none() => {
-                (slot.events, slot.usage.has_brokers) = (ChunkedEvents::new(len, version).ok(), false);
-            }
-            Status::Arriving { .. } => {}
-        }
-        let result = self.read_events(ticket.socket, is_refresh)?;
-        let has_cluster = self
-            .slots
-            .iter()
-            .any(|slot| slot.is_established() && slot.usage.has_brokers && matches!(slot.usage.peer, Peer::Node(..)));
-        let slot = self.slots.get_mut(ticket.socket)?;
-        slot.events = None;
-        match result {
-            Ok(()) => slot.connection.finish(ticket.id),
-            Err(error @ Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED)) => self.rebootstrap(error),
-            // Only the bootstrap list can lead to another cluster, and only if no broker of this one is connected.
-            // A refresh has already stored the other's brokers.
-            Err(OTHER_CLUSTER) if is_refresh || !has_cluster && matches!(slot.usage.peer, Peer::Bootstrap(_)) => {
-                self.rebootstrap(OTHER_CLUSTER)
-            }
-            Err(error) => slot.connection.fail(error),
-        }
-        Some(result.is_ok() && self.is_bound)
-    }
-
-    fn read_events(&mut self, socket: usize, is_refresh: bool) -> Option<Result<(), Error>> {
+    fn read(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: Purpose) -> Poll<Result<(), Error>> {
+        let is_refresh = purpose == Purpose::Refresh;
         loop {
-            let slot = self.slots.get_mut(socket)?;
-            let Some(events) = &mut slot.events else { return Some(Err(MALFORMED)) };
+            let link = &mut brokers.links[ticket.socket()];
             // A broker that is starting may know no brokers, and then nothing that it says counts.
-            let has_brokers = slot.usage.has_brokers;
-            match events.next_part(slot.connection.window()).map(|(next, _)| next) {
-                Ok(Next::Event(Event::MetadataResponse(part))) => {
+            let has_brokers = link.has_named_brokers();
+            let (events, window) = link.metadata().ok_or(MALFORMED)?;
+            match &events.next_part(window) {
+                Ok((Next::Event(Event::MetadataResponse(part)), _)) => {
                     let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
                     let cluster_id = part.cluster_id().filter(|_| has_brokers).map(|id| hash(id.unwrap_or_default()));
-                    slot.connection.throttle(throttle_time_ms.unwrap_or(0));
-                    if !code.is_ok() {
-                        return Some(Err(Error::Broker(API, code)));
-                    }
-                    if cluster_id.is_some() {
-                        if self.is_bound && cluster_id != self.cluster_id {
-                            return Some(Err(OTHER_CLUSTER));
-                        } else if is_refresh {
-                            self.bind(cluster_id);
+                    ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
+                    match cluster_id {
+                        _ if !code.is_ok() => return Poll::Ready(Err(Error::Broker(API, code))),
+                        Some(id) if brokers.cluster_id().is_some_and(|bound| bound != id) => {
+                            return Poll::Ready(Err(OTHER_CLUSTER));
                         }
+                        Some(id) if is_refresh => brokers.bind(id),
+                        _ => {}
                     }
                 }
-                Ok(Next::Event(Event::MetadataResponseBroker(part))) => {
-                    let Some(broker) = part.whole() else { return Some(Err(MALFORMED)) };
-                    slot.usage.has_brokers = true;
+                Ok((Next::Event(Event::MetadataResponseBroker(part)), _)) => {
+                    let broker = part.whole().ok_or(MALFORMED)?;
+                    let (id, found) =
+                        (broker.node_id, FoundNode { id: broker.node_id, host: broker.host, port: broker.port });
                     if is_refresh {
-                        let found = FoundNode { id: broker.node_id, host: broker.host, port: broker.port };
-                        let stored = found.store(self.nodes, &self.topics, self.kept_node);
-                        let id = found.id;
-                        self.node_stored(id, stored);
+                        let stored = brokers.nodes.store(&found, &brokers.topics);
+                        brokers.node_stored(id, stored);
+                    }
+                    brokers.links[ticket.socket()].name_broker();
+                }
+                Ok((Next::Event(Event::MetadataResponseTopic(part)), _)) if part.is_start() => {
+                    let name = part.name().flatten().filter(|_| is_refresh && has_brokers);
+                    self.topic = name.and_then(|name| brokers.topics.find(name.as_bytes()));
+                    if let (Some(topic), Some(code), Some(id), Some(count)) =
+                        (self.topic, part.error_code(), part.topic_id(), part.partitions())
+                    {
+                        brokers.topics.update(topic, code, id, count);
                     }
                 }
-                Ok(Next::Event(Event::MetadataResponseTopic(part))) if part.is_start() => {
-                    self.refresh.topic =
-                        (is_refresh && has_brokers).then(|| read_topic(&part, &mut self.topics)).flatten();
+                Ok((Next::Event(Event::MetadataResponsePartition(part)), _)) => {
+                    let found = part.whole().ok_or(MALFORMED)?;
+                    let (index, leader, epoch) = (found.partition_index, found.leader_id, found.leader_epoch);
+                    self.set_leader(brokers, index, leader, epoch);
                 }
-                Ok(Next::Event(Event::MetadataResponsePartition(part))) => {
-                    let Some(found) = part.whole() else { return Some(Err(MALFORMED)) };
-                    if let Some(topic) = self.refresh.topic {
-                        let (index, leader, epoch) = (found.partition_index, found.leader_id, found.leader_epoch);
-                        self.set_leader(topic, index, leader, epoch);
-                    }
-                }
-                Ok(Next::More) => return None,
-                Ok(Next::End) => return Some(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
+                Ok((Next::More, _)) => return Poll::Pending,
+                Ok((Next::End, _)) => return Poll::Ready(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
                 Ok(_) => {}
-                Err(error) => return Some(Err(Error::reading(API, &error))),
+                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
             }
         }
     }
 
-    /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
-    fn bind(&mut self, cluster_id: Option<u32>) {
-        if self.cluster_id.is_some() && self.cluster_id != cluster_id {
-            self.is_replaced = true;
-            self.topics.forget_leaders();
-        }
-        (self.cluster_id, self.is_bound) = (cluster_id, true);
-        self.nodes.retain_mut(|node| core::mem::take(&mut node.is_listed));
-        for slot in self.slots.iter_mut() {
-            if matches!(slot.usage.peer, Peer::Node(id, _) if !self.nodes.iter().any(|node| node.id == id)) {
-                slot.usage.retire();
-            }
-        }
-    }
-
-    fn complete_metadata(&mut self, end: usize) {
-        let (refresh, max_age_ms) = (&mut self.refresh, self.config.metadata_max_age_ms);
-        refresh.is_wanted = false;
-        if core::mem::replace(&mut refresh.next_topic, end) == 0 {
-            refresh.expires_at = self.now + u64::from(max_age_ms);
-            // It is early, so that a busy producer never has to wait for partition counts.
-            refresh.due_at = refresh.expires_at - u64::from(max_age_ms / 8);
-            self.count_refresh();
-            self.count_earlier_epochs();
+    /// Takes a partition's leader.
+    ///
+    /// An earlier epoch comes from a broker that lags (KIP-320), and its leader would find a valid position out of range.
+    /// It counts only if no broker knows better, and the later leader is not just out of reach.
+    fn set_leader(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
+        let Some(slot) = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index)) else { return };
+        let known = &brokers.topics[slot];
+        if !(0..known.leader_epoch).contains(&epoch) || self.earlier_epochs >= REFRESHES_PER_EPOCH {
+            brokers.topics.set_leader(slot, leader, epoch);
+        } else if brokers.nodes.candidate(known.leader).is_none_or(|later| later.backoff().failures() == 0) {
+            debug!(
+                "ignoring epoch {} of {}, which has had {}",
+                epoch,
+                brokers.topics.describe(slot),
+                known.leader_epoch
+            );
+            self.has_earlier_epoch = true;
         }
     }
 
-    /// Brings the sockets in line with the result of [`FoundNode::store`].
-    #[inline(never)]
-    pub(super) fn node_stored(&mut self, id: i32, stored: Result<Option<Stored>, Error>) {
-        let Ok(Some(Stored { index, has_moved })) = stored.map_err(|error| self.report(error)) else { return };
-        let mut is_connected = self.find_socket(id, Lane::Data).is_some();
-        let address = self.nodes.get(index).map(Node::address);
-        for slot in self.slots.iter_mut().filter(|slot| slot.connection.is_open()) {
-            match slot.usage.peer {
-                // The old address may belong to another broker.
-                Peer::Node(node, _) if node == id && has_moved => slot.usage.retire(),
-                Peer::Bootstrap(entry)
-                    if slot.usage.is_probe
-                        && !is_connected
-                        && address == Some(self.config.bootstrap_address(entry)) =>
-                {
-                    (slot.usage.peer, is_connected) = (Peer::Node(id, Lane::Data), true);
-                }
-                _ => {}
-            }
+    /// Counts the refreshes in a row that had an earlier leader epoch, and spreads them over the brokers.
+    fn count_earlier_epochs(&mut self, brokers: &mut Brokers<'_>) {
+        self.earlier_epochs = if core::mem::take(&mut self.has_earlier_epoch) { self.earlier_epochs + 1 } else { 0 };
+        if self.earlier_epochs > 0 && self.earlier_epochs % 2 == 0 {
+            brokers.change_broker();
         }
+    }
+}
+
+/// Only the bootstrap list can lead to another cluster, and only if no broker of this one is connected. But a refresh has
+/// already stored the other cluster's brokers.
+fn calls_for_bootstrap(brokers: &Brokers<'_>, socket: SocketSlot, purpose: Purpose, error: &Error) -> bool {
+    let has_cluster = || {
+        let mut links = brokers.links.iter();
+        links.any(|link| link.is_established() && link.has_named_brokers() && matches!(link.peer(), Peer::Node(..)))
+    };
+    match *error {
+        Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED) => true,
+        OTHER_CLUSTER => {
+            purpose == Purpose::Refresh || matches!(brokers.links[socket].peer(), Peer::Bootstrap(_)) && !has_cluster()
+        }
+        _ => false,
     }
 }
 
 /// FNV-1a. It stands in for a cluster ID, which can have any length.
 fn hash(id: Str<'_>) -> u32 {
     id.as_bytes().iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
-}
-
-/// Updates a topic, and returns its slot.
-#[inline(never)]
-fn read_topic(part: &Part<MetadataResponseTopicView<'_>>, topics: &mut Topics<'_>) -> Option<usize> {
-    let slot = topics.find(part.name()??.as_bytes())?;
-    let count = part.partitions()?;
-    let result = match part.error_code()? {
-        ErrorCode::NONE => topics.reserve(slot, count),
-        code => Err(Error::Broker(API, code)),
-    };
-    if matches!(part.error_code()?, ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
-        topics.truncate(slot, count);
-    }
-    if part.error_code()?.is_ok() {
-        topics.set_id(slot, part.topic_id()?);
-    }
-    let topic = topics.get_mut(slot)?;
-    topic.error = result.err();
-    match result {
-        Ok(()) => topic.partition_count = count,
-        // The old count would hide the new partitions.
-        Err(Error::TooSmall { .. }) => topic.partition_count = 0,
-        Err(_) => {}
-    }
-    Some(slot)
-}
-
-/// A broker in a response.
-pub(super) struct FoundNode<'a> {
-    pub id: i32,
-    pub host: Str<'a>,
-    pub port: i32,
-}
-
-pub(super) struct Stored {
-    index: usize,
-    has_moved: bool,
-}
-
-impl FoundNode<'_> {
-    /// Stores the broker if there is room, or if it is needed and another is not.
-    ///
-    /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
-    #[inline(never)]
-    pub fn store(&self, nodes: &mut VecView<Node>, topics: &Topics<'_>, kept: i32) -> Result<Option<Stored>, Error> {
-        let (0.., Ok(port)) = (self.id, u16::try_from(self.port)) else { return Ok(None) };
-        Resource::HostName.check(MAX_HOST_LEN, self.host.len())?;
-        let is_needed = |id| id == kept || topics.partitions().iter().any(|partition| partition.leader == id);
-        let known = nodes.iter().position(|node| node.id == self.id);
-        let index = match known {
-            Some(index) => index,
-            None => match nodes.push(Node::UNUSED).map_err(|_| Resource::Brokers.needs(nodes.len() + 1)) {
-                Ok(()) => nodes.len() - 1,
-                Err(full) if is_needed(self.id) => nodes.iter().position(|node| !is_needed(node.id)).ok_or(full)?,
-                Err(_) => return Ok(None),
-            },
-        };
-        let Some(node) = nodes.get_mut(index) else { return Ok(None) };
-        node.is_listed = true;
-        let has_moved = known.is_some() && (node.port != port || node.host.as_bytes() != self.host.as_bytes());
-        if known.is_none() || has_moved {
-            (node.id, node.port, node.candidate) = (self.id, port, Candidate::NEW);
-            node.host.clear();
-            let _ = node.host.push_str(self.host.to_str().unwrap_or_default()); // its length has been checked
-        }
-        Ok(Some(Stored { index, has_moved }))
-    }
 }

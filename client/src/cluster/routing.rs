@@ -1,10 +1,12 @@
 //! Finds the connection for an application's own request.
 
 use super::coordinator::Coordinator;
-use super::nodes::Lane;
+use super::queue::Lane;
 use super::state::Cluster;
+use super::topics::Coverage;
 use crate::error::Error;
 use crate::machine::{Machine, Socket};
+use crate::slot::{Slot, SocketSlot};
 use crate::time::Time;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -31,63 +33,64 @@ pub struct Route<'a, 'm> {
     coordinator: Coordinator,
     /// Whether this search has asked for metadata, so that a missing partition is not old news.
     has_refreshed: bool,
-    result: Option<Result<usize, Error>>,
+    result: Option<Result<SocketSlot, Error>>,
 }
 
 impl<'a, 'm> Route<'a, 'm> {
     /// Starts the search. It continues through outages until it is dropped.
     pub fn new(cluster: &'a mut Cluster<'m>, target: Target<'a>) -> Self {
-        (cluster.last_error, cluster.unreported_error) = (None, None);
-        Route { cluster, target, coordinator: Coordinator::new(), has_refreshed: false, result: None }
+        cluster.brokers.context.clear_last_error();
+        cluster.take_error();
+        Route { cluster, target, coordinator: Coordinator::NEW, has_refreshed: false, result: None }
     }
 
     /// The socket whose [connection](Cluster::connection) is ready, or an error that waiting is unlikely to fix.
     #[must_use]
     pub fn result(&self) -> Option<Result<usize, Error>> {
-        self.result
+        self.result.map(|result| result.map(Slot::index))
     }
 
-    fn search(&mut self) -> Result<Option<usize>, Error> {
+    fn search(&mut self) -> Result<Option<SocketSlot>, Error> {
         self.cluster.take_error().map_or(Ok(()), Err)?;
         let node = match self.target {
-            Target::Any => return Ok(self.cluster.any_socket()),
+            Target::Any => return Ok(self.cluster.brokers.any_socket()),
             Target::Node(id) => {
-                self.cluster.kept_node = id;
+                self.cluster.brokers.nodes.keep(id);
                 Some(id)
             }
             Target::Leader(topic, index) => self.leader(topic, index)?,
-            Target::Coordinator(group) => self.coordinator.node(self.cluster, group),
+            Target::Coordinator(group) => self.coordinator.node(&mut self.cluster.brokers, group),
         };
-        self.cluster.routed = node.or(self.cluster.routed);
-        Ok(node.and_then(|node| self.cluster.socket_to(node, Lane::Data)))
+        let Some(node) = node else { return Ok(None) };
+        self.cluster.brokers.route_to(node);
+        Ok(self.cluster.brokers.socket_to(node, Lane::Data))
     }
 
     fn leader(&mut self, name: &str, index: i32) -> Result<Option<i32>, Error> {
-        let topics = &mut self.cluster.topics;
-        let known = topics.len();
-        let topic = topics.add(name, true)?;
-        if topic == known {
-            self.cluster.wake_at(0);
+        let brokers = &mut self.cluster.brokers;
+        let known = brokers.topics.len();
+        let topic = brokers.topics.add(name, Coverage::Whole)?;
+        if brokers.topics.len() > known {
+            brokers.context.wake();
         }
-        if self.cluster.is_refreshing() {
+        if brokers.is_refreshing() {
             self.has_refreshed = true;
             return Ok(None);
         }
-        let topics = &self.cluster.topics;
-        let partition = topics.find_partition(topic, index).and_then(|slot| topics.partitions().get(slot));
-        let error = match (topics.get(topic).and_then(|topic| topic.error), partition) {
-            (None, Some(partition)) => return Ok(Some(partition.leader)),
+        let topics = &brokers.topics;
+        let error = match (topics.error(topic), topics.find_partition(topic, index)) {
+            (None, Some(slot)) => return Ok(Some(topics[slot].leader)),
             // It has taken the slot of a retired topic too late for the latest refresh.
-            (None, None) if topics.get(topic).is_some_and(|topic| topic.partition_count == 0) => {
-                self.cluster.refresh();
+            (None, None) if topics.partition_count(topic) == 0 => {
+                brokers.refresh();
                 return Ok(None);
             }
             (error, _) => error.unwrap_or(Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
         };
-        if self.has_refreshed && !(error.is_retriable() && self.cluster.config.create_topics) {
+        if self.has_refreshed && !(error.is_retriable() && brokers.context.config().create_topics) {
             return Err(error);
         }
-        self.cluster.refresh();
+        brokers.refresh();
         Ok(None)
     }
 }
@@ -98,10 +101,8 @@ impl<'m> Machine<'m> for Route<'_, 'm> {
         self.result = self.search().transpose();
         let wake_at = self.cluster.end();
         // Ending the round may have closed the socket.
-        if let Some(Ok(socket)) = self.result {
-            self.result =
-                self.cluster.connection(socket).filter(|connection| connection.is_ready()).map(|_| Ok(socket));
-        }
+        let links = &self.cluster.brokers.links;
+        self.result.take_if(|result| result.is_ok_and(|socket| !links[socket].connection.is_ready()));
         wake_at
     }
 
@@ -112,12 +113,12 @@ impl<'m> Machine<'m> for Route<'_, 'm> {
 
 impl Drop for Route<'_, '_> {
     fn drop(&mut self) {
-        if let Some(ticket) = self.coordinator.request {
-            self.cluster.abandon(ticket);
-        }
+        let brokers = &mut self.cluster.brokers;
+        self.coordinator.abandon(brokers);
         if let Target::Leader(name, _) = self.target {
-            let topics = &mut self.cluster.topics;
-            topics.retire_if_unknown(topics.find(name.as_bytes()).unwrap_or(usize::MAX));
+            if let Some(topic) = brokers.topics.find(name.as_bytes()) {
+                brokers.topics.retire_if_unknown(topic);
+            }
         }
     }
 }

@@ -4,18 +4,31 @@ use crate::error::{Error, ProtocolError, Resource};
 use kafka_view::{ApiKey, Window, frame};
 
 pub(super) struct Incoming<'m> {
-    pub window: Window<'m>,
+    window: Window<'m>,
     /// The number of bytes received. Like `end`, it wraps.
     received: usize,
     /// Where the latest response ends in the stream.
     end: usize,
     /// The length of its body, until it is finished.
-    pub body_len: Option<usize>,
+    body_len: Option<usize>,
 }
 
 impl<'m> Incoming<'m> {
     pub const fn new(memory: &'m mut [u8]) -> Self {
         Incoming { window: Window::new(memory), received: 0, end: 0, body_len: None }
+    }
+
+    pub fn window(&mut self) -> &mut Window<'m> {
+        &mut self.window
+    }
+
+    pub fn unread(&self) -> &[u8] {
+        self.window.unread()
+    }
+
+    /// The length of the current response's body, once its header has arrived.
+    pub fn body_len(&self) -> Option<usize> {
+        self.body_len
     }
 
     pub fn clear(&mut self) {
@@ -29,13 +42,11 @@ impl<'m> Incoming<'m> {
         self.received = self.received.wrapping_add(self.available() - before);
     }
 
-    #[inline(never)]
     pub fn available(&self) -> usize {
         self.window.unread().len()
     }
 
     /// The number of unread bytes of the latest response, including those that have not arrived.
-    #[inline(never)]
     pub fn left(&self) -> usize {
         self.end.wrapping_sub(self.received).wrapping_add(self.available())
     }
@@ -49,6 +60,12 @@ impl<'m> Incoming<'m> {
     pub fn skip(&mut self) -> bool {
         self.window.consume(self.left());
         self.left() == 0
+    }
+
+    /// Ends a response that has been skipped.
+    pub fn end(&mut self) {
+        debug_assert_eq!(self.left(), 0, "the response should have been skipped");
+        self.body_len = None;
     }
 
     /// Starts the next response, if its header has arrived.
@@ -67,10 +84,41 @@ impl<'m> Incoming<'m> {
     }
 
     /// The body of the response, once all of it is in the window.
-    #[inline(never)]
     pub fn body(&self) -> Result<Option<&[u8]>, Error> {
         let Some(len) = self.body_len else { return Ok(None) };
         Resource::Window.check(self.window.capacity(), len)?;
         Ok(self.window.unread().get(..len))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn receive(incoming: &mut Incoming<'_>, bytes: &[u8]) {
+        incoming.window().space()[..bytes.len()].copy_from_slice(bytes);
+        incoming.filled(bytes.len());
+    }
+
+    #[test]
+    fn a_response_larger_than_the_window_can_be_skipped() {
+        let mut memory = [0; 10];
+        let mut incoming = Incoming::new(&mut memory);
+        receive(&mut incoming, &[0, 0, 0, 16, 0, 0, 0, 7, 1, 2]);
+        incoming.start(ApiKey::METADATA, 4, 7).unwrap();
+        assert_eq!(incoming.body(), Err(Resource::Window.needs(12)));
+        assert!(!incoming.skip() && !incoming.awaits_reader());
+        receive(&mut incoming, &[0; 10]);
+        assert!(incoming.awaits_reader() && incoming.skip());
+    }
+
+    #[test]
+    fn a_header_has_to_be_whole_and_to_match() {
+        let mut memory = [0; 10];
+        let mut incoming = Incoming::new(&mut memory);
+        receive(&mut incoming, &[0, 0, 0, 4, 0, 0, 0]);
+        assert_eq!((incoming.start(ApiKey::METADATA, 4, 7), incoming.body_len()), (Ok(()), None));
+        receive(&mut incoming, &[8]);
+        assert_eq!(incoming.start(ApiKey::METADATA, 4, 7), Err(ProtocolError::Correlation.into()));
     }
 }

@@ -1,172 +1,173 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
 
+use super::login_failure::{History, LoginFailure};
 use super::outgoing::encode_error;
-use super::responses::decode;
-use super::state::{Connection, Phase};
+use super::pipeline::{Phase, Pipeline, decode};
 use super::versions::{ROW_LEN, Versions};
 use crate::bytes::{Writer, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
-use crate::sasl::{Sasl, Step};
-use crate::time::NEVER;
+use crate::sasl::{Exchange, Sasl, Step};
+use core::ops::RangeInclusive;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
-use kafka_view::{ApiKey, ErrorCode, Str, frame};
+use kafka_view::{ApiKey, ErrorCode, frame};
 
 /// From this version, SASL messages travel in Kafka requests.
 const HANDSHAKE_VERSION: i16 = 1;
 
-/// A broker disconnects a client that re-authenticates more often.
-const MIN_SESSION_MS: u64 = 1000;
+/// In these versions, the SASL message is the request's last field, with a length of four bytes.
+const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=1;
 
-impl Connection<'_> {
-    /// The broker's explanation of [`AuthError::Rejected`].
-    #[must_use]
-    pub fn rejection_message(&self) -> Option<Str<'_>> {
-        let version = self.version(ApiKey::SASL_AUTHENTICATE, 0..=1).ok()?;
-        decode::<SaslAuthenticateRequest<'_>>(self.failed_body(AuthError::Rejected)?, version).ok()?.error_message
+pub(super) struct Login {
+    started_at: u64,
+    exchange: Exchange,
+    versions: Versions,
+}
+
+impl Login {
+    pub const fn new() -> Self {
+        Login { started_at: 0, exchange: Exchange::new([0; 16]), versions: Versions::UNKNOWN }
     }
 
-    /// The mechanisms that the broker listed with [`AuthError::Mechanism`].
-    pub fn offered_mechanisms(&self) -> impl Iterator<Item = Str<'_>> {
-        let body = self.failed_body(AuthError::Mechanism).unwrap_or_default();
-        decode::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default().mechanisms.iter()
+    /// Takes the secret from which SCRAM derives its nonces.
+    pub fn seed(&mut self, seed: [u8; 16]) {
+        self.exchange = Exchange::new(seed);
     }
 
-    fn failed_body(&self, error: AuthError) -> Option<&[u8]> {
-        self.incoming.body().ok()?.filter(|_| self.error() == Some(error.into()))
+    pub fn versions(&self) -> &Versions {
+        &self.versions
     }
 
-    /// The uptime at which the login has to be renewed, if the broker limits its lifetime.
-    #[must_use]
-    pub fn reauthenticate_at(&self) -> Option<u64> {
-        Some(self.reauthenticate_at).filter(|at| *at != NEVER)
+    /// Makes the next login start with ApiVersions.
+    pub fn restart(&mut self) {
+        self.versions = Versions::UNKNOWN;
     }
 
-    /// Makes a new connection renew the login of a socket that a proxy has taken over. Call it before any I/O.
-    ///
-    /// It skips ApiVersions, which a broker refuses once the login has expired, and so is of no use for other requests.
-    pub fn resume(&mut self) {
-        if self.phase == Phase::Connecting && self.config.sasl.is_some() {
-            self.versions = Versions::for_reauthentication();
-        }
+    /// Makes the next login start with the handshake.
+    pub fn skip_versions(&mut self) {
+        self.versions = Versions::for_reauthentication();
     }
 
-    /// Continues the login, and checks the timers.
-    #[inline(never)]
-    pub(crate) fn update(&mut self, now: u64) {
-        self.now = now;
-        self.find_response();
-        if let Err(error) = self.log_in() {
-            self.fail(error);
-        }
-        self.check_timers();
-    }
-
-    fn log_in(&mut self) -> Result<(), Error> {
-        match (self.phase, &self.config.sasl) {
-            (Phase::Negotiating, Some(sasl)) if self.in_flight() == 0 && self.versions.is_complete() => {
-                self.send_handshake(sasl)
+    /// Reads the latest response of a login, and sends the next request. It also starts a re-authentication.
+    pub fn advance(&mut self, pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+        match (pipeline.phase(), &pipeline.config().sasl) {
+            (Phase::Negotiating, Some(sasl)) if pipeline.in_flight().is_empty() && self.versions.is_complete() => {
+                self.send_handshake(pipeline, sasl)
             }
-            (Phase::Negotiating, _) => self.negotiate(),
-            (Phase::Handshaking | Phase::Authenticating, Some(sasl)) => self.authenticate(sasl),
-            (_, Some(sasl)) if self.is_idle() && (self.reauthenticate_at..self.idle_at).contains(&self.now) => {
-                self.send_handshake(sasl)
+            (Phase::Negotiating, _) => self.negotiate(pipeline),
+            (Phase::Handshaking | Phase::Authenticating, Some(sasl)) => self.authenticate(pipeline, sasl),
+            (_, Some(sasl)) if pipeline.is_idle() && pipeline.timers.needs_reauthentication() => {
+                self.send_handshake(pipeline, sasl)
             }
             _ => Ok(()),
         }
     }
 
-    #[inline(never)]
-    fn negotiate(&mut self) -> Result<(), Error> {
-        const API: ApiKey = ApiKey::API_VERSIONS;
-        if self.in_flight() == 0 {
-            let encoded = self.encode(&ApiVersionsRequest::default(), 0);
-            self.enqueue(API, 0, 0, &encoded)?;
+    /// Reads the response that has failed the connection. It is still in the window.
+    pub fn failure<'a>(&self, pipeline: &'a Pipeline<'_>) -> Option<LoginFailure<'a>> {
+        let body = pipeline.incoming.body().ok().flatten().unwrap_or_default();
+        match pipeline.history() {
+            History::Silent | History::Greeted | History::Unremarkable => None,
+            History::Rejected => {
+                let version = self.versions.choose(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
+                let response = decode::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
+                Some(LoginFailure::Rejected(response.error_message))
+            }
+            History::Mechanisms => {
+                let response = decode::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default();
+                Some(LoginFailure::Mechanisms(response.mechanisms))
+            }
+            History::MayExpectTls => Some(LoginFailure::MayExpectTls),
+            History::MayExpectSasl => Some(LoginFailure::MayExpectSasl),
         }
-        if self.incoming.body_len.is_none() {
+    }
+
+    fn negotiate(&mut self, pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+        const API: ApiKey = ApiKey::API_VERSIONS;
+        if pipeline.in_flight().is_empty() {
+            let encoded = pipeline.encode(&ApiVersionsRequest::default(), 0);
+            pipeline.enqueue(API, 0, 0, &encoded)?;
+        }
+        let incoming = &mut pipeline.incoming;
+        if incoming.body_len().is_none() {
             return Ok(());
         }
         while !self.versions.is_complete() {
-            if self.incoming.left() < ROW_LEN {
+            if incoming.left() < ROW_LEN {
                 return Err(ProtocolError::Malformed(API).into());
             }
-            let Some(row) = self.incoming.window.unread().first_chunk() else { return Ok(()) };
+            let Some(row) = incoming.unread().first_chunk() else { return Ok(()) };
             self.versions.read_row(*row).map_err(|code| Error::Broker(API, code))?;
-            self.incoming.window.consume(ROW_LEN);
+            incoming.window().consume(ROW_LEN);
         }
-        if !self.incoming.skip() {
+        if !incoming.skip() {
             return Ok(());
         }
-        self.finish_step()?;
-        match &self.config.sasl {
-            Some(sasl) => self.send_handshake(sasl)?,
-            None => self.become_ready(0),
+        finish_step(pipeline)?;
+        match &pipeline.config().sasl {
+            Some(sasl) => self.send_handshake(pipeline, sasl)?,
+            None => self.complete(pipeline, 0),
         }
         Ok(())
     }
 
-    /// Drops a response that has arrived. Stray bytes after it fail the connection.
-    fn finish_step(&mut self) -> Result<(), Error> {
-        self.finish_response();
-        self.error().map_or(Ok(()), Err)
-    }
-
-    fn send_handshake(&mut self, sasl: &Sasl<'_>) -> Result<(), Error> {
-        (self.phase, self.login_started_at) = (Phase::Handshaking, self.now);
+    fn send_handshake(&mut self, pipeline: &mut Pipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
+        debug!("logging in with {}", sasl.mechanism());
+        pipeline.enter(Phase::Handshaking);
+        self.started_at = pipeline.timers.now();
         self.exchange.restart();
         let request = SaslHandshakeRequest { mechanism: sasl.mechanism().into(), ..Default::default() };
-        let encoded = self.encode(&request, HANDSHAKE_VERSION);
-        self.enqueue(ApiKey::SASL_HANDSHAKE, HANDSHAKE_VERSION, 0, &encoded).map(|_| ())
+        let encoded = pipeline.encode(&request, HANDSHAKE_VERSION);
+        pipeline.enqueue(ApiKey::SASL_HANDSHAKE, HANDSHAKE_VERSION, 0, &encoded).map(drop)
     }
 
     /// Reads the response to the handshake or to a SASL message, and sends the next message.
-    #[inline(never)]
-    fn authenticate(&mut self, sasl: &Sasl<'_>) -> Result<(), Error> {
+    fn authenticate(&mut self, pipeline: &mut Pipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
         const API: ApiKey = ApiKey::SASL_AUTHENTICATE;
-        let version = self.version(API, 0..=1)?;
-        let body = self.incoming.body();
-        if matches!(body, Ok(None)) {
+        let version = self.versions.choose(API, AUTHENTICATE_VERSIONS)?;
+        if matches!(pipeline.incoming.body(), Ok(None)) {
             return Ok(());
         }
         // Both responses start with their error code, which counts even if its message is larger than the window.
-        let code = self.incoming.window.unread().first_chunk().filter(|_| self.incoming.left() >= 2);
-        let api = self.oldest().api;
+        let code = pipeline.incoming.unread().first_chunk().filter(|_| pipeline.incoming.left() >= 2);
+        let api = pipeline.in_flight().oldest().api;
         check(api, ErrorCode(i16::from_be_bytes(*code.ok_or(ProtocolError::Malformed(api))?)))?;
 
-        // The message is the request's last field. The mechanism writes it in place, so a token needs no second buffer.
-        let encoded = self.encode(&SaslAuthenticateRequest::default(), version);
+        // The mechanism writes its message in place, so a token needs no second buffer.
+        let encoded = pipeline.encode(&SaslAuthenticateRequest::default(), version);
         let start = encoded.map_err(|error| encode_error(API, &error))?;
-        let response = match (self.phase, self.incoming.body()?) {
+        let phase = pipeline.phase();
+        let (buffer, incoming) = pipeline.buffer_and_incoming();
+        let response = match (phase, incoming.body()?) {
             (Phase::Authenticating, Some(body)) => decode::<SaslAuthenticateRequest<'_>>(body, version)?,
             _ => Default::default(),
         };
-        let mut message = Writer::new(self.outgoing.buffer.get_mut(start..).unwrap_or_default());
+        let mut message = Writer::new(buffer.get_mut(start..).unwrap_or_default());
         let step = sasl.respond(&mut self.exchange, response.auth_bytes, &mut message)?;
         let (end, lifetime_ms) = (start.saturating_add(message.len()), response.session_lifetime_ms);
-        self.finish_step()?;
+        finish_step(pipeline)?;
         if step == Step::Done {
-            self.become_ready(lifetime_ms);
+            self.complete(pipeline, lifetime_ms);
             return Ok(());
         }
-        let request = self.outgoing.buffer.get_mut(..end).ok_or(Resource::RequestBuffer.needs(end))?;
+        let request = pipeline.buffer().get_mut(..end).ok_or(Resource::RequestBuffer.needs(end))?;
         set_length_before(request, frame::PREFIX);
         set_length_before(request, start);
-        self.phase = Phase::Authenticating;
-        self.enqueue(API, version, 0, &Ok(end)).map(|_| ())
+        pipeline.enter(Phase::Authenticating);
+        pipeline.enqueue(API, version, 0, &Ok(end)).map(drop)
     }
 
-    fn become_ready(&mut self, lifetime_ms: i64) {
-        self.phase = Phase::Ready;
-        // A re-authentication does not count as use.
-        if self.reauthenticate_at == NEVER {
-            self.idle_at = self.now + u64::from(self.config.max_idle_ms);
-        }
-        self.reauthenticate_at = match u64::try_from(lifetime_ms) {
-            Ok(lifetime @ 1..) => (self.login_started_at + lifetime - lifetime / 4).max(self.now + MIN_SESSION_MS),
-            _ => NEVER,
-        };
+    fn complete(&self, pipeline: &mut Pipeline<'_>, lifetime_ms: i64) {
+        pipeline.enter(Phase::Ready);
+        pipeline.timers.logged_in(self.started_at, lifetime_ms, pipeline.config());
     }
+}
+
+/// Drops a response that has arrived. Stray bytes after it fail the connection.
+fn finish_step(pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+    pipeline.finish(pipeline.in_flight().oldest_id());
+    pipeline.error().map_or(Ok(()), Err)
 }
 
 fn check(api: ApiKey, code: ErrorCode) -> Result<(), Error> {

@@ -20,8 +20,8 @@ pub(crate) struct Payload<'a> {
     pub splices: &'a [Splice],
 }
 
-pub(crate) struct Outgoing<'m> {
-    pub(super) buffer: &'m mut [u8],
+pub(super) struct Outgoing<'m> {
+    buffer: &'m mut [u8],
     /// The length of the frame, with its records.
     len: usize,
     written: usize,
@@ -29,11 +29,17 @@ pub(crate) struct Outgoing<'m> {
 }
 
 impl<'m> Outgoing<'m> {
-    pub(super) const fn new(buffer: &'m mut [u8]) -> Self {
+    pub const fn new(buffer: &'m mut [u8]) -> Self {
         Outgoing { buffer, len: 0, written: 0, has_payload: false }
     }
 
-    pub(super) fn start(&mut self, len: usize, has_payload: bool) {
+    /// The place for the next request.
+    pub fn buffer(&mut self) -> &mut [u8] {
+        debug_assert!(self.is_empty(), "the previous request should have been written");
+        self.buffer
+    }
+
+    pub fn start(&mut self, len: usize, has_payload: bool) {
         (self.len, self.written, self.has_payload) = (len, 0, has_payload);
     }
 
@@ -41,7 +47,7 @@ impl<'m> Outgoing<'m> {
         self.written == self.len
     }
 
-    pub(super) fn advance(&mut self, len: usize) {
+    pub fn advance(&mut self, len: usize) {
         self.written += len.min(self.len - self.written);
     }
 
@@ -67,4 +73,26 @@ impl<'m> Outgoing<'m> {
 
 pub(super) fn encode_error(api: ApiKey, error: &EncodeError) -> Error {
     error.needed().map_or(Invalid::Request(api).into(), |needed| Resource::RequestBuffer.needs(needed))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::vec::Vec;
+
+    #[test]
+    fn records_are_spliced_in_wherever_a_write_stops() {
+        let splices = [Splice { after: 2, start: 4, len: 2 }, Splice { after: 1, start: 0, len: 3 }];
+        let payload = Payload { bytes: b"XYZ-VW", splices: &splices };
+        for written in 0..=10 {
+            let mut buffer = *b"abcde...";
+            let (mut outgoing, mut rest) = (Outgoing::new(&mut buffer), Vec::new());
+            outgoing.start(10, true);
+            outgoing.advance(written);
+            while let Some(piece) = outgoing.piece(payload, rest.len()) {
+                rest.extend_from_slice(piece);
+            }
+            assert_eq!(rest, b"abVWcXYZde"[written..]);
+        }
+    }
 }

@@ -1,19 +1,16 @@
-//! What a connection holds, and how it opens and closes.
+//! The public face of a connection.
 
-use super::incoming::Incoming;
-use super::outgoing::Outgoing;
-use super::versions::Versions;
-use crate::bytes::take;
+use super::login::Login;
+use super::login_failure::LoginFailure;
+use super::outgoing::{Payload, Splice};
+use super::pipeline::{Phase, Pipeline, Status, decode};
 use crate::config::Config;
-use crate::error::Error;
-use crate::sasl::Exchange;
+use crate::error::{Error, Invalid};
 use crate::time::NEVER;
 use core::fmt;
 use core::ops::RangeInclusive;
-use kafka_view::ApiKey;
-
-/// A broker recognizes the last five batches of a producer.
-pub(crate) const MAX_IN_FLIGHT: usize = 5;
+use kafka_view::schema::{Event, Value, Walk};
+use kafka_view::{ApiKey, Array, Decode, Request, Str, VersionError, Window};
 
 /// A sans-IO connection to one broker, for any request that gets a response.
 ///
@@ -21,65 +18,10 @@ pub(crate) const MAX_IN_FLIGHT: usize = 5;
 /// after a timeout or when idle. Drive it as a [`Machine`](crate::Machine).
 ///
 /// When it has become [ready](Self::is_ready), no request is in flight. A proxy can then drop it and keep the socket.
-#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub struct Connection<'m> {
-    pub(crate) config: &'m Config<'m>,
-    pub(crate) phase: Phase,
-    /// The number of requests in flight.
-    pub(super) in_flight: u8,
-    /// The correlation ID of the oldest. IDs continue across reconnections, so that a lost request stays lost.
-    pub(super) oldest_id: i32,
+    pipeline: Pipeline<'m>,
+    login: Login,
     generation: u32,
-    /// Whether bytes have moved since the timers were last checked.
-    pub(super) has_progressed: bool,
-    /// Whether a request has ended since then, so that other work may be possible.
-    pub(super) has_changed: bool,
-    /// Whether the timeout has been extended since the last progress.
-    pub(super) had_grace: bool,
-    /// Whether the broker has answered a request after the login.
-    pub(crate) has_answered: bool,
-    pub(super) error: Option<Error>,
-    pub(crate) outgoing: Outgoing<'m>,
-    pub(super) incoming: Incoming<'m>,
-    pub(super) now: u64,
-    pub(super) timeout_at: u64,
-    pub(super) idle_at: u64,
-    pub(super) throttled_until: u64,
-    /// The earliest time for a request after the latest long poll, if that has no records.
-    pub(super) next_poll_at: u64,
-    pub(super) login_started_at: u64,
-    pub(super) reauthenticate_at: u64,
-    /// A ring, indexed by correlation ID.
-    pub(super) sent: [Sent; MAX_IN_FLIGHT.next_power_of_two()],
-    pub(super) exchange: Exchange,
-    pub(super) versions: Versions,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
-pub(crate) enum Phase {
-    Closed,
-    /// The caller has to close the socket.
-    Closing,
-    /// The caller has to connect the socket.
-    Connecting,
-    Negotiating,
-    Handshaking,
-    Authenticating,
-    Ready,
-}
-
-/// A request in flight.
-#[derive(Clone, Copy)]
-pub(super) struct Sent {
-    pub api: ApiKey,
-    pub version: i16,
-    pub wait_ms: u32,
-    /// Whether the rest of its response is to be skipped.
-    pub is_finished: bool,
-}
-
-impl Sent {
-    const NONE: Self = Sent { api: ApiKey(0), version: 0, wait_ms: 0, is_finished: false };
 }
 
 impl<'m> Connection<'m> {
@@ -99,104 +41,155 @@ impl<'m> Connection<'m> {
         Ok(connection)
     }
 
-    /// A closed connection without memory.
-    pub(crate) fn unused() -> Self {
-        Connection {
-            config: const { &Config::new("") },
-            phase: Phase::Closed,
-            outgoing: Outgoing::new(&mut []),
-            incoming: Incoming::new(&mut []),
-            in_flight: 0,
-            oldest_id: 0,
-            generation: 0,
-            error: None,
-            has_progressed: false,
-            has_changed: false,
-            had_grace: false,
-            has_answered: false,
-            now: 0,
-            timeout_at: 0,
-            idle_at: 0,
-            throttled_until: 0,
-            next_poll_at: 0,
-            login_started_at: 0,
-            reauthenticate_at: 0,
-            sent: [Sent::NONE; MAX_IN_FLIGHT.next_power_of_two()],
-            exchange: Exchange::new([0; 16]),
-            versions: Versions::UNKNOWN,
-        }
-    }
-
-    pub(crate) fn set_up(&mut self, config: &'m Config<'m>, mut memory: &'m mut [u8], seed: [u8; 16]) {
-        self.config = config;
-        self.outgoing = Outgoing::new(take(&mut memory, config.request_buffer_len));
-        self.incoming = Incoming::new(memory);
-        self.exchange = Exchange::new(seed);
-    }
-
     /// Connects again, if the connection [is closed](Self::is_closed).
     pub fn open(&mut self) {
         if self.is_closed() {
-            self.phase = Phase::Connecting;
             self.generation = self.generation.wrapping_add(1);
-            self.incoming.clear();
-            self.versions = Versions::UNKNOWN;
-            (self.error, self.has_answered, self.has_progressed) = (None, false, true);
-            (self.throttled_until, self.reauthenticate_at) = (0, NEVER);
-            self.restart_timeout();
+            self.login.restart();
+            self.pipeline.open();
+        }
+    }
+
+    /// Makes a new connection renew the login of a socket that a proxy has taken over. Call it before any I/O.
+    ///
+    /// It skips ApiVersions, which a broker refuses once the login has expired, and so is of no use for other requests.
+    pub fn resume(&mut self) {
+        if self.phase() == Phase::Connecting && self.config().sasl.is_some() {
+            self.login.skip_versions();
         }
     }
 
     /// Asks the caller to close the socket. Requests in flight are lost.
-    #[inline(never)]
     pub fn close(&mut self) {
-        if self.is_open() {
-            (self.phase, self.oldest_id, self.in_flight) = (Phase::Closing, self.next_id(), 0);
-            self.outgoing.start(0, false);
-            self.has_changed = true;
-        }
-    }
-
-    #[inline(never)]
-    pub(crate) fn fail(&mut self, error: Error) {
-        if self.is_open() {
-            self.error = Some(error);
-            self.close();
-        }
+        self.pipeline.close();
     }
 
     /// Whether the socket has been closed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.phase == Phase::Closed
-    }
-
-    pub(crate) fn is_open(&self) -> bool {
-        self.phase >= Phase::Connecting
-    }
-
-    pub(crate) fn is_idle(&self) -> bool {
-        self.phase == Phase::Ready && self.in_flight == 0
+        self.phase() == Phase::Closed
     }
 
     /// Whether [`send`](Self::send) accepts a request.
     #[must_use]
-    #[inline(never)]
     pub fn is_ready(&self) -> bool {
-        self.phase == Phase::Ready
-            && self.in_flight() < MAX_IN_FLIGHT
-            && self.outgoing.is_empty()
-            && (self.throttled_until..self.reauthenticate_at.min(self.idle_at)).contains(&self.now)
+        self.pipeline.is_ready()
     }
 
     /// Why the connection failed. Closing an idle connection is no failure.
     #[must_use]
     pub fn error(&self) -> Option<Error> {
-        self.error
+        self.pipeline.error()
     }
 
-    pub(crate) fn take_error(&mut self) -> Option<Error> {
-        self.error.take()
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    #[must_use]
+    pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        self.login.failure(&self.pipeline)
+    }
+
+    /// The broker's explanation of [`AuthError::Rejected`](crate::AuthError::Rejected).
+    #[must_use]
+    #[deprecated = "use `login_failure`, which every client has"]
+    pub fn rejection_message(&self) -> Option<Str<'_>> {
+        if let Some(LoginFailure::Rejected(message)) = self.login_failure() { message } else { None }
+    }
+
+    /// The mechanisms that the broker listed with [`AuthError::Mechanism`](crate::AuthError::Mechanism).
+    #[deprecated = "use `login_failure`, which every client has"]
+    pub fn offered_mechanisms(&self) -> impl Iterator<Item = Str<'_>> {
+        if let Some(LoginFailure::Mechanisms(offered)) = self.login_failure() { offered } else { Array::default() }
+            .iter()
+    }
+
+    /// The uptime at which the login has to be renewed, if the broker limits its lifetime.
+    #[must_use]
+    pub fn reauthenticate_at(&self) -> Option<u64> {
+        Some(self.pipeline.timers.reauthenticate_at()).filter(|at| *at != NEVER)
+    }
+
+    /// The broker's versions of an API, for [`kafka_view::Request::best_version`]. The range is empty if it has none.
+    #[must_use]
+    pub fn versions(&self, api: ApiKey) -> RangeInclusive<i16> {
+        self.login.versions().get(api)
+    }
+
+    /// Encodes a request, and returns its correlation ID. `wait_ms` extends the timeout, for a long poll.
+    ///
+    /// # Errors
+    ///
+    /// The request cannot be encoded, the connection is closed, or it is not ready yet ([`Error::Full`]).
+    pub fn send<R: Request>(&mut self, request: &R, version: i16, wait_ms: u32) -> Result<i32, Error> {
+        self.check_ready()?;
+        let encoded = self.pipeline.encode(request, version);
+        self.pipeline.enqueue(R::API_KEY, version, wait_ms, &encoded)
+    }
+
+    /// What has become of the request with a correlation ID.
+    #[must_use]
+    pub fn status(&self, id: i32) -> Status {
+        self.pipeline.status(id)
+    }
+
+    /// Decodes the response to a request of type `R` once all of it has arrived. Call [`finish`](Self::finish) afterward.
+    ///
+    /// # Errors
+    ///
+    /// The request is lost, or the response is malformed or larger than the [window](Self::window).
+    pub fn response<R: Request>(&self, id: i32) -> Result<Option<R::Response<'_>>, Error> {
+        self.pipeline.body(id)?.map(|body| decode::<R>(body, self.pipeline.in_flight().oldest().version)).transpose()
+    }
+
+    /// The received bytes, for reading an [arriving](Status::Arriving) response of any size with `ChunkedEvents`.
+    /// No timeout runs while the window is full.
+    pub fn window(&mut self) -> &mut Window<'m> {
+        self.pipeline.incoming.window()
+    }
+
+    /// Ends a request. What is unread of its response is skipped, whenever it arrives.
+    pub fn finish(&mut self, id: i32) {
+        self.pipeline.finish(id);
+    }
+
+    /// Holds back requests for the `throttle_time_ms` of a response (KIP-219).
+    pub fn throttle(&mut self, throttle_time_ms: i32) {
+        self.pipeline.throttle(throttle_time_ms);
+    }
+}
+
+/// For the clients that own connections.
+impl<'m> Connection<'m> {
+    /// A closed connection without memory.
+    pub(crate) fn unused() -> Self {
+        Connection { pipeline: Pipeline::unused(), login: Login::new(), generation: 0 }
+    }
+
+    pub(crate) fn set_up(&mut self, config: &'m Config<'m>, memory: &'m mut [u8], seed: [u8; 16]) {
+        self.pipeline.set_up(config, memory);
+        self.login.seed(seed);
+    }
+
+    /// Continues the login, and checks the timers.
+    pub(crate) fn update(&mut self, now: u64) {
+        self.pipeline.timers.set_now(now);
+        self.pipeline.find_response();
+        if let Err(error) = self.login.advance(&mut self.pipeline) {
+            self.fail(error);
+        }
+        self.pipeline.check_timers();
+    }
+
+    /// When the connection next has something to do.
+    pub(crate) fn deadline(&self) -> u64 {
+        self.pipeline.deadline()
+    }
+
+    pub(crate) fn config(&self) -> &'m Config<'m> {
+        self.pipeline.config()
+    }
+
+    pub(crate) fn phase(&self) -> Phase {
+        self.pipeline.phase()
     }
 
     /// A number that changes each time the connection opens.
@@ -204,40 +197,154 @@ impl<'m> Connection<'m> {
         self.generation
     }
 
-    pub(crate) fn in_flight(&self) -> usize {
-        self.in_flight.into()
+    pub(crate) fn is_open(&self) -> bool {
+        self.pipeline.is_open()
     }
 
-    /// The broker's versions of an API, for [`kafka_view::Request::best_version`]. The range is empty if it has none.
-    #[must_use]
-    pub fn versions(&self, api: ApiKey) -> RangeInclusive<i16> {
-        self.versions.get(api)
+    pub(crate) fn is_idle(&self) -> bool {
+        self.pipeline.is_idle()
+    }
+
+    /// Whether part of the latest request has yet to be written.
+    pub(crate) fn is_writing(&self) -> bool {
+        self.pipeline.is_writing()
+    }
+
+    pub(crate) fn in_flight(&self) -> usize {
+        self.pipeline.in_flight().len()
+    }
+
+    /// The correlation ID and the version of the oldest request in flight, if it is of this API.
+    pub(crate) fn oldest_of(&self, api: ApiKey) -> Option<(i32, i16)> {
+        let in_flight = self.pipeline.in_flight();
+        (!in_flight.is_empty() && in_flight.oldest().api == api)
+            .then_some((in_flight.oldest_id(), in_flight.oldest().version))
     }
 
     /// The highest of `ours` that the broker supports.
-    #[inline(never)]
     pub(crate) fn version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
-        let theirs = self.versions(api);
-        let version = *ours.end().min(theirs.end());
-        if version >= *ours.start().max(theirs.start()) { Ok(version) } else { Err(Error::Unsupported(api)) }
+        self.login.versions().choose(api, ours)
     }
 
-    pub(super) fn next_id(&self) -> i32 {
-        self.oldest_id.wrapping_add(self.in_flight.into())
+    /// Sends a request without copying its records. `splices` has their places, and gets the distances between them.
+    pub(crate) fn send_spliced(
+        &mut self,
+        request: &impl Request,
+        version: i16,
+        splices: &mut [Splice],
+    ) -> Result<i32, Error> {
+        self.check_ready()?;
+        self.pipeline.send_spliced(request, version, splices)
     }
 
-    pub(super) fn oldest(&self) -> &Sent {
-        self.sent.get(ring_index(self.oldest_id)).unwrap_or(&Sent::NONE)
+    fn check_ready(&self) -> Result<(), Error> {
+        match self.is_ready() {
+            true => Ok(()),
+            false if self.is_open() => Err(Error::Full),
+            false => Err(self.pipeline.cause()),
+        }
+    }
+
+    pub(crate) fn fail(&mut self, error: Error) {
+        self.pipeline.fail(error);
+    }
+
+    /// Takes the error, or else `Ok` if the broker has answered a request since the last call.
+    pub(crate) fn take_news(&mut self) -> Option<Result<(), Error>> {
+        self.pipeline.take_news()
+    }
+
+    /// Leaves the answers so far out of the news.
+    pub(crate) fn forget_answers(&mut self) {
+        self.pipeline.forget_answers();
+    }
+
+    /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
+    pub(crate) fn end_long_poll(&mut self, has_records: bool) {
+        if !has_records {
+            self.pipeline.timers.pause_polling();
+        }
+    }
+
+    /// Holds off the idle timer, until the next request restarts it.
+    pub(crate) fn keep_open_until(&mut self, time: u64) {
+        self.pipeline.timers.keep_open_until(time);
+    }
+}
+
+/// For [`Socket`](crate::Socket).
+impl Connection<'_> {
+    pub(crate) fn connected(&mut self) {
+        if self.phase() == Phase::Connecting {
+            self.pipeline.enter(Phase::Negotiating);
+        }
+    }
+
+    pub(crate) fn output<'a>(&'a self, payload: Payload<'a>, skip: usize) -> Option<&'a [u8]> {
+        self.pipeline.output(payload, skip)
+    }
+
+    pub(crate) fn written(&mut self, len: usize) {
+        self.pipeline.written(len);
+    }
+
+    pub(crate) fn received(&mut self, len: usize) {
+        self.pipeline.received(len);
+    }
+
+    pub(crate) fn closed(&mut self) {
+        self.pipeline.closed();
+    }
+
+    /// When the connection fails unless bytes move.
+    pub(crate) fn timeout_at(&self) -> u64 {
+        self.pipeline.timers.timeout_at()
+    }
+}
+
+/// For the adapters, which send one request of any type at a time.
+impl Connection<'_> {
+    /// Sends a request in the highest version that suits it.
+    pub(crate) fn start_call<R: Request>(&mut self, request: &R) -> Result<i32, Error> {
+        let version = request.best_version(self.versions(R::API_KEY)).map_err(|error| match error {
+            VersionError::Encode(_) => Invalid::Request(R::API_KEY).into(),
+            _ => Error::Unsupported(R::API_KEY),
+        })?;
+        self.send(request, version, 0)
+    }
+
+    /// Whether [`response`](Self::response) has a result.
+    pub(crate) fn has_result(&self, id: i32) -> bool {
+        !matches!(self.pipeline.body(id), Ok(None))
+    }
+
+    /// Whether more of a response has to arrive, and the window has room for it.
+    pub(crate) fn awaits_broker(&self) -> bool {
+        self.in_flight() > 0 && !self.pipeline.incoming.awaits_reader()
+    }
+
+    /// Decodes the response, and obeys its throttle time.
+    pub(crate) fn end_call<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
+        let body = self.pipeline.body(id)?.unwrap_or_default();
+        self.throttle(throttle_time_ms::<R>(body, self.pipeline.in_flight().oldest().version).unwrap_or(0));
+        self.response::<R>(id)?.ok_or(Error::TimedOut)
     }
 }
 
 // The buffers may hold credentials.
 impl fmt::Debug for Connection<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Connection({:?}, {} in flight)", self.phase, self.in_flight)
+        write!(f, "Connection({:?}, {} in flight)", self.phase(), self.in_flight())
     }
 }
 
-pub(super) fn ring_index(id: i32) -> usize {
-    id as usize % MAX_IN_FLIGHT.next_power_of_two()
+fn throttle_time_ms<R: Request>(body: &[u8], version: i16) -> Option<i32> {
+    Walk::new(R::Response::SCHEMA, body, version).ok()?.map_while(Result::ok).find_map(|step| match step.event {
+        Event::Value(Value::Int(ms))
+            if R::Response::NAMES.field(step.field?)?.1.eq_ignore_ascii_case("ThrottleTimeMs") =>
+        {
+            ms.try_into().ok()
+        }
+        _ => None,
+    })
 }

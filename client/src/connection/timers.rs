@@ -1,71 +1,193 @@
-//! Timeouts, throttling and idle connections.
+//! A connection's timeout, throttling, idle timer and login lifetime.
 
-use super::state::{Connection, Phase};
-use crate::error::Error;
+use crate::config::Config;
 use crate::time::{LATE_MS, NEVER};
 
-impl Connection<'_> {
-    /// Holds back requests for the `throttle_time_ms` of a response (KIP-219).
-    #[inline(never)]
-    pub fn throttle(&mut self, throttle_time_ms: i32) {
-        if let Ok(pause @ 1..) = u32::try_from(throttle_time_ms) {
-            self.throttled_until = self.now + u64::from(pause.min(self.config.max_idle_ms));
-            self.restart_timeout();
-        }
+/// A broker disconnects a client that re-authenticates more often.
+const MIN_SESSION_MS: u64 = 1000;
+
+pub(super) struct Timers {
+    progress: Progress,
+    now: u64,
+    timeout_at: u64,
+    idle_at: u64,
+    throttled_until: u64,
+    /// The earliest time for a request after the latest long poll, if that has no records.
+    next_poll_at: u64,
+    reauthenticate_at: u64,
+}
+
+/// What has happened since the timeout started.
+#[derive(Clone, Copy, PartialEq)]
+enum Progress {
+    Silent,
+    /// The timeout has been extended, because the application was away.
+    Excused,
+    /// Bytes have moved, so the next check restarts the timeout.
+    Moved,
+}
+
+impl Timers {
+    pub const NEW: Self = Timers {
+        progress: Progress::Silent,
+        now: 0,
+        timeout_at: 0,
+        idle_at: 0,
+        throttled_until: 0,
+        next_poll_at: 0,
+        reauthenticate_at: 0,
+    };
+
+    pub fn now(&self) -> u64 {
+        self.now
     }
 
-    /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
-    pub(crate) fn end_long_poll(&mut self, has_records: bool) {
-        if !has_records {
-            self.throttled_until = self.throttled_until.max(self.next_poll_at);
-        }
+    pub fn set_now(&mut self, now: u64) {
+        self.now = now;
     }
 
-    /// Holds off the idle timer, until the next request restarts it.
-    pub(crate) fn keep_open_until(&mut self, time: u64) {
-        self.idle_at = self.idle_at.max(time);
-    }
-
-    #[inline(never)]
-    pub(super) fn restart_timeout(&mut self) {
-        let timeout = match self.phase {
-            Phase::Connecting | Phase::Negotiating => self.config.connect_timeout_ms,
-            _ => self.config.request_timeout_ms.saturating_add(self.oldest().wait_ms),
-        };
-        self.timeout_at = self.now.max(self.throttled_until) + u64::from(timeout);
-        self.had_grace = false;
-    }
-
-    pub(super) fn check_timers(&mut self) {
-        if core::mem::take(&mut self.has_progressed) || self.incoming.awaits_reader() {
-            self.restart_timeout();
-        }
-        if self.is_idle() {
-            if self.now >= self.idle_at {
-                self.close();
-            }
-        } else if self.now > self.timeout_at + LATE_MS && !self.had_grace {
-            // The response may be waiting in a network stack that has not run either.
-            (self.timeout_at, self.had_grace) = (self.now + LATE_MS, true);
-        } else if self.now >= self.timeout_at {
-            self.fail(Error::TimedOut);
-        }
-        self.has_changed = false;
+    /// Starts a connection. The clock may be old, so the next check starts the timeout again.
+    pub fn open(&mut self) {
+        (self.progress, self.throttled_until, self.reauthenticate_at) = (Progress::Moved, 0, NEVER);
     }
 
     /// When the connection fails unless bytes move.
-    pub(crate) fn timeout_at(&self) -> u64 {
+    pub fn timeout_at(&self) -> u64 {
         self.timeout_at
     }
 
-    /// When the connection next has something to do.
-    pub(crate) fn deadline(&self) -> u64 {
-        let deadline = match self.phase {
-            _ if self.has_changed => return self.now,
-            Phase::Closed | Phase::Closing => return NEVER,
-            _ if self.is_idle() => self.idle_at.min(self.reauthenticate_at),
-            _ => self.timeout_at,
+    pub fn restart_timeout(&mut self, timeout_ms: u32) {
+        self.timeout_at = self.now.max(self.throttled_until) + u64::from(timeout_ms);
+        if self.progress == Progress::Excused {
+            self.progress = Progress::Silent;
+        }
+    }
+
+    pub fn bytes_moved(&mut self) {
+        self.progress = Progress::Moved;
+    }
+
+    /// Returns whether bytes have moved since the last call.
+    pub fn take_progress(&mut self) -> bool {
+        let has_moved = self.progress == Progress::Moved;
+        if has_moved {
+            self.progress = Progress::Silent;
+        }
+        has_moved
+    }
+
+    /// Extends the timeout, once, if the application is late. The response may wait in a network stack that has not run either.
+    pub fn excuse_absence(&mut self) {
+        if self.now > self.timeout_at + LATE_MS && self.progress == Progress::Silent {
+            (self.timeout_at, self.progress) = (self.now + LATE_MS, Progress::Excused);
+        }
+    }
+
+    pub fn has_timed_out(&self) -> bool {
+        self.now >= self.timeout_at
+    }
+
+    pub fn throttle(&mut self, pause_ms: u32) {
+        self.throttled_until = self.now + u64::from(pause_ms);
+    }
+
+    pub fn start_long_poll(&mut self, min_ms: u32) {
+        self.next_poll_at = self.now + u64::from(min_ms);
+    }
+
+    /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
+    pub fn pause_polling(&mut self) {
+        self.throttled_until = self.throttled_until.max(self.next_poll_at);
+    }
+
+    pub fn restart_idle(&mut self, idle_ms: u32) {
+        self.idle_at = self.now + u64::from(idle_ms);
+    }
+
+    /// Holds off the idle timer, until the next request restarts it.
+    pub fn keep_open_until(&mut self, time: u64) {
+        self.idle_at = self.idle_at.max(time);
+    }
+
+    pub fn is_idle_too_long(&self) -> bool {
+        self.now >= self.idle_at
+    }
+
+    /// Takes the lifetime of a login that began at `started_at`. It is unlimited unless it is positive.
+    pub fn logged_in(&mut self, started_at: u64, lifetime_ms: i64, config: &Config<'_>) {
+        // A re-authentication does not count as use.
+        if self.reauthenticate_at == NEVER {
+            self.restart_idle(config.max_idle_ms);
+        }
+        self.reauthenticate_at = match u64::try_from(lifetime_ms) {
+            Ok(lifetime @ 1..) => (started_at + lifetime - lifetime / 4).max(self.now + MIN_SESSION_MS),
+            _ => NEVER,
         };
+    }
+
+    pub fn reauthenticate_at(&self) -> u64 {
+        self.reauthenticate_at
+    }
+
+    pub fn needs_reauthentication(&self) -> bool {
+        (self.reauthenticate_at..self.idle_at).contains(&self.now)
+    }
+
+    pub fn allow_request(&self) -> bool {
+        (self.throttled_until..self.reauthenticate_at.min(self.idle_at)).contains(&self.now)
+    }
+
+    /// When the next timer fires. An idle connection has no timeout.
+    pub fn deadline(&self, is_idle: bool) -> u64 {
+        let deadline = if is_idle { self.idle_at.min(self.reauthenticate_at) } else { self.timeout_at };
         if self.throttled_until > self.now { deadline.min(self.throttled_until) } else { deadline }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn logged_in(lifetime_ms: i64) -> Timers {
+        let mut timers = Timers::NEW;
+        timers.open();
+        timers.take_progress();
+        timers.logged_in(0, lifetime_ms, &Config::new(""));
+        timers
+    }
+
+    #[test]
+    fn an_absence_is_excused_once() {
+        let mut timers = logged_in(0);
+        timers.restart_timeout(100);
+        for (now, has_timed_out) in [(5000, false), (10_000, true)] {
+            timers.set_now(now);
+            timers.excuse_absence();
+            assert_eq!(timers.has_timed_out(), has_timed_out);
+        }
+    }
+
+    #[test]
+    fn throttling_holds_back_requests_and_the_timeout() {
+        let mut timers = logged_in(0);
+        timers.throttle(500);
+        timers.restart_timeout(100);
+        assert_eq!((timers.allow_request(), timers.deadline(true), timers.timeout_at()), (false, 500, 600));
+        timers.set_now(500);
+        assert!(timers.allow_request());
+    }
+
+    #[test]
+    fn a_login_is_renewed_after_three_quarters_but_not_within_a_second() {
+        assert_eq!([8000, 10, 0, -1].map(|ms| logged_in(ms).reauthenticate_at()), [6000, 1000, NEVER, NEVER]);
+    }
+
+    #[test]
+    fn renewing_a_login_does_not_keep_a_connection_open() {
+        let (mut timers, config) = (logged_in(8000), Config::new(""));
+        timers.set_now(6000);
+        assert!(timers.needs_reauthentication() && !timers.allow_request());
+        timers.logged_in(6000, i64::from(i32::MAX), &config);
+        assert_eq!(timers.deadline(true), config.max_idle_ms.into());
     }
 }

@@ -1,5 +1,6 @@
 //! The versions that a broker supports.
 
+use crate::error::Error;
 use core::ops::RangeInclusive;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -37,6 +38,13 @@ impl Versions {
         i16::from(min)..=i16::from(end) - 1
     }
 
+    /// The highest of `ours` that the broker supports.
+    pub fn choose(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
+        let theirs = self.get(api);
+        let version = *ours.end().min(theirs.end());
+        if version >= *ours.start().max(theirs.start()) { Ok(version) } else { Err(Error::Unsupported(api)) }
+    }
+
     pub fn is_complete(&self) -> bool {
         self.rows_left == Some(0)
     }
@@ -55,5 +63,25 @@ impl Versions {
             *range = [narrow(i16::from_be_bytes([a, b])), narrow(i16::from_be_bytes([c, d]).saturating_add(1))];
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_highest_common_version_is_chosen() {
+        let mut versions = Versions::UNKNOWN;
+        // Two APIs: Fetch 4 to 17, and a key that the library does not know.
+        for row in [[0, 0, 0, 0, 0, 2], [0, 1, 0, 4, 0, 17], [127, 0, 0, 0, 0, 1]] {
+            assert!(!versions.is_complete());
+            versions.read_row(row).unwrap();
+        }
+        assert!(versions.is_complete());
+        let unsupported = Err(Error::Unsupported(ApiKey::FETCH));
+        let chosen = [0..=13, 12..=20, 0..=3, 18..=19].map(|ours| versions.choose(ApiKey::FETCH, ours));
+        assert_eq!(chosen, [Ok(13), Ok(17), unsupported, unsupported]);
+        assert!(versions.get(ApiKey::PRODUCE).is_empty());
     }
 }

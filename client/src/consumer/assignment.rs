@@ -1,266 +1,125 @@
-//! Which partitions are read, and where they stand.
+//! The topics that the application has assigned as a whole, and which of them have been recreated.
 
 use super::config::Start;
-use super::group::TOPIC_RECREATED;
-use super::state::{Assigned, Consumer};
-use crate::error::{Error, Invalid};
-use crate::fetched::{ConsumeError, Cursor, Problem, signed};
+use crate::cluster::{Coverage, Topics};
+use crate::error::Error;
+use crate::fetched::signed;
+use crate::slot::{PartitionSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 
-/// The offsets of an assigned partition, as far as the consumer knows them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "defmt", derive(defmt::Format))]
-#[non_exhaustive]
-pub struct PartitionStatus<'a> {
-    /// The name of the topic.
-    pub topic: &'a str,
-    /// The index of the partition.
-    pub partition: i32,
-    /// Where reading continues.
-    pub position: Option<i64>,
-    /// The group's offset.
-    pub committed: Option<i64>,
-    /// The high watermark, or with `read_committed` the last stable offset.
-    pub end: Option<i64>,
+pub(super) struct Assignment<'m> {
+    topics: Table<'m, TopicSlot, Topic>,
 }
 
-impl PartitionStatus<'_> {
-    /// How many offsets the group is behind the end.
-    #[must_use]
-    pub fn lag(&self) -> Option<i64> {
-        Some(self.end?.saturating_sub(self.committed?).max(0))
-    }
+#[derive(Clone, Copy)]
+pub(super) struct Topic {
+    whole: Option<Whole>,
+    /// The latest ID in the metadata, or zero.
+    id: Uuid,
 }
 
-impl Consumer<'_> {
-    /// Adds a partition, or seeks in one that is assigned.
-    ///
-    /// # Errors
-    ///
-    /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
-    pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
-        self.check(start)?;
-        let topic = self.fetcher.cluster.topics.add(topic, false)?;
-        let slot = self.fetcher.cluster.topics.add_partition(topic, partition);
-        self.update_topic(topic);
-        let slot = slot?;
-        self.restart(slot, start);
-        self.forget_position_error(topic, Some(partition));
-        if let Some(partition) = self.partitions.get_mut(slot) {
-            (partition.is_explicit, partition.commits_start) = (true, false);
-        }
-        self.has_new_start = true;
-        Ok(())
+/// A topic of which all partitions are read.
+#[derive(Clone, Copy)]
+struct Whole {
+    /// Where new partitions start.
+    start: Start,
+    /// The partitions below this index have been assigned.
+    count: usize,
+    /// Whether a commit waits for the first partitions.
+    is_awaited: bool,
+}
+
+/// A partition that a whole topic has gained.
+pub(super) struct Gained {
+    pub slot: PartitionSlot,
+    pub start: Start,
+    /// Whether a commit waits for its start.
+    pub is_awaited: bool,
+}
+
+impl Topic {
+    pub const NEW: Self = Topic { whole: None, id: Uuid::ZERO };
+}
+
+impl<'m> Assignment<'m> {
+    pub fn new(topics: Table<'m, TopicSlot, Topic>) -> Self {
+        Assignment { topics }
     }
 
-    /// Assigns all partitions of a topic. Those that it gains later start at their oldest record, unless `start` is
-    /// [`Committed`](Start::Committed).
-    ///
-    /// # Errors
-    ///
-    /// Same as [`assign`](Self::assign). Polling reports a topic that has too many partitions for the memory.
-    pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
-        self.check(start)?;
-        let topic = self.fetcher.cluster.topics.add(topic, true)?;
-        self.forget_position_error(topic, None);
-        for (partition, found) in self.partitions.iter_mut().zip(self.fetcher.cluster.topics.partitions()) {
-            partition.is_explicit &= found.topic != topic;
-        }
-        if let Some(whole) = self.topics.get_mut(topic) {
-            (whole.start, whole.count, whole.commits_start) = (Some(start), 0, false);
-        }
-        self.has_new_start = true;
-        self.update_topic(topic);
-        self.assign_new_partitions();
-        Ok(())
-    }
-
-    /// Drops an unreported error about a position that a seek replaces. Acting on it would undo the seek.
-    fn forget_position_error(&mut self, topic_slot: usize, index: Option<i32>) {
-        use ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
-        if let Some(
-            OutOfRange { topic, partition, .. }
-            | Truncated { topic, partition, .. }
-            | Unreadable { topic, partition, .. }
-            | NoOffset { topic, partition },
-        ) = &self.fetcher.error
-        {
-            if topic.slot == topic_slot && index.is_none_or(|index| index == *partition) {
-                self.fetcher.error = None;
-            }
-        }
-    }
-
-    /// Removes a partition, and frees its place in the memory. Commit first: its position and an unsent commit are dropped.
-    ///
-    /// # Errors
-    ///
-    /// The partition is not among the [`partitions`](Self::partitions).
-    pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        let (slot, _) = self.find(topic, partition)?;
-        self.remove(slot);
-        Ok(())
-    }
-
-    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
-    pub fn unassign_all(&mut self, topic: &str) {
-        let Some(topic) = self.fetcher.cluster.topics.find(topic.as_bytes()) else { return };
-        if let Some(whole) = self.topics.get_mut(topic) {
-            (whole.start, whole.commits_start) = (None, false);
-        }
-        for slot in 0..self.len() {
-            if self.fetcher.cluster.topics.partitions().get(slot).is_some_and(|found| found.topic == topic) {
-                self.remove(slot);
-            }
-        }
-        self.update_topic(topic);
-    }
-
-    fn remove(&mut self, slot: usize) -> Option<()> {
-        let found = *self.fetcher.cluster.topics.partitions().get(slot)?;
-        (*self.partitions.get_mut(slot)?, *self.fetcher.cursors.get_mut(slot)?) = (Assigned::NEW, Cursor::NEW);
-        self.fetcher.field.buffer.discard(slot);
-        self.fetcher.cluster.topics.remove_partition(slot);
-        self.forget_position_error(found.topic, Some(found.index));
-        self.update_topic(found.topic)
+    /// Assigns all partitions of a topic anew, or with `None` only those that are assigned on their own.
+    pub fn set_whole(&mut self, topic: TopicSlot, start: Option<Start>) {
+        self.topics[topic].whole = start.map(|start| Whole { start, count: 0, is_awaited: false });
     }
 
     /// Retires a topic of which nothing is assigned, or takes it back into use.
-    fn update_topic(&mut self, slot: usize) -> Option<()> {
-        let (topics, is_whole) = (&mut self.fetcher.cluster.topics, self.topics.get(slot)?.start.is_some());
-        let is_used = is_whole || topics.partitions().iter().any(|found| found.topic == slot);
-        let topic = topics.get_mut(slot)?;
-        topic.is_retired = !is_used;
-        topic.has_all_partitions &= is_whole;
-        if topic.is_retired {
-            (topic.id, topic.partition_count) = (Uuid::ZERO, 0);
-            self.topics.get_mut(slot)?.id = Uuid::ZERO;
+    pub fn update_use(&mut self, topics: &mut Topics<'_>, slot: TopicSlot) {
+        let topic = &mut self.topics[slot];
+        topics.update_use(slot, if topic.whole.is_some() { Coverage::Whole } else { Coverage::Chosen });
+        if topics.is_retired(slot) {
+            topic.id = Uuid::ZERO;
         }
-        Some(())
     }
 
-    /// Stops reading a partition. It keeps its position.
-    ///
-    /// # Errors
-    ///
-    /// The partition is not assigned.
-    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        let (slot, partition) = self.find(topic, partition)?;
-        partition.is_paused = true;
-        if let Assigned { start: None, position: (offset, leader_epoch), .. } = *partition {
-            self.move_to(slot, offset, leader_epoch);
+    /// Passes on the partitions that the metadata has added to whole topics.
+    pub fn take_gained(&mut self, topics: &mut Topics<'_>, mut assign: impl FnMut(Gained)) -> Result<(), Error> {
+        for topic in topics.slots() {
+            let count = topics.partition_count(topic);
+            let Some(whole) = self.topics[topic].whole.as_mut().filter(|whole| whole.count < count) else { continue };
+            let later = if whole.start == Start::Committed { Start::Committed } else { Start::Earliest };
+            let Whole { start, count: first, is_awaited } =
+                core::mem::replace(whole, Whole { start: later, count, is_awaited: false });
+            for index in first..count {
+                assign(Gained { slot: topics.add_partition(topic, signed(index))?, start, is_awaited });
+            }
         }
         Ok(())
     }
 
-    /// Continues reading a paused partition.
-    ///
-    /// # Errors
-    ///
-    /// The partition is not assigned.
-    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition).map(|(_, partition)| partition.is_paused = false)
+    /// Whether a whole topic has yet to get its first partitions.
+    pub fn expects_partitions(&self) -> bool {
+        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.count == 0))
     }
 
-    /// The slot and the state of an assigned partition.
-    pub(super) fn find(&mut self, topic: &str, partition: i32) -> Result<(usize, &mut Assigned), Error> {
-        let topics = &self.fetcher.cluster.topics;
-        let slot = topics.find(topic.as_bytes()).and_then(|topic| topics.find_partition(topic, partition));
-        slot.and_then(|slot| Some((slot, self.partitions.get_mut(slot)?))).ok_or(Invalid::Unassigned.into())
-    }
-
-    /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
-    pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
-        let (topics, known) = (&self.fetcher.cluster.topics, |offset| (offset >= 0).then_some(offset));
-        let rows = topics.partitions().iter().zip(self.partitions.iter().zip(self.fetcher.cursors.iter()));
-        rows.filter(|(found, _)| !found.is_vacant()).map(move |(found, (partition, cursor))| PartitionStatus {
-            topic: topics.name(found.topic),
-            partition: found.index,
-            position: partition.start.is_none().then_some(partition.position.0),
-            committed: known(partition.committed),
-            end: known(cursor.end),
-        })
-    }
-
-    /// Starts to look up the committed offset and the end of each partition. It fetches no records.
-    pub fn query_offsets(&mut self) {
-        (self.query, self.wants_records) = (Some(Ok(())), false);
-        for slot in 0..self.topics.len() {
-            if let Some(topic) = self.fetcher.cluster.topics.get_mut(slot) {
-                topic.error = None; // it may have been created since
+    /// Makes a commit wait for the first partitions of each topic whose start `is_awaited`.
+    pub fn await_starts(&mut self, is_awaited: impl Fn(Start) -> bool) {
+        self.topics.for_each(|topic| {
+            if let Some(whole) = &mut topic.whole {
+                whole.is_awaited = whole.count == 0 && is_awaited(whole.start);
             }
-        }
-        for partition in self.partitions.iter_mut() {
-            (partition.needs_committed, partition.needs_end) = (self.config.group.is_some(), true);
-        }
+        });
     }
 
-    /// Takes the result of [`query_offsets`](Self::query_offsets), once it has one. Outages are retried without limit.
-    pub fn query_result(&mut self) -> Option<Result<(), Error>> {
-        let topics = &self.fetcher.cluster.topics;
-        let missing =
-            (0..topics.len()).find_map(|slot| topics.get(slot).filter(|topic| topic.partition_count == 0)?.error);
-        self.query = self.query.map(|result| missing.map_or(result, Err));
-        let is_pending = self.topics.iter().any(|whole| whole.start.is_some() && whole.count == 0)
-            || self
-                .partitions
-                .iter()
-                .take(self.len())
-                .any(|partition| partition.is_used() && (partition.needs_committed || partition.needs_end));
-        self.query.take_if(|result| !is_pending || result.is_err())
+    pub fn is_awaited(&self) -> bool {
+        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.is_awaited))
     }
 
-    #[inline(never)]
-    pub(super) fn assign_new_partitions(&mut self) -> Option<()> {
-        for topic in 0..self.fetcher.cluster.topics.len() {
-            let count = self.fetcher.cluster.topics.get(topic)?.partition_count;
-            let whole = self.topics.get_mut(topic)?;
-            let Some(start) = whole.start.filter(|_| whole.count < count) else { continue };
-            let later = if start == Start::Committed { start } else { Start::Earliest };
-            whole.start = Some(later);
-            let commits_start = core::mem::take(&mut whole.commits_start);
-            for index in core::mem::replace(&mut whole.count, count)..count {
-                let cluster = &mut self.fetcher.cluster;
-                let slot =
-                    cluster.topics.add_partition(topic, signed(index)).map_err(|error| cluster.report(error)).ok()?;
-                if let Some(partition) = self.partitions.get_mut(slot).filter(|partition| !partition.is_explicit) {
-                    partition.commits_start = commits_start;
-                    self.restart(slot, start);
-                }
-            }
-        }
-        Some(())
+    /// Takes a topic's ID from the metadata. Returns whether it shows that the topic has been recreated.
+    pub fn update_id(&mut self, topic: TopicSlot, new: Uuid) -> bool {
+        let old = core::mem::replace(&mut self.topics[topic].id, new);
+        old != new && old != Uuid::ZERO && new != Uuid::ZERO
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_change_between_known_ids_shows_a_new_topic() {
+        let mut rows = [Topic::NEW];
+        let mut assignment = Assignment::new(Table::new(&mut rows).unwrap());
+        let changes = [1, 1, 2, 0, 3].map(|byte| assignment.update_id(TopicSlot::FIRST, Uuid([byte; 16])));
+        assert_eq!(changes, [false, false, true, false, false]);
     }
 
-    /// Treats the positions in a recreated topic or another cluster as out of range, and drops the requests for them.
-    pub(super) fn check_topic_ids(&mut self) -> Option<()> {
-        let (topics, now) = (&self.fetcher.cluster.topics, self.fetcher.cluster.now());
-        let is_replaced = self.fetcher.cluster.is_replaced();
-        for (slot, found) in topics.partitions().iter().enumerate().filter(|(_, found)| !found.is_vacant()) {
-            let (old, new) = (self.topics.get(found.topic)?.id, topics.get(found.topic)?.id);
-            let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
-            if is_replaced || old != new && old != Uuid::ZERO && new != Uuid::ZERO {
-                (partition.is_orphaned, partition.committed) = (partition.start.is_none(), -1);
-                (partition.awaits_group, cursor.socket) = (false, None);
-                if partition.to_commit.take().is_some() {
-                    self.commit = Some(Err(TOPIC_RECREATED));
-                }
-            }
-            if partition.is_orphaned && !partition.is_paused && cursor.is_free(now) {
-                cursor.problem = Some(Problem::OutOfRange);
-            }
-        }
-        for slot in 0..topics.len() {
-            self.topics.get_mut(slot)?.id = topics.get(slot)?.id;
-        }
-        Some(())
-    }
-
-    pub(super) fn check(&self, start: Start) -> Result<(), Invalid> {
-        match start {
-            Start::Committed if self.config.group.is_none() => Err(Invalid::Group),
-            Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),
-            _ => Ok(()),
-        }
+    #[test]
+    fn a_commit_waits_only_for_a_topic_without_partitions() {
+        let mut rows = [Topic::NEW];
+        let mut assignment = Assignment::new(Table::new(&mut rows).unwrap());
+        assignment.set_whole(TopicSlot::FIRST, Some(Start::Latest));
+        assignment.await_starts(|start| start == Start::Latest);
+        assert!(assignment.expects_partitions() && assignment.is_awaited());
+        assignment.set_whole(TopicSlot::FIRST, None);
+        assert!(!assignment.expects_partitions() && !assignment.is_awaited());
     }
 }

@@ -1,228 +1,193 @@
-//! A round of the consumer, and its requests to leaders: ListOffsets and Fetch, one at a time per socket.
+//! The requests to leaders: ListOffsets and Fetch, one at a time per socket.
 
-use super::config::Start;
-use super::state::{Assigned, Consumer};
-use crate::cluster::{Lane, Partition, Ticket};
+use super::positions::Positions;
+use crate::cluster::{Brokers, Channel, Lane, Refusal, Ticket};
 use crate::error::Error;
-use crate::fetched::{FETCH_PARTITION_LEN, Limits, Problem, Selection};
-use crate::machine::{Machine, Socket};
-use crate::time::Time;
-use kafka_view::messages::list_offsets::{
-    EARLIEST, LATEST, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
-use kafka_view::{ApiKey, ErrorCode};
+use crate::fetched::{Aborted, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection};
+use crate::slot::{PartitionSlot, SocketSlot, Table};
+use core::task::{Poll, ready};
+use kafka_view::ApiKey;
+use kafka_view::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 /// The longest poll while other partitions wait for the same socket.
 const SHARED_WAIT_MS: u32 = 50;
 
-/// After this many refreshes, which include the bootstrap list, a committed leader epoch is reported as unknown.
-const REFRESHES_PER_REPORT: u32 = 32;
-
-impl<'m> Machine<'m> for Consumer<'m> {
-    fn advance(&mut self, now: Time) -> u64 {
-        self.fetcher.begin(now, true);
-        self.check_topic_ids();
-        self.assign_new_partitions();
-        self.read_group();
-        self.ask_group();
-        for socket in 0..self.requests.len() {
-            self.read_leader(socket);
-        }
-        for slot in 0..self.len() {
-            self.check_leader_epoch(slot);
-        }
-        self.commit_starts();
-        if self.wants_records && self.fetcher.field.buffer.front().is_none() {
-            self.find_error();
-        }
-        for api in [ApiKey::LIST_OFFSETS, ApiKey::FETCH] {
-            for slot in 0..self.len() {
-                self.ask_leader(slot, api);
-            }
-        }
-        self.fetcher.cluster.end()
-    }
-
-    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.fetcher.cluster.socket(index)
-    }
+pub(super) struct Leaders<'m> {
+    requests: Table<'m, SocketSlot, Option<(Ticket, Request)>>,
+    /// Counts Fetch requests.
+    turn: u32,
+    aborted: Aborted,
 }
 
-impl Consumer<'_> {
-    /// The request that a partition is ready for.
-    #[inline(never)]
-    fn next_request(&self, slot: usize) -> Option<ApiKey> {
-        let (partition, cursor, now) =
-            (self.partitions.get(slot)?, self.fetcher.cursors.get(slot)?, self.fetcher.cluster.now());
-        if partition.timestamp().is_some() {
-            return (cursor.socket.is_none() && cursor.backoff.until <= now).then_some(ApiKey::LIST_OFFSETS);
-        }
-        let is_read = self.wants_records && partition.start.is_none() && !partition.is_paused && !partition.is_orphaned;
-        (is_read && cursor.is_free(now)).then_some(ApiKey::FETCH)
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Request {
+    ListOffsets,
+    Fetch,
+}
+
+impl<'m> Leaders<'m> {
+    pub fn new(requests: Table<'m, SocketSlot, Option<(Ticket, Request)>>) -> Self {
+        Leaders { requests, turn: 0, aborted: Aborted::new(-1) }
     }
 
-    /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
-    fn check_leader_epoch(&mut self, slot: usize) -> Option<()> {
-        const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
-        self.next_request(slot).filter(|next| *next == ApiKey::FETCH)?;
-        let known = self.fetcher.cluster.topics.partitions().get(slot)?.leader_epoch;
-        let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
-        if known >= partition.min_leader_epoch {
-            partition.min_leader_epoch = -1;
-        } else if known >= 0 {
-            cursor.refused(&mut self.fetcher.cluster, ApiKey::FETCH, CODE);
-            // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
-            if cursor.backoff.failures % REFRESHES_PER_REPORT == 0 {
-                cursor.problem = Some(Problem::Refused(CODE));
+    pub fn is_busy(&self, socket: SocketSlot) -> bool {
+        self.requests[socket].is_some()
+    }
+
+    /// Sends `request` to each leader that has a partition ready for it.
+    pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request) {
+        for slot in brokers.topics.partition_slots() {
+            if next_request(positions, slot, brokers.context.now()) == Some(request) {
+                self.ask(brokers, positions, slot, request);
             }
         }
-        Some(())
     }
 
-    /// If a partition is ready for `api`, sends it for all such partitions of its leader.
-    #[inline(never)]
-    fn ask_leader(&mut self, slot: usize, api: ApiKey) -> Option<()> {
-        self.next_request(slot).filter(|next| *next == api)?;
-        let cursor = self.fetcher.cursors.get(slot)?;
+    /// Sends `request` for a partition, and for the others of its leader that are ready for it.
+    fn ask(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, slot: PartitionSlot, request: Request) {
         // Fetching ahead at the end of the log would put a long poll in the way of the next commit.
-        if api == ApiKey::FETCH && cursor.progress.offset >= cursor.end && self.fetcher.field.buffer.front().is_some() {
-            return None;
+        if request == Request::Fetch && positions.fetcher.cursors[slot].is_at_end() && positions.has_records() {
+            return;
         }
-        let leader = self.fetcher.cluster.topics.partitions().get(slot)?.leader;
-        let socket = self.fetcher.cluster.socket_to(leader, Lane::Data)?;
-        if self.requests.get(socket)?.is_some() {
-            return None;
-        }
-        let cost = |slot, found: &Partition| {
-            if found.leader == leader && self.next_request(slot) == Some(api) { FETCH_PARTITION_LEN } else { 0 }
+        let (leader, now) = (brokers.topics[slot].leader, brokers.context.now());
+        let Some(socket) = brokers.socket_to(leader, Lane::Data).filter(|socket| !self.is_busy(*socket)) else {
+            return;
         };
+        let topics = &brokers.topics;
+        let is_ready = |slot| topics[slot].leader == leader && next_request(positions, slot, now) == Some(request);
+        let cost: &dyn Fn(_) -> _ = &|slot| if is_ready(slot) { FETCH_PARTITION_LEN } else { 0 };
         // Only the first partition with records gets a batch above the limits, so each takes its turn at the front.
         let (mut first, mut longest) = (slot, 0);
-        for (slot, found) in self.fetcher.cluster.topics.partitions().iter().enumerate() {
-            let waited = self.turn.wrapping_sub(self.partitions.get(slot)?.turn);
-            if waited > longest && cost(slot, found) > 0 {
+        for (slot, _) in topics.partitions() {
+            let waited = self.turn.wrapping_sub(positions.partitions[slot].turn());
+            if waited > longest && cost(slot) > 0 {
                 (first, longest) = (slot, waited);
             }
         }
-        let selection = self.fetcher.select(first, &cost);
-        let ticket = match api {
-            ApiKey::FETCH => self.fetch(socket, &selection),
-            _ => self.list_offsets(socket, &selection),
+        let selection = Selection::new(topics, first, positions.fetcher.budget(), cost);
+        let ticket = match request {
+            Request::Fetch => self.fetch(brokers, positions, socket, &selection),
+            Request::ListOffsets => list_offsets(brokers, positions, socket, &selection),
         };
-        *self.requests.get_mut(socket)? = Some((ticket?, api));
-        Some(())
+        self.requests[socket] = ticket.map(|ticket| (ticket, request));
     }
 
-    fn fetch(&mut self, socket: usize, selection: &Selection) -> Option<Ticket> {
+    fn fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        socket: SocketSlot,
+        selection: &Selection,
+    ) -> Option<Ticket> {
         self.turn = self.turn.wrapping_add(1);
         // Partitions at their end give up their turn, so that those that were left out come next.
         let mut has_led = false;
         for slot in selection.slots() {
-            let cursor = self.fetcher.cursors.get(*slot)?;
-            if cursor.progress.offset >= cursor.end || !core::mem::replace(&mut has_led, true) {
-                self.partitions.get_mut(*slot)?.turn = self.turn;
+            if positions.fetcher.cursors[*slot].is_at_end() || !core::mem::replace(&mut has_led, true) {
+                positions.partitions[*slot].set_turn(self.turn);
             }
         }
-        let config = self.config;
+        let config = positions.config();
         let limits = Limits {
-            max_wait_ms: config.max_wait_ms.min(if selection.is_partial { SHARED_WAIT_MS } else { u32::MAX }),
+            max_wait_ms: config.max_wait_ms.min(if selection.is_partial() { SHARED_WAIT_MS } else { u32::MAX }),
             min_bytes: config.min_bytes,
             max_bytes: config.max_bytes.max(1),
             max_partition_bytes: config.max_partition_bytes,
             read_committed: config.read_committed,
         };
-        self.fetcher.send_fetch(socket, selection, &limits)
+        positions.fetcher.send_fetch(brokers, socket, selection, &limits)
     }
 
-    #[inline(never)]
-    fn list_offsets(&mut self, socket: usize, selection: &Selection) -> Option<Ticket> {
-        let version = self.fetcher.cluster.version(socket, ApiKey::LIST_OFFSETS, 2..=7)?;
-        let (connection, names) = self.fetcher.cluster.connection_and_topics(socket)?;
-        let (mut partitions, mut topics) =
-            (Selection::room::<ListOffsetsPartition<'_>>(), Selection::room::<ListOffsetsTopic<'_>>());
-        let topics = selection.group(
-            names,
-            (&mut partitions, &mut topics),
-            |entry, slot, found| {
-                let partition = self.partitions.get_mut(slot)?;
-                (entry.partition_index, entry.current_leader_epoch) = (found.index, found.leader_epoch);
-                (entry.timestamp, partition.is_listing_start) =
-                    (partition.timestamp()?, partition.start_timestamp().is_some());
-                Some(())
-            },
-            |entry, _, found, run| {
-                (entry.name, entry.partitions) = (names.name(found.topic).into(), run.into());
-                Some(())
-            },
-        )?;
-        let isolation_level = self.config.read_committed.into();
-        let request =
-            ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
-        let sent = connection.send(&request, version, 0);
-        self.fetcher.await_answers(socket, selection, sent)
-    }
-
-    #[inline(never)]
-    fn read_leader(&mut self, socket: usize) -> Option<()> {
-        let (ticket, api) = (*self.requests.get(socket)?)?;
-        if api == ApiKey::FETCH {
-            let can_wait = self.wants_records || self.query.is_none() && !self.may_block_commit();
-            let aborted = self.config.read_committed.then_some(&mut self.aborted);
-            self.fetcher.read_fetch(ticket, aborted, can_wait).then_some(())?;
-        } else {
-            for answer in self.read_answers(ticket, api)?.as_slice() {
-                self.offset_listed(socket, answer.slot, answer.code, answer.position.0);
+    /// Reads what has arrived on a socket. A Fetch response that finds the buffer full waits there if it `can_wait`.
+    /// `failed` gets each error of ListOffsets that will not pass.
+    pub fn receive(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        socket: SocketSlot,
+        can_wait: bool,
+        failed: impl FnMut(PartitionSlot, Error),
+    ) {
+        let ended = match self.requests[socket] {
+            None => return,
+            Some((ticket, Request::ListOffsets)) => poll_offsets(brokers, positions, ticket, failed),
+            Some((ticket, Request::Fetch)) => {
+                let aborted = positions.config().read_committed.then_some(&mut self.aborted);
+                positions.fetcher.poll_fetch(brokers, ticket, aborted, can_wait)
             }
-            self.fetcher.finish(ticket);
+        };
+        if ended.is_ready() {
+            self.requests[socket] = None;
         }
-        self.requests.get_mut(socket)?.take().map(drop)
-    }
-
-    /// Whether an unread Fetch response can keep a commit from finishing.
-    fn may_block_commit(&self) -> bool {
-        let has_own_socket = |(ticket, _): (Ticket, _)| matches!(self.requests.get(ticket.socket), Some(None));
-        self.awaits_starts() || self.is_committing() && !self.group_request.is_some_and(has_own_socket)
-    }
-
-    fn offset_listed(&mut self, socket: usize, slot: usize, code: ErrorCode, offset: i64) -> Option<()> {
-        let cursor = self.fetcher.cursors.get_mut(slot).filter(|cursor| cursor.socket == Some(socket))?;
-        let partition = self.partitions.get_mut(slot)?;
-        if !code.is_ok() {
-            if cursor.refused(&mut self.fetcher.cluster, ApiKey::LIST_OFFSETS, code) {
-                let failure = Err(Error::Broker(ApiKey::LIST_OFFSETS, code));
-                if core::mem::take(&mut partition.needs_end) {
-                    self.query = self.query.map(|_| failure);
-                }
-                if core::mem::take(&mut partition.commits_start) {
-                    self.commit = Some(failure);
-                }
-            }
-        } else if offset < 0 {
-            if let Some(Start::Timestamp(_)) = partition.start {
-                self.restart(slot, Start::Latest);
-            }
-        } else if partition.is_listing_start {
-            self.move_to(slot, offset, -1);
-        } else {
-            (cursor.socket, cursor.end, partition.needs_end) = (None, offset, false);
-        }
-        Some(())
     }
 }
 
-impl Assigned {
-    /// What to ask ListOffsets for.
-    fn timestamp(&self) -> Option<i64> {
-        // The end comes after the committed offset, so that the lag is not too small.
-        self.start_timestamp().or((self.is_used() && self.needs_end && !self.needs_committed).then_some(LATEST))
+/// The request that a partition is ready for.
+pub(super) fn next_request(positions: &Positions<'_>, slot: PartitionSlot, now: u64) -> Option<Request> {
+    let (partition, cursor) = (&positions.partitions[slot], &positions.fetcher.cursors[slot]);
+    match partition.next_listing() {
+        Some(_) => cursor.is_resting(now).then_some(Request::ListOffsets),
+        None => (partition.is_read() && cursor.is_free(now)).then_some(Request::Fetch),
     }
+}
 
-    fn start_timestamp(&self) -> Option<i64> {
-        match self.start? {
-            Start::Earliest => Some(EARLIEST),
-            Start::Latest => Some(LATEST),
-            Start::Timestamp(timestamp) => Some(timestamp),
-            Start::Committed | Start::Offset(_) => None,
+fn list_offsets(
+    brokers: &mut Brokers<'_>,
+    positions: &mut Positions<'_>,
+    socket: SocketSlot,
+    selection: &Selection,
+) -> Option<Ticket> {
+    let (channel, names) = (Channel::open(&mut brokers.links, socket, ApiKey::LIST_OFFSETS, 2..=7)?, &brokers.topics);
+    let (mut partitions, mut topics) =
+        (Selection::room::<ListOffsetsPartition<'_>>(), Selection::room::<ListOffsetsTopic<'_>>());
+    let topics = selection.group(
+        names,
+        (&mut partitions, &mut topics),
+        |entry, slot, found| {
+            (entry.partition_index, entry.current_leader_epoch) = (found.index, found.leader_epoch);
+            entry.timestamp = positions.partitions[slot].start_listing();
+        },
+        |entry, topic, run| (entry.name, entry.partitions) = (names.name(topic).into(), run.into()),
+    );
+    let isolation_level = positions.config().read_committed.into();
+    let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
+    let ticket = channel.send(&mut brokers.links, &request, 0)?;
+    positions.fetcher.await_answers(socket, selection);
+    Some(ticket)
+}
+
+/// Reads a ListOffsets response. Ready once the request has ended.
+fn poll_offsets(
+    brokers: &mut Brokers<'_>,
+    positions: &mut Positions<'_>,
+    ticket: Ticket,
+    mut failed: impl FnMut(PartitionSlot, Error),
+) -> Poll<()> {
+    let (socket, mut answers) = (ticket.socket(), Answers::default());
+    // A lost request has no answers, so all of its partitions back off.
+    let _ = ready!(ticket.poll_whole::<ListOffsetsRequest<'_>, _>(brokers, |response, known| {
+        for topic in response.topics {
+            let slot = known.topics.find(topic.name.as_bytes());
+            for found in topic.partitions {
+                answers.add(known.topics, slot, found.partition_index, found.error_code, Position::at(found.offset));
+            }
+        }
+    }));
+    for answer in answers.iter() {
+        let cursor = &mut positions.fetcher.cursors[answer.slot];
+        if !cursor.waits_for(socket) {
+            continue;
+        }
+        if answer.code.is_ok() {
+            positions.listed(answer.slot, answer.position.offset);
+            continue;
+        }
+        let refusal = Refusal::of_partition(brokers, socket, ApiKey::LIST_OFFSETS, answer.slot, answer.code);
+        if cursor.refused(brokers, refusal) {
+            positions.listing_failed(answer.slot, refusal.error());
+            failed(answer.slot, refusal.error());
         }
     }
+    positions.fetcher.finish(brokers, ticket);
+    Poll::Ready(())
 }

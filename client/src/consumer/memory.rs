@@ -1,13 +1,17 @@
 //! The memory of a partition consumer.
 
+use super::assignment::{Assignment, Topic};
 use super::config::ConsumerConfig;
-use super::state::{Assigned, Consumer, WholeTopic};
-use crate::cluster::{Backoff, Coordinator, Tables, Ticket};
-use crate::error::{Error, Invalid};
-use crate::fetched::{Aborted, Cursor, Fetcher, HeapExtras};
-use kafka_view::{ApiKey, Uuid};
+use super::leaders::{Leaders, Request};
+use super::partition::Partition;
+use super::positions::Positions;
+use crate::cluster::{Cluster, Tables, Ticket};
+use crate::error::Error;
+use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
+use crate::group::{GroupOffset, Offsets};
+use crate::slot::{Rows, Table};
 
-/// The bytes and tables of one [`Consumer`].
+/// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
 /// Each socket takes `request_buffer_len + window_len` bytes. The rest is the record buffer, which needs 69 bytes more than
 /// the largest record. A batch that does not fit into it, once decompressed, is fetched several times.
@@ -20,10 +24,11 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: [Cursor; PARTITIONS],
-    partitions: [Assigned; PARTITIONS],
-    topics: [WholeTopic; TOPICS],
-    requests: [Option<(Ticket, ApiKey)>; SOCKETS],
+    cursors: Rows<Cursor, PARTITIONS>,
+    partitions: Rows<Partition, PARTITIONS>,
+    offsets: Rows<GroupOffset, PARTITIONS>,
+    topics: Rows<Topic, TOPICS>,
+    requests: [Option<(Ticket, Request)>; SOCKETS],
     bytes: B,
     extras: HeapExtras<'m>,
 }
@@ -34,9 +39,10 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     pub fn new(bytes: B) -> Self {
         Memory {
             tables: Tables::new(),
-            cursors: [Cursor::NEW; P],
-            partitions: [Assigned::NEW; P],
-            topics: [WholeTopic { start: None, count: 0, commits_start: false, id: Uuid::ZERO }; T],
+            cursors: Rows::filled(Cursor::NEW),
+            partitions: Rows::filled(Partition::VACANT),
+            offsets: Rows::filled(GroupOffset::NEW),
+            topics: Rows::filled(Topic::NEW),
             requests: [None; S],
             bytes,
             extras: HeapExtras::default(),
@@ -60,41 +66,29 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     }
 }
 
-impl<'m> Consumer<'m> {
-    /// Creates a consumer without partitions. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
-    ///
-    /// # Errors
-    ///
-    /// A setting is invalid, or the memory is too small.
+type Parts<'m> = (Cluster<'m>, Assignment<'m>, Positions<'m>, Leaders<'m>, Offsets<'m>);
+
+impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
+    /// Divides the memory among the parts of a consumer.
     #[inline]
-    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
-        config: &'m ConsumerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
-        entropy: [u8; 32],
-    ) -> Result<Self, Error> {
-        if config.group.is_some_and(str::is_empty) {
-            return Err(Invalid::Group.into());
-        }
-        let (window_len, codecs) =
-            (config.window_len.saturating_add(memory.extras.window_len()), memory.extras.codecs());
-        let Memory { tables, cursors, partitions, topics, requests, bytes, .. } = memory;
-        let [for_sockets, _, for_records] = Fetcher::split(&config.client, window_len, S, 0, bytes.as_mut())?;
-        let group = config.group.unwrap_or_default();
-        Ok(Consumer {
-            config,
-            partitions,
-            topics,
-            requests,
-            wants_records: false,
-            has_new_start: false,
-            turn: 0,
-            group_request: None,
-            group_backoff: Backoff::NONE,
-            commit: None,
-            query: None,
-            coordinator: Coordinator::new(),
-            fetcher: Fetcher::new(&config.client, group, tables, cursors, [for_sockets, for_records], codecs, entropy)?,
-            aborted: Aborted::new(-1),
-        })
+    pub(super) fn divide(&'m mut self, config: &'m ConsumerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
+        let (window_len, group) =
+            (config.window_len.saturating_add(self.extras.window_len()), config.group.unwrap_or_default());
+        let layout = Layout::new(&config.client, window_len, S, 0, self.bytes.as_mut())?;
+        let fetcher = Fetcher::new(
+            &config.client,
+            window_len,
+            group,
+            self.cursors.table()?,
+            layout.records,
+            self.extras.codecs(),
+        );
+        Ok((
+            Cluster::with_tables(&config.client, &mut self.tables, layout.sockets, entropy)?,
+            Assignment::new(self.topics.table()?),
+            Positions::new(config, self.partitions.table()?, fetcher),
+            Leaders::new(Table::new(&mut self.requests)?),
+            Offsets::new(self.offsets.table()?),
+        ))
     }
 }

@@ -1,168 +1,435 @@
-//! The state of a partition consumer.
+//! The public face of the partition consumer, and its round.
 
+use super::assignment::Assignment;
 use super::config::{ConsumerConfig, Start};
-use crate::cluster::{Backoff, Coordinator, Ticket};
-use crate::error::Error;
-use crate::fetched::{Aborted, Fetcher, TopicName};
+use super::leaders::{Leaders, Request, next_request};
+use super::memory::Memory;
+use super::partition::Place;
+use super::positions::{Fetched, Positions};
+use super::status::PartitionStatus;
+use crate::cluster::{Cluster, Context, Coverage, Topics};
+use crate::connection::LoginFailure;
+use crate::error::{Error, Invalid};
+use crate::fetched::{AssignedBy, ConsumeError, Position, TopicName};
+use crate::group::{Offsets, TOPIC_RECREATED};
+use crate::machine::{Machine, Socket};
+use crate::slot::PartitionSlot;
+use crate::time::Time;
 use core::fmt;
+use core::task::Poll;
 use kafka_view::compression::Decompressor;
-use kafka_view::{ApiKey, Uuid};
 
-/// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`](crate::Machine), and [`poll`](Self::poll) it.
+/// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`], and [`poll`](Self::poll) it.
 ///
 /// It hands over the records of each partition once and in order, after the checksum of their batch has matched.
-#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub struct Consumer<'m> {
-    pub(super) config: &'m ConsumerConfig<'m>,
-    /// Indexed by slot, like the cluster's tables.
-    pub(super) partitions: &'m mut [Assigned],
-    pub(super) topics: &'m mut [WholeTopic],
-    /// The request to a leader on each socket.
-    pub(super) requests: &'m mut [Option<(Ticket, ApiKey)>],
     /// Whether the application has polled since it last started to wait for something else.
-    pub(super) wants_records: bool,
+    wants_records: bool,
     /// Whether the application has assigned a start since it last polled.
-    pub(super) has_new_start: bool,
-    /// Counts Fetch requests.
-    pub(super) turn: u32,
-    pub(super) group_request: Option<(Ticket, ApiKey)>,
-    pub(super) group_backoff: Backoff,
-    /// The results so far of the commit and the query that the application has started.
-    pub(super) commit: Option<Result<(), Error>>,
-    pub(super) query: Option<Result<(), Error>>,
-    pub(super) coordinator: Coordinator,
-    pub(crate) fetcher: Fetcher<'m>,
-    pub(super) aborted: Aborted,
-}
-
-/// An offset, with the leader epoch of the record before it, or -1.
-pub(super) type Position = (i64, i32);
-
-#[derive(Clone, Copy)]
-pub(super) struct Assigned {
-    /// Where to start, until the position is known.
-    pub start: Option<Start>,
-    /// The offset after the last record that was handed over.
-    pub position: Position,
-    /// What the application wants committed, and what the latest OffsetCommit carried.
-    pub to_commit: Option<Position>,
-    pub committing: Position,
-    /// Whether the commit waits for `start` to be looked up.
-    pub commits_start: bool,
-    /// The group's offset, or -1.
-    pub committed: i64,
-    /// The leader epoch of a committed start, until the metadata has reached it, or -1.
-    pub min_leader_epoch: i32,
-    /// When the partition last came first in a Fetch.
-    pub turn: u32,
-    pub is_paused: bool,
-    /// Whether the position belongs to an earlier topic of the same name.
-    pub is_orphaned: bool,
-    /// Whether it was assigned on its own, which overrides the start of its topic.
-    pub is_explicit: bool,
-    /// What a query still lacks.
-    pub needs_committed: bool,
-    pub needs_end: bool,
-    /// Whether the latest ListOffsets asked for the start, as opposed to the end.
-    pub is_listing_start: bool,
-    /// Whether the coordinator owes an answer for it. Without this, an answer is ignored.
-    pub awaits_group: bool,
-}
-
-impl Assigned {
-    /// The start in an unused slot. No request looks it up.
-    pub const NO_START: Start = Start::Offset(-1);
-
-    pub const NEW: Self = Assigned {
-        start: Some(Self::NO_START),
-        position: (0, -1),
-        to_commit: None,
-        committing: (0, 0),
-        commits_start: false,
-        committed: -1,
-        min_leader_epoch: -1,
-        turn: 0,
-        is_paused: false,
-        is_orphaned: false,
-        is_explicit: false,
-        needs_committed: false,
-        needs_end: false,
-        is_listing_start: false,
-        awaits_group: false,
-    };
-
-    pub fn is_used(&self) -> bool {
-        // A real offset becomes the position at once.
-        !matches!(self.start, Some(Start::Offset(_)))
-    }
-}
-
-#[derive(Clone, Copy)]
-pub(super) struct WholeTopic {
-    /// Where new partitions start, if all are to be read.
-    pub start: Option<Start>,
-    /// The partitions below this index have been assigned.
-    pub count: usize,
-    /// Whether the commit waits for the first partitions.
-    pub commits_start: bool,
-    /// The latest ID in the metadata, or zero.
-    pub id: Uuid,
+    has_new_start: bool,
+    assignment: Assignment<'m>,
+    offsets: Offsets<'m>,
+    cluster: Cluster<'m>,
+    positions: Positions<'m>,
+    leaders: Leaders<'m>,
 }
 
 impl<'m> Consumer<'m> {
+    /// Creates a consumer without partitions. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m ConsumerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        if config.group.is_some_and(str::is_empty) {
+            return Err(Invalid::Group.into());
+        }
+        let (cluster, assignment, positions, leaders, offsets) = memory.divide(config, entropy)?;
+        Ok(Consumer { wants_records: false, has_new_start: false, assignment, offsets, cluster, positions, leaders })
+    }
+
     /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.fetcher.field.codecs = Some(decompressor);
+        self.positions.fetcher.field.codecs = Some(decompressor);
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
-        self.fetcher.cluster.last_error()
+        self.cluster.last_error()
+    }
+
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    #[must_use]
+    pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        self.cluster.login_failure()
     }
 
     /// The whole name of the topic in an error.
     #[must_use]
     pub fn topic(&self, name: &TopicName) -> &str {
-        self.fetcher.cluster.topics.name(name.slot)
+        name.resolve(self.topics())
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.fetcher.cluster.topics.partitions().len()
+    pub(crate) fn context(&mut self) -> &mut Context<'m> {
+        &mut self.cluster.brokers.context
     }
 
-    /// Continues a partition at a known offset.
-    #[inline(never)]
-    pub(super) fn move_to(&mut self, slot: usize, offset: i64, leader_epoch: i32) {
-        if let (Some(partition), Some(cursor)) = (self.partitions.get_mut(slot), self.fetcher.cursors.get_mut(slot)) {
-            (partition.start, partition.position) = (None, (offset, leader_epoch));
-            cursor.restart(offset, leader_epoch);
-            self.fetcher.field.buffer.discard(slot);
+    fn topics(&self) -> &Topics<'m> {
+        &self.cluster.brokers.topics
+    }
+}
+
+/// Choosing partitions.
+impl Consumer<'_> {
+    /// Adds a partition, or seeks in one that is assigned.
+    ///
+    /// # Errors
+    ///
+    /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
+    pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
+        self.check(start)?;
+        let topics = &mut self.cluster.brokers.topics;
+        let topic = topics.add(topic, Coverage::Chosen)?;
+        let slot = topics.add_partition(topic, partition);
+        self.assignment.update_use(topics, topic);
+        let slot = slot?;
+        self.positions.restart(slot, start);
+        self.positions.partitions[slot].set_explicit(true);
+        self.positions.fetcher.next_error.forget_position(topics, topic, Some(partition));
+        self.offsets.await_start(slot, false);
+        self.has_new_start = true;
+        Ok(())
+    }
+
+    /// Assigns all partitions of a topic. Those that it gains later start at their oldest record, unless `start` is
+    /// [`Committed`](Start::Committed).
+    ///
+    /// # Errors
+    ///
+    /// Same as [`assign`](Self::assign). Polling reports a topic that has too many partitions for the memory.
+    pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
+        self.check(start)?;
+        let topics = &mut self.cluster.brokers.topics;
+        let topic = topics.add(topic, Coverage::Whole)?;
+        self.positions.fetcher.next_error.forget_position(topics, topic, None);
+        for (slot, _) in topics.partitions().filter(|(_, found)| found.topic == topic) {
+            self.positions.partitions[slot].set_explicit(false);
         }
+        self.assignment.set_whole(topic, Some(start));
+        self.assignment.update_use(topics, topic);
+        self.has_new_start = true;
+        self.assign_gained();
+        Ok(())
     }
 
-    #[inline(never)]
-    pub(super) fn restart(&mut self, slot: usize, start: Start) {
-        let (offset, start) = if let Start::Offset(offset) = start { (offset, None) } else { (0, Some(start)) };
-        self.move_to(slot, offset, -1);
-        if let Some(partition) = self.partitions.get_mut(slot) {
-            (partition.start, partition.is_orphaned, partition.min_leader_epoch) = (start, false, -1);
-        }
+    /// Removes a partition, and frees its place in the memory. Commit first: its position and an unsent commit are dropped.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not among the [`partitions`](Self::partitions).
+    pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition).map(|slot| self.remove(slot))
     }
 
-    /// Moves the positions past markers, aborted records and compacted offsets, unless records are waiting.
-    pub(super) fn settle_positions(&mut self) {
-        if self.fetcher.field.buffer.front().is_none() {
-            let len = self.len();
-            for (partition, cursor) in self.partitions.iter_mut().zip(self.fetcher.cursors.iter()).take(len) {
-                partition.position = (cursor.progress.offset, cursor.progress.leader_epoch);
+    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
+    pub fn unassign_all(&mut self, topic: &str) {
+        let Some(topic) = self.topics().find(topic.as_bytes()) else { return };
+        self.assignment.set_whole(topic, None);
+        for slot in self.topics().partition_slots() {
+            if self.topics().partition(slot).is_some_and(|found| found.topic == topic) {
+                self.remove(slot);
             }
+        }
+        self.assignment.update_use(&mut self.cluster.brokers.topics, topic);
+    }
+
+    /// Stops reading a partition. It keeps its position.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not assigned.
+    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition).map(|slot| self.positions.pause(slot))
+    }
+
+    /// Continues reading a paused partition.
+    ///
+    /// # Errors
+    ///
+    /// The partition is not assigned.
+    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition).map(|slot| self.positions.partitions[slot].set_paused(false))
+    }
+
+    fn check(&self, start: Start) -> Result<(), Invalid> {
+        match start {
+            Start::Committed if self.positions.config().group.is_none() => Err(Invalid::Group),
+            Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),
+            _ => Ok(()),
+        }
+    }
+
+    fn find(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
+        let topic = self.topics().find(topic.as_bytes());
+        topic.and_then(|topic| self.topics().find_partition(topic, partition)).ok_or(Invalid::Unassigned.into())
+    }
+
+    fn remove(&mut self, slot: PartitionSlot) {
+        let topics = &mut self.cluster.brokers.topics;
+        let found = topics[slot];
+        topics.remove_partition(slot);
+        self.offsets.remove(slot);
+        self.positions.remove(slot);
+        self.positions.fetcher.next_error.forget_position(topics, found.topic, Some(found.index));
+        self.assignment.update_use(topics, found.topic);
+    }
+
+    fn assign_gained(&mut self) {
+        let brokers = &mut self.cluster.brokers;
+        let result = self.assignment.take_gained(&mut brokers.topics, |gained| {
+            if !self.positions.partitions[gained.slot].is_explicit() {
+                self.offsets.await_start(gained.slot, gained.is_awaited);
+                self.positions.restart(gained.slot, gained.start);
+            }
+        });
+        if let Err(error) = result {
+            brokers.context.report(error);
+        }
+    }
+}
+
+/// Taking records.
+impl Consumer<'_> {
+    /// Takes the next record, and moves the position past it. After `None`, advance the consumer.
+    ///
+    /// # Errors
+    ///
+    /// A partition's error follows its earlier records, and the other partitions go on. Unless [`Reset`] applies, the position
+    /// stays, and the consumer tries again after a backoff.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub fn poll(&mut self) -> Result<Option<Fetched<'_>>, ConsumeError> {
+        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
+    }
+
+    /// Ready if [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
+    #[inline]
+    pub fn poll_ready(&mut self) -> Poll<()> {
+        (self.wants_records, self.has_new_start) = (true, false);
+        if self.positions.has_records() {
+            Poll::Ready(())
+        } else {
+            self.positions.poll_error(&mut self.cluster.brokers)
+        }
+    }
+
+    /// Whether [`poll_ready`](Self::poll_ready) is ready.
+    #[inline]
+    #[deprecated = "use `poll_ready`, whose name shows that it makes the consumer fetch"]
+    pub fn is_ready(&mut self) -> bool {
+        self.poll_ready().is_ready()
+    }
+
+    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub(crate) fn take(&mut self) -> Result<Fetched<'_>, ConsumeError> {
+        self.positions.take(&mut self.cluster.brokers)
+    }
+
+    /// Gives up the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
+    pub fn skip(&mut self, error: &ConsumeError) {
+        let ConsumeError::Unreadable { topic, partition, first_offset, last_offset, .. } = *error else { return };
+        if let Some(slot) = topic.slot(self.topics()).and_then(|topic| self.topics().find_partition(topic, partition)) {
+            self.positions.skip(slot, first_offset, last_offset);
+        }
+    }
+}
+
+/// Committing and looking up offsets.
+impl Consumer<'_> {
+    /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
+    ///
+    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
+    /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
+    ///
+    /// # Errors
+    ///
+    /// The configuration has no group.
+    pub fn commit(&mut self) -> Result<(), Error> {
+        self.positions.config().group.ok_or(Invalid::Group)?;
+        self.positions.settle(&self.cluster.brokers.topics);
+        self.wants_records = false;
+        self.offsets.start_commit();
+        let is_awaited = |start| self.has_new_start && start != Start::Committed;
+        self.assignment.await_starts(is_awaited);
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let partition = &self.positions.partitions[slot];
+            self.offsets.await_start(slot, matches!(*partition.place(), Place::Seeking(start) if is_awaited(start)));
+            match *partition.place() {
+                Place::At(position) if !partition.is_paused() || !self.offsets.is_committed(slot, position.offset) => {
+                    self.offsets.commit(slot, position);
+                }
+                Place::Orphaned(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts to commit, for one assigned partition, the offset of the next record to process. The position stays.
+    ///
+    /// Unless it is the position, it is stored without a leader epoch, so that truncation goes unnoticed across a restart.
+    ///
+    /// # Errors
+    ///
+    /// The configuration has no group, the offset is negative, the partition is not assigned, or its topic was recreated.
+    pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
+        self.positions.config().group.ok_or(Invalid::Group)?;
+        self.check(Start::Offset(offset))?;
+        let slot = self.find(topic, partition)?;
+        let position = match *self.positions.partitions[slot].place() {
+            Place::Orphaned(_) => return Err(TOPIC_RECREATED),
+            Place::At(position) if position.offset == offset => position,
+            _ => Position::at(offset),
+        };
+        self.wants_records = false;
+        self.offsets.start_commit();
+        self.offsets.await_start(slot, false);
+        self.offsets.commit(slot, position);
+        Ok(())
+    }
+
+    /// Takes the result of a commit, once it has one. Outages are retried without limit.
+    pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
+        if self.assignment.is_awaited() { None } else { self.offsets.take_result() }
+    }
+
+    /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
+    pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
+        self.topics().partitions().map(|(slot, found)| PartitionStatus {
+            topic: self.topics().name(found.topic),
+            partition: found.index,
+            position: self.positions.partitions[slot].position().map(|position| position.offset),
+            committed: self.offsets.committed(slot),
+            end: self.positions.fetcher.cursors[slot].end(),
+        })
+    }
+
+    /// Starts to look up the committed offset and the end of each partition. It fetches no records.
+    pub fn query_offsets(&mut self) {
+        self.wants_records = false;
+        self.positions.start_query();
+        let topics = &mut self.cluster.brokers.topics;
+        topics.slots().for_each(|topic| topics.clear_error(topic)); // it may have been created since
+    }
+
+    /// Takes the result of [`query_offsets`](Self::query_offsets), once it has one. Outages are retried without limit.
+    pub fn query_result(&mut self) -> Option<Result<(), Error>> {
+        let topics = &self.cluster.brokers.topics;
+        let mut unknown = topics.slots().filter(|topic| topics.partition_count(*topic) == 0);
+        if let Some(error) = unknown.find_map(|topic| topics.error(topic)) {
+            self.positions.fail_query(error);
+        }
+        self.positions.take_query_result(self.assignment.expects_partitions())
+    }
+}
+
+impl<'m> Machine<'m> for Consumer<'m> {
+    fn advance(&mut self, now: Time) -> u64 {
+        self.cluster.begin(now);
+        self.positions.fetcher.begin(&mut self.cluster.brokers, AssignedBy::Application);
+        self.check_topic_ids();
+        self.assign_gained();
+        self.talk_to_coordinator();
+        self.read_leaders();
+        self.check_partitions();
+        let brokers = &mut self.cluster.brokers;
+        self.leaders.send(brokers, &mut self.positions, Request::ListOffsets);
+        if self.wants_records {
+            self.leaders.send(brokers, &mut self.positions, Request::Fetch);
+        }
+        self.cluster.end()
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.cluster.socket(index)
+    }
+}
+
+/// The steps of a round.
+impl Consumer<'_> {
+    /// Notices partitions whose topic has been recreated, or is in another cluster now.
+    fn check_topic_ids(&mut self) {
+        let brokers = &self.cluster.brokers;
+        for topic in brokers.topics.slots() {
+            if self.assignment.update_id(topic, brokers.topics.id(topic)) || brokers.is_replaced() {
+                warn!("topic {} is not the one that was read so far", brokers.topics.name(topic));
+                for (slot, _) in brokers.topics.partitions().filter(|(_, found)| found.topic == topic) {
+                    self.positions.topic_recreated(slot);
+                    self.offsets.topic_recreated(slot);
+                }
+            }
+        }
+        brokers.topics.partition_slots().for_each(|slot| self.positions.check_orphan(slot, brokers.context.now()));
+    }
+
+    fn talk_to_coordinator(&mut self) {
+        let Some(group) = self.positions.config().group else { return };
+        let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
+        self.offsets.receive(brokers, |context, slot, result| positions.looked_up(context, slot, result));
+        let now = brokers.context.now();
+        self.offsets.send(brokers, group, positions.fetcher.budget(), |slot| positions.needs_committed(slot, now));
+    }
+
+    fn read_leaders(&mut self) {
+        for socket in self.cluster.brokers.links.slots() {
+            if self.leaders.is_busy(socket) {
+                let can_wait = self.wants_records || !self.positions.has_query() && !self.may_block_commit();
+                self.leaders.receive(
+                    &mut self.cluster.brokers,
+                    &mut self.positions,
+                    socket,
+                    can_wait,
+                    |slot, error| {
+                        self.offsets.start_found(slot, Err(error));
+                    },
+                );
+            }
+        }
+    }
+
+    /// Whether an unread Fetch response can keep a commit from finishing.
+    fn may_block_commit(&self) -> bool {
+        let has_own_socket = self.offsets.socket().is_some_and(|socket| !self.leaders.is_busy(socket));
+        self.offsets.has_commit() && self.assignment.is_awaited()
+            || self.offsets.awaits_starts()
+            || self.offsets.is_committing() && !has_own_socket
+    }
+
+    fn check_partitions(&mut self) {
+        let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
+        for slot in brokers.topics.partition_slots() {
+            if self.wants_records && next_request(positions, slot, brokers.context.now()) == Some(Request::Fetch) {
+                positions.check_leader_epoch(brokers, slot);
+            }
+            // A start that this round has found joins the commit before a poll can move past it.
+            if positions.partitions[slot].position().is_some_and(|start| self.offsets.start_found(slot, Ok(start))) {
+                brokers.context.wake();
+            }
+        }
+        if self.wants_records && !positions.has_records() {
+            let _ = positions.poll_error(brokers); // the next poll takes the error
         }
     }
 }
 
 impl fmt::Debug for Consumer<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Consumer({} partitions)", self.len())
+        write!(f, "Consumer({} partitions)", self.topics().partition_len())
     }
 }

@@ -33,7 +33,6 @@ impl Aborted {
         Aborted { transactions: [FREE; CAPACITY], focus, focus_horizon: i64::MAX, horizon: i64::MAX }
     }
 
-    #[inline(never)]
     pub(super) fn add(&mut self, producer_id: i64, first_offset: i64) {
         let rank = |transaction: &Transaction| (transaction.producer_id != self.focus, transaction.first_offset);
         let mut dropped = Transaction { producer_id, first_offset };
@@ -47,7 +46,6 @@ impl Aborted {
     }
 
     /// Takes every batch, in order.
-    #[inline(never)]
     pub(super) fn judge(&mut self, batch: &BatchHeader<'_>) -> Verdict {
         if !batch.is_transactional() {
             return Verdict::Keep;

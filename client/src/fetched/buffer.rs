@@ -1,6 +1,7 @@
 //! Holds records between their arrival and their delivery.
 
 use super::unreadable::Unreadable;
+use crate::slot::{PartitionSlot, Slot};
 use core::cell::Cell;
 use kafka_view::records::{BatchHeader, HEADER_LEN, Record, RecordPrefix};
 
@@ -25,7 +26,7 @@ const CACHED_LEN: usize = 256 << 10;
 pub(crate) struct RecordBuffer<'m> {
     memory: &'m mut [u8],
     /// The entry that is being read.
-    slot: usize,
+    slot: PartitionSlot,
     last_offset: i64,
     leader_epoch: i32,
     /// The positions of its next record and of its end.
@@ -65,7 +66,7 @@ impl<'m> RecordBuffer<'m> {
     pub(crate) fn new(memory: &'m mut [u8]) -> Self {
         RecordBuffer {
             memory,
-            slot: 0,
+            slot: PartitionSlot::FIRST,
             last_offset: 0,
             leader_epoch: 0,
             header: [0; HEADER_LEN],
@@ -82,19 +83,19 @@ impl<'m> RecordBuffer<'m> {
 
     /// The partition of the next record.
     #[inline]
-    pub(crate) fn front(&mut self) -> Option<usize> {
+    pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
         if self.next < self.entry_end { Some(self.slot) } else { self.next_entry() }
     }
 
-    #[inline(never)]
-    fn next_entry(&mut self) -> Option<usize> {
+    #[inline(never)] // keeps `front` small enough to be inlined
+    fn next_entry(&mut self) -> Option<PartitionSlot> {
         if core::mem::take(&mut self.is_poisoned) {
             self.discard(self.slot);
         }
         loop {
             let entry = self.memory.get(self.entry_end..self.end)?;
             let (&[a, b, c, d, len @ ..], rest) = entry.split_first_chunk::<PREFIX_LEN>()?;
-            (self.slot, self.header) = (u32::from_ne_bytes([a, b, c, d]) as usize, *rest.first_chunk()?);
+            (self.slot, self.header) = (Slot::at(u32::from_ne_bytes([a, b, c, d]) as usize), *rest.first_chunk()?);
             self.next = self.entry_end + OVERHEAD;
             self.entry_end = self.next + u32::from_ne_bytes(len) as usize;
             if [a, b, c, d] != DISCARDED {
@@ -132,22 +133,22 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Drops the record that [`front`](Self::front) found, without decoding it.
-    pub(crate) fn skip(&mut self) -> Option<()> {
-        let records = self.memory.get(self.next..self.entry_end)?;
-        let (size, _) = size_and_delta(records).filter(|(size, _)| *size <= records.len())?;
+    pub(crate) fn skip(&mut self) -> Result<(), Unreadable> {
+        let records = self.memory.get(self.next..self.entry_end).unwrap_or_default();
+        let (size, _) =
+            size_and_delta(records).filter(|(size, _)| *size <= records.len()).ok_or(Unreadable::Inconsistent)?;
         self.next += size;
-        Some(())
+        Ok(())
     }
 
     /// Drops the verified records of a partition.
-    #[inline(never)]
-    pub(crate) fn discard(&mut self, slot: usize) {
+    pub(crate) fn discard(&mut self, slot: PartitionSlot) {
         if self.slot == slot {
             self.next = self.entry_end;
         }
         let mut rest = self.memory.get_mut(self.entry_end..self.end).unwrap_or_default();
         while let Some(([a, b, c, d, len @ ..], tail)) = rest.split_first_chunk_mut::<PREFIX_LEN>() {
-            if u32::from_ne_bytes([*a, *b, *c, *d]) as usize == slot {
+            if u32::from_ne_bytes([*a, *b, *c, *d]) as usize == slot.index() {
                 [*a, *b, *c, *d] = DISCARDED;
             }
             rest = tail.get_mut(HEADER_LEN + u32::from_ne_bytes(*len) as usize..).unwrap_or_default();
@@ -174,7 +175,6 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Adds the next bytes of the records. They are only looked at when memory runs out.
-    #[inline(never)]
     pub(super) fn extend(&mut self, draft: &mut Draft, mut bytes: &[u8]) {
         let capacity = self.capacity();
         let memory = self.memory.get_mut(self.end + OVERHEAD..).unwrap_or_default();
@@ -198,7 +198,7 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Makes the records of a draft readable, once the checksum has matched.
-    pub(super) fn commit(&mut self, draft: &mut Draft, slot: usize) -> Result<(), Unreadable> {
+    pub(super) fn commit(&mut self, draft: &mut Draft, slot: PartitionSlot) -> Result<(), Unreadable> {
         draft.drop_unwanted(self.memory.get_mut(self.end + OVERHEAD..).unwrap_or_default());
         if draft.skip > 0 {
             return Err(Unreadable::Inconsistent); // a record reaches beyond the batch
@@ -208,10 +208,10 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Makes the entry in the [space](Self::space) readable. Its records have `len` bytes.
-    pub(super) fn push(&mut self, slot: usize, len: usize) {
+    pub(super) fn push(&mut self, slot: PartitionSlot, len: usize) {
         let prefix = self.memory.get_mut(self.end..).and_then(<[u8]>::first_chunk_mut::<PREFIX_LEN>);
         if let (Some([a, b, c, d, rest @ ..]), Ok(slot), Ok(n @ 1..)) =
-            (prefix, u32::try_from(slot), u32::try_from(len))
+            (prefix, u32::try_from(slot.index()), u32::try_from(len))
         {
             ([*a, *b, *c, *d], *rest) = (slot.to_ne_bytes(), n.to_ne_bytes());
             self.end += OVERHEAD + len;

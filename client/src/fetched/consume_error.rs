@@ -4,6 +4,7 @@ use super::unreadable::Unreadable;
 use crate::bytes::copy;
 use crate::cluster::Topics;
 use crate::error::Error;
+use crate::slot::{PartitionSlot, TopicSlot};
 use core::fmt;
 use kafka_view::ErrorCode;
 
@@ -66,7 +67,7 @@ impl core::error::Error for ConsumeError {}
 /// The topic of an error, which borrows nothing. It keeps the first 48 characters; the consumer's `topic` method has all.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct TopicName {
-    pub(crate) slot: usize,
+    slot: TopicSlot,
     len: usize,
     start: [u8; 48],
 }
@@ -76,6 +77,16 @@ impl TopicName {
     #[must_use]
     pub fn to_str(&self) -> Option<&str> {
         (self.len <= self.start.len()).then(|| self.start())
+    }
+
+    /// Its slot, unless it comes from another consumer that has more topics.
+    pub(crate) fn slot(&self, topics: &Topics<'_>) -> Option<TopicSlot> {
+        topics.contains(self.slot).then_some(self.slot)
+    }
+
+    /// The whole name.
+    pub(crate) fn resolve<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
+        self.slot(topics).map_or("", |slot| topics.name(slot))
     }
 
     fn ellipsis(&self) -> &'static str {
@@ -119,14 +130,11 @@ pub(crate) enum Problem {
 
 impl Problem {
     /// The error for the partition in `slot`, at `offset`.
-    #[inline(never)]
-    pub fn at(&self, topics: &Topics<'_>, slot: usize, offset: i64) -> ConsumeError {
-        let (topic, partition) = topics.partitions().get(slot).map_or((0, -1), |found| (found.topic, found.index));
-        self.of(topics, topic, partition, offset)
+    pub fn at(&self, topics: &Topics<'_>, slot: PartitionSlot, offset: i64) -> ConsumeError {
+        self.of(topics, topics[slot].topic, topics[slot].index, offset)
     }
 
-    #[inline(never)]
-    pub fn of(&self, topics: &Topics<'_>, topic: usize, partition: i32, offset: i64) -> ConsumeError {
+    pub fn of(&self, topics: &Topics<'_>, topic: TopicSlot, partition: i32, offset: i64) -> ConsumeError {
         let name = topics.name(topic).as_bytes();
         let mut topic = TopicName { slot: topic, len: name.len(), start: [0; 48] };
         copy(&mut topic.start, name);

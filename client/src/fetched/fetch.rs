@@ -1,16 +1,17 @@
-//! Sends Fetch requests, and reads responses of any size.
+//! Builds Fetch requests, and applies their responses to the cursors, apart from the records.
 
 use super::aborted::Aborted;
 use super::consume_error::Problem;
-use super::fetcher::{Fetcher, report_refusal};
-use super::field::{Destination, Verdict};
+use super::cursor::Cursor;
 use super::selection::{Selection, signed};
-use crate::cluster::{Backoff, Ticket};
-use crate::connection::Status;
-use crate::error::Error;
+use crate::cluster::{Brokers, Channel, Refusal, Ticket};
+use crate::error::{Error, ProtocolError};
+use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
+use core::task::Poll;
 use kafka_view::events::Next;
-use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchTopic};
-use kafka_view::records::BatchHeader;
+use kafka_view::messages::fetch::{
+    FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchResponseView, FetchTopic,
+};
 use kafka_view::{ApiKey, ChunkedEvents};
 
 const API: ApiKey = ApiKey::FETCH;
@@ -22,6 +23,8 @@ pub(crate) const BY_ID: i16 = 13;
 /// The bytes of a partition in a request.
 pub(crate) const FETCH_PARTITION_LEN: usize = 33;
 
+pub(super) type Events = ChunkedEvents<FetchResponseView<'static>>;
+
 pub(crate) struct Limits {
     pub max_wait_ms: u32,
     pub min_bytes: u32,
@@ -31,164 +34,130 @@ pub(crate) struct Limits {
     pub read_committed: bool,
 }
 
-impl Fetcher<'_> {
-    /// Asks for the records after the progress of each partition.
-    #[inline(never)]
-    pub fn send_fetch(&mut self, socket: usize, selection: &Selection, limits: &Limits) -> Option<Ticket> {
-        let version = self.cluster.version(socket, API, 4..=if selection.has_topic_ids { BY_ID } else { BY_NAME })?;
-        let (connection, names) = self.cluster.connection_and_topics(socket)?;
-        let partition_max_bytes = limits.max_partition_bytes.map_or(signed(self.field.buffer.capacity()), signed);
-        let (mut partitions, mut topics) =
-            (Selection::room::<FetchPartition<'_>>(), Selection::room::<FetchTopic<'_>>());
-        let topics = selection.group(
-            names,
-            (&mut partitions, &mut topics),
-            |entry, slot, partition| {
-                let progress = &self.cursors.get(slot)?.progress;
-                (entry.partition, entry.current_leader_epoch) = (partition.index, partition.leader_epoch);
-                (entry.fetch_offset, entry.partition_max_bytes) = (progress.offset, partition_max_bytes);
-                if version >= BY_NAME {
-                    entry.last_fetched_epoch = progress.leader_epoch;
-                }
-                Some(())
-            },
-            |entry, _, partition, run| {
-                (entry.topic, entry.topic_id) = (names.name(partition.topic).into(), names.id(partition.topic));
-                entry.partitions = run.into();
-                Some(())
-            },
-        )?;
-        let request = FetchRequest {
-            max_wait_ms: signed(limits.max_wait_ms),
-            min_bytes: signed(limits.min_bytes),
-            max_bytes: signed(limits.max_bytes),
-            isolation_level: limits.read_committed.into(),
-            topics: topics.into(),
-            ..Default::default()
-        };
-        let sent = connection.send(&request, version, limits.max_wait_ms);
-        self.await_answers(socket, selection, sent)
-    }
-
-    /// Takes the result of sending a request to a leader.
-    pub fn await_answers(&mut self, socket: usize, selection: &Selection, sent: Result<i32, Error>) -> Option<Ticket> {
-        let ticket = self.cluster.ticket(socket, sent)?;
-        for slot in selection.slots() {
-            self.cursors.get_mut(*slot)?.socket = Some(socket);
-        }
-        Some(ticket)
-    }
-
-    /// Reads what has arrived, and returns whether the request has ended. With `aborted`, it keeps committed records only.
-    ///
-    /// When the buffer is full, it waits if it `can_wait`, and otherwise leaves the rest to another Fetch.
-    pub fn read_fetch(&mut self, ticket: Ticket, aborted: Option<&mut Aborted>, can_wait: bool) -> bool {
-        match self.cluster.status(ticket) {
-            Status::Pending => return false,
-            Status::Lost => {}
-            Status::Arriving { version, len } => {
-                let Some(is_new) = self.claim(ticket) else { return false };
-                if is_new {
-                    self.events = ChunkedEvents::new(len, version).ok();
-                }
-                match self.read_events(ticket.socket, aborted, can_wait) {
-                    None => return false,
-                    Some(Ok(())) => {}
-                    Some(Err(error)) => self.cluster.fail(ticket.socket, error),
-                }
+pub(super) fn send(
+    brokers: &mut Brokers<'_>,
+    socket: SocketSlot,
+    selection: &Selection,
+    cursors: &Table<'_, PartitionSlot, Cursor>,
+    limits: &Limits,
+    buffer_len: usize,
+) -> Option<Ticket> {
+    let newest = if selection.has_topic_ids() { BY_ID } else { BY_NAME };
+    let (channel, names) = (Channel::open(&mut brokers.links, socket, API, 4..=newest)?, &brokers.topics);
+    let partition_max_bytes = limits.max_partition_bytes.map_or(signed(buffer_len), signed);
+    let (mut partitions, mut topics) = (Selection::room::<FetchPartition<'_>>(), Selection::room::<FetchTopic<'_>>());
+    let topics = selection.group(
+        names,
+        (&mut partitions, &mut topics),
+        |entry, slot, partition| {
+            let position = cursors[slot].position();
+            (entry.partition, entry.current_leader_epoch) = (partition.index, partition.leader_epoch);
+            (entry.fetch_offset, entry.partition_max_bytes) = (position.offset, partition_max_bytes);
+            if channel.version >= BY_NAME {
+                entry.last_fetched_epoch = position.leader_epoch;
             }
-        }
-        self.finish(ticket);
-        true
+        },
+        |entry, topic, run| {
+            (entry.topic, entry.topic_id, entry.partitions) = (names.name(topic).into(), names.id(topic), run.into());
+        },
+    );
+    let request = FetchRequest {
+        max_wait_ms: signed(limits.max_wait_ms),
+        min_bytes: signed(limits.min_bytes),
+        max_bytes: signed(limits.max_bytes),
+        isolation_level: limits.read_committed.into(),
+        topics: topics.into(),
+        ..Default::default()
+    };
+    channel.send(&mut brokers.links, &request, limits.max_wait_ms)
+}
+
+/// The Fetch response that is being read.
+pub(super) struct Reading {
+    topic: Option<TopicSlot>,
+    has_records: bool,
+}
+
+impl Reading {
+    pub const NEW: Self = Reading { topic: None, has_records: false };
+
+    pub fn has_records(&self) -> bool {
+        self.has_records
     }
 
-    /// Reads the rest of the current records field. Returns `None` if it has to be called again.
-    #[inline(never)]
-    pub fn read_records(&mut self, socket: usize, mut aborted: Option<&mut Aborted>, can_wait: bool) -> Option<()> {
-        let window = self.cluster.connection(socket)?.window();
-        let slot = self.slot.unwrap_or(usize::MAX);
-        let Some(cursor) = self.cursors.get_mut(slot).filter(|cursor| cursor.socket == Some(socket)) else {
-            self.slot = None;
-            return self.field.read(window, None).ok();
-        };
-        let judge = &mut |batch: &BatchHeader<'_>| {
-            cursor.focus = batch.producer_id();
-            aborted.as_mut().map_or(Verdict::Keep, |aborted| aborted.judge(batch))
-        };
-        self.field.read(window, Some(Destination { slot, progress: &mut cursor.progress, can_wait, judge })).ok()
-    }
-
-    #[inline(never)]
-    fn read_events(
+    /// Reads one event, and updates the current `partition`. The result is the length of the records that follow the
+    /// event, or `None` if nothing more is to be read.
+    pub fn step(
         &mut self,
-        socket: usize,
-        mut aborted: Option<&mut Aborted>,
-        can_wait: bool,
-    ) -> Option<Result<(), Error>> {
-        loop {
-            self.read_records(socket, aborted.as_deref_mut(), can_wait)?;
-            let (connection, topics) = self.cluster.connection_and_topics(socket)?;
-            let next = self.events.as_mut()?.next_part(connection.window());
-            let (event, records_len) = match &next {
-                Ok((Next::Event(event), records_len)) => (event, *records_len),
-                Ok((Next::End, _)) => {
-                    connection.end_long_poll(self.has_records);
-                    return Some(Ok(()));
-                }
-                Ok(_) => return None,
-                Err(error) => return Some(Err(Error::reading(API, error))),
-            };
-            self.field.start(records_len);
-            self.has_records |= records_len > 0;
-            match event {
-                Event::FetchResponse(part) if part.is_start() => {
-                    let (throttle_time_ms, code) = (part.throttle_time_ms()?, part.error_code()?);
-                    connection.throttle(throttle_time_ms);
-                    if !code.is_ok() {
-                        report_refusal(&mut self.cluster, Error::Broker(API, code));
-                        self.cluster.refresh(); // the topic IDs may be out of date
-                        return Some(Ok(()));
-                    }
-                }
-                Event::FetchableTopicResponse(part) => {
-                    self.topic = part.topic().and_then(|name| topics.find_either(name, part.topic_id()?));
-                }
-                Event::AbortedTransaction(part) => {
-                    if let Some(aborted) = &mut aborted {
-                        aborted.add(part.producer_id()?, part.first_offset()?);
-                    }
-                }
-                Event::PartitionData(part) => {
-                    if let Some(index) = part.partition_index() {
-                        self.slot = self.topic.and_then(|topic| topics.find_partition(topic, index));
-                    }
-                    let cursor = self.slot.and_then(|slot| self.cursors.get_mut(slot));
-                    let Some(cursor) = cursor.filter(|cursor| cursor.socket == Some(socket)) else { continue };
-                    if let Some(code) = part.error_code() {
-                        if !code.is_ok() {
-                            cursor.refused(&mut self.cluster, API, code);
-                            continue;
-                        }
-                        cursor.end = part.high_watermark()?;
-                        if let Some(aborted) = &mut aborted {
-                            (**aborted, cursor.end) = (Aborted::new(cursor.focus), part.last_stable_offset()?);
-                        }
-                    }
-                    if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
-                        cursor.problem = Some(Problem::Truncated {
-                            end_offset: diverging.end_offset,
-                            leader_epoch: diverging.epoch,
-                        });
-                    }
-                    if part.is_end() {
-                        cursor.socket = None;
-                        if cursor.progress.failure.is_none() && cursor.problem.is_none() {
-                            cursor.backoff = Backoff::NONE;
-                        }
-                    }
-                }
-                _ => {}
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
+        events: Option<&mut Events>,
+        cursors: &mut Table<'_, PartitionSlot, Cursor>,
+        partition: &mut Option<PartitionSlot>,
+        aborted: Option<&mut Aborted>,
+    ) -> Poll<Result<Option<usize>, Error>> {
+        let socket = ticket.socket();
+        let connection = &mut brokers.links[socket].connection;
+        let next = events.ok_or(ProtocolError::Malformed(API))?.next_part(connection.window());
+        let (event, records_len) = match &next {
+            Ok((Next::Event(event), records_len)) => (event, *records_len),
+            Ok((Next::End, _)) => {
+                connection.end_long_poll(self.has_records);
+                return Poll::Ready(Ok(None));
             }
+            Ok(_) => return Poll::Pending,
+            Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+        };
+        self.has_records |= records_len > 0;
+        match event {
+            Event::FetchResponse(part) if part.is_start() => {
+                let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
+                ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
+                if !code.is_ok() {
+                    Refusal::of_request(brokers, socket, API, code).report(brokers);
+                    brokers.refresh(); // the topic IDs may be out of date
+                    return Poll::Ready(Ok(None));
+                }
+            }
+            Event::FetchableTopicResponse(part) => {
+                self.topic = part.topic().and_then(|name| brokers.topics.find_either(name, part.topic_id()?));
+            }
+            Event::AbortedTransaction(part) => {
+                if let (Some(aborted), Some(transaction)) = (aborted, part.whole()) {
+                    aborted.add(transaction.producer_id, transaction.first_offset);
+                }
+            }
+            Event::PartitionData(part) => {
+                if let Some(index) = part.partition_index() {
+                    *partition = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
+                }
+                let Some(slot) = partition.filter(|slot| cursors[*slot].waits_for(socket)) else {
+                    return Poll::Ready(Ok(Some(records_len)));
+                };
+                let cursor = &mut cursors[slot];
+                match (part.error_code(), aborted) {
+                    (None, _) => {}
+                    (Some(code), _) if !code.is_ok() => {
+                        let refusal = Refusal::of_partition(brokers, socket, API, slot, code);
+                        cursor.refused(brokers, refusal);
+                        return Poll::Ready(Ok(Some(records_len)));
+                    }
+                    (_, None) => cursor.set_end(part.high_watermark().unwrap_or(-1)),
+                    (_, Some(aborted)) => {
+                        *aborted = Aborted::new(cursor.focus());
+                        cursor.set_end(part.last_stable_offset().unwrap_or(-1));
+                    }
+                }
+                if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
+                    cursor
+                        .raise(Problem::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
+                }
+                if part.is_end() {
+                    cursor.answered();
+                }
+            }
+            _ => {}
         }
+        Poll::Ready(Ok(Some(records_len)))
     }
 }

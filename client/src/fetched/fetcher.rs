@@ -1,246 +1,230 @@
-//! The cluster, the record buffer, and how far each partition has been fetched.
+//! The record buffer, the cursors that lead into it, and the one response that may write to it.
 
+use super::aborted::Aborted;
 use super::buffer::RecordBuffer;
 use super::codecs::Codecs;
-use super::consume_error::{ConsumeError, Problem};
-use super::field::FieldReader;
-use super::progress::Progress;
+use super::cursor::Cursor;
+use super::fetch::{self, Events, Limits, Reading};
+use super::field::{Destination, FieldReader, Verdict};
+use super::next_error::{AssignedBy, NextError};
+use super::progress::Position;
 use super::selection::Selection;
 use crate::bytes::take;
-use crate::cluster::{Backoff, Cluster, Partition, Tables, Ticket};
+use crate::cluster::{Arriving, Brokers, Links, Ticket};
 use crate::config::{Config, IS_HOST, MIN_BUFFER_LEN};
-use crate::connection::Status;
 use crate::error::{Error, Resource};
-use crate::time::{NEVER, Time};
-use kafka_view::messages::fetch::FetchResponseView;
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
+use crate::slot::{PartitionSlot, SocketSlot, Table};
+use core::task::{Poll, ready};
+use kafka_view::ChunkedEvents;
+use kafka_view::records::BatchHeader;
 
 pub(crate) const DEFAULT_WINDOW_LEN: usize = if IS_HOST { 256 << 10 } else { 512 };
 
 /// An upper bound for the bytes of a request without its client ID, group and topics.
 pub(crate) const REQUEST_LEN: usize = 72;
 
-#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub(crate) struct Fetcher<'m> {
-    /// Indexed by the slot of the partition.
-    pub cursors: &'m mut [Cursor],
+    pub cursors: Table<'m, PartitionSlot, Cursor>,
     /// The response that may write to the buffer. Other responses with records wait in their sockets.
-    pub(super) reading: Option<Ticket>,
-    /// The slots of its current topic and partition.
-    pub(super) topic: Option<usize>,
-    pub slot: Option<usize>,
-    /// Whether it has had any records.
-    pub has_records: bool,
+    owner: Option<Ticket>,
+    /// Its current partition.
+    partition: Option<PartitionSlot>,
+    reading: Reading,
     /// The bytes for the topics of a request, and of a response that is read as a whole.
     budget: usize,
-    /// When to report a topic or partition that does not exist.
-    missing_at: u64,
-    pub cluster: Cluster<'m>,
     pub field: FieldReader<'m>,
-    /// What the next poll returns.
-    pub error: Option<ConsumeError>,
-    pub events: Option<ChunkedEvents<FetchResponseView<'static>>>,
+    pub next_error: NextError,
+    events: Option<Events>,
 }
 
-#[derive(Clone, Copy)]
-pub(crate) struct Cursor {
-    /// The socket that owes an answer for the partition. Without it, an answer is ignored.
-    pub socket: Option<usize>,
-    pub progress: Progress,
-    /// What to report after the buffered records.
-    pub problem: Option<Problem>,
-    pub backoff: Backoff,
-    /// The high watermark or last stable offset, or -1.
-    pub end: i64,
-    /// See [`Aborted`](super::Aborted).
-    pub(super) focus: i64,
+/// How a consumer's bytes are divided.
+pub(crate) struct Layout<'m> {
+    pub sockets: &'m mut [u8],
+    /// For the consumer's own use.
+    pub reserved: &'m mut [u8],
+    pub records: &'m mut [u8],
 }
 
-impl Cursor {
-    pub const NEW: Self = Cursor {
-        socket: None,
-        progress: Progress::new(0, -1),
-        problem: None,
-        backoff: Backoff::NONE,
-        end: -1,
-        focus: -1,
-    };
-
-    /// Whether a request for the partition may be sent.
-    #[inline(never)]
-    pub fn is_free(&self, now: u64) -> bool {
-        self.socket.is_none() && self.problem.is_none() && self.progress.failure.is_none() && self.backoff.until <= now
-    }
-
-    /// Continues at another offset. The caller discards the buffered records.
-    #[inline(never)]
-    pub fn restart(&mut self, offset: i64, leader_epoch: i32) {
-        (self.socket, self.problem, self.progress) = (None, None, Progress::new(offset, leader_epoch));
-    }
-
-    /// Takes the error of a partition in a response. The position stays. Returns whether it will be reported.
-    #[inline(never)]
-    pub fn refused(&mut self, cluster: &mut Cluster<'_>, api: ApiKey, code: ErrorCode) -> bool {
-        cluster.refused(self.socket.take(), code, &self.backoff);
-        if code == ErrorCode::OFFSET_OUT_OF_RANGE && api == ApiKey::FETCH {
-            self.problem = Some(Problem::OutOfRange);
-            return true;
-        }
-        let error = Error::Broker(api, code);
-        let may_pass = may_pass(error);
-        cluster.note(error);
-        if !may_pass {
-            self.problem = Some(Problem::Refused(code));
-        }
-        cluster.backoff(&mut self.backoff);
-        !may_pass
-    }
-}
-
-/// Whether a consumer retries without a report. The Java consumer makes the same two exceptions for a partition.
-fn may_pass(error: Error) -> bool {
-    match error {
-        Error::Broker(_, ErrorCode::UNKNOWN_SERVER_ERROR) => true,
-        Error::Broker(_, ErrorCode::CORRUPT_MESSAGE) => false,
-        _ => error.is_retriable(),
-    }
-}
-
-/// Takes a broker's error for a whole request, which the consumer repeats after a backoff.
-#[inline(never)]
-pub(crate) fn report_refusal(cluster: &mut Cluster<'_>, error: Error) {
-    if may_pass(error) { cluster.note(error) } else { cluster.report(error) }
-}
-
-impl<'m> Fetcher<'m> {
-    /// Splits `bytes` into the sockets' buffers, `reserved` bytes for the caller, and the record buffer.
+impl<'m> Layout<'m> {
     #[inline]
-    pub fn split(
+    pub fn new(
         config: &Config<'_>,
         window_len: usize,
         sockets: usize,
         reserved: usize,
         mut bytes: &'m mut [u8],
-    ) -> Result<[&'m mut [u8]; 3], Error> {
-        Resource::Window.check(window_len, MIN_BUFFER_LEN)?;
-        let for_sockets = config.request_buffer_len.saturating_add(window_len).saturating_mul(sockets);
-        Resource::Memory
-            .check(bytes.len(), for_sockets.saturating_add(reserved).saturating_add(RecordBuffer::MIN_LEN))?;
-        Ok([take(&mut bytes, for_sockets), take(&mut bytes, reserved), take(&mut bytes, i32::MAX as usize)])
-    }
-
-    #[inline]
-    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
-        config: &'m Config<'m>,
-        group: &str,
-        tables: &'m mut Tables<'m, S, P, T, N>,
-        cursors: &'m mut [Cursor; P],
-        [for_sockets, for_records]: [&'m mut [u8]; 2],
-        codecs: Option<&'m mut dyn Codecs>,
-        entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        let shortest = (for_sockets.len() / S - config.request_buffer_len).min(config.request_buffer_len);
-        Ok(Fetcher {
+        Resource::Window.check(window_len, MIN_BUFFER_LEN)?;
+        let sockets = config.request_buffer_len.saturating_add(window_len).saturating_mul(sockets);
+        Resource::Memory.check(bytes.len(), sockets.saturating_add(reserved).saturating_add(RecordBuffer::MIN_LEN))?;
+        let (sockets, reserved) = (take(&mut bytes, sockets), take(&mut bytes, reserved));
+        Ok(Layout { sockets, reserved, records: take(&mut bytes, i32::MAX as usize) })
+    }
+}
+
+impl<'m> Fetcher<'m> {
+    #[inline]
+    pub fn new(
+        config: &Config<'_>,
+        window_len: usize,
+        group: &str,
+        cursors: Table<'m, PartitionSlot, Cursor>,
+        records: &'m mut [u8],
+        codecs: Option<&'m mut dyn Codecs>,
+    ) -> Self {
+        let overhead = REQUEST_LEN + config.client_id.len() + group.len();
+        Fetcher {
             cursors,
-            reading: None,
-            topic: None,
-            slot: None,
-            has_records: false,
-            budget: shortest.saturating_sub(REQUEST_LEN + config.client_id.len() + group.len()),
-            missing_at: NEVER,
-            cluster: Cluster::with_tables(config, tables, for_sockets, entropy)?,
-            field: FieldReader::new(for_records, codecs),
-            error: None,
+            owner: None,
+            partition: None,
+            reading: Reading::NEW,
+            budget: window_len.min(config.request_buffer_len).saturating_sub(overhead),
+            field: FieldReader::new(records, codecs),
+            next_error: NextError::NONE,
             events: None,
-        })
-    }
-
-    /// Starts a round. Unless `has_chosen_partitions`, a slot may hold a revoked partition, which need not exist.
-    #[inline(never)]
-    pub fn begin(&mut self, now: Time, has_chosen_partitions: bool) {
-        self.cluster.begin(now);
-        self.check_topics(has_chosen_partitions);
-        for cursor in self.cursors.iter().take(self.cluster.topics.partitions().len()) {
-            self.cluster.is_due(cursor.backoff.until);
         }
     }
 
-    /// Looks for what the cluster lacks, and reports it unless it appears soon: it may just have been created.
-    fn check_topics(&mut self, has_chosen_partitions: bool) {
-        const UNKNOWN: ErrorCode = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-        let (cluster, mut missing) = (&mut self.cluster, None);
-        for slot in 0..cluster.topics.len() {
-            let Some(topic) = cluster.topics.get_mut(slot) else { break };
-            if topic.is_retired {
-                topic.error = None;
-                continue;
+    /// Starts a round.
+    pub fn begin(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
+        self.next_error.check_topics(brokers, assigned_by);
+        for slot in brokers.topics.partition_slots() {
+            let _ = brokers.context.poll_timer(self.cursors[slot].backoff.until()); // for the wake-up
+        }
+    }
+
+    /// The bytes for the topics of a [`Selection`].
+    pub fn budget(&self) -> usize {
+        self.budget
+    }
+
+    /// Continues a partition at another position, and drops its buffered records.
+    pub fn seek(&mut self, slot: PartitionSlot, position: Position) {
+        self.cursors[slot].restart(position);
+        self.field.buffer.discard(slot);
+    }
+
+    /// Asks for the records after the position of each cursor.
+    pub fn send_fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        socket: SocketSlot,
+        selection: &Selection,
+        limits: &Limits,
+    ) -> Option<Ticket> {
+        let ticket = fetch::send(brokers, socket, selection, &self.cursors, limits, self.field.buffer.capacity())?;
+        self.await_answers(socket, selection);
+        Some(ticket)
+    }
+
+    /// Takes the partitions of a request that has been sent to their leader.
+    pub fn await_answers(&mut self, socket: SocketSlot, selection: &Selection) {
+        selection.slots().iter().for_each(|slot| self.cursors[*slot].wait_for(socket));
+    }
+
+    /// Reads a Fetch response, and is ready once the request has ended. With `aborted`, it keeps committed records only.
+    ///
+    /// When the buffer is full, it waits if it `can_wait`, and otherwise leaves the rest to another Fetch.
+    pub fn poll_fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
+        mut aborted: Option<&mut Aborted>,
+        can_wait: bool,
+    ) -> Poll<()> {
+        // The partitions of a lost or unreadable response back off, and its connection has the error.
+        let _ = ready!(ticket.poll(brokers, |brokers, arriving| {
+            ready!(self.claim_for_fetch(&brokers.links, ticket, arriving));
+            loop {
+                ready!(self.poll_records(&mut brokers.links, ticket.socket(), aborted.as_deref_mut(), can_wait));
+                let (events, cursors) = (self.events.as_mut(), &mut self.cursors);
+                let step =
+                    self.reading.step(brokers, ticket, events, cursors, &mut self.partition, aborted.as_deref_mut());
+                let Some(records_len) = ready!(step)? else { return Poll::Ready(Ok(())) };
+                self.field.start(records_len);
             }
-            let (count, error) = (topic.partition_count, topic.error);
-            let is_beyond = |found: &&Partition| {
-                has_chosen_partitions && found.topic == slot && (1..=found.index as usize).contains(&count)
-            };
-            if error == Some(Error::Broker(ApiKey::METADATA, UNKNOWN)) {
-                missing = Some((slot, -1));
-            } else {
-                topic.error = None;
-                missing =
-                    cluster.topics.partitions().iter().find(is_beyond).map(|found| (slot, found.index)).or(missing);
-            }
-            if let Some(error) = error {
-                cluster.report(error);
-            }
-            if count == 0 || error.is_some() {
-                cluster.refresh();
-            }
-        }
-        let Some((topic, partition)) = missing else {
-            self.missing_at = NEVER;
-            return;
-        };
-        self.missing_at = self.missing_at.min(cluster.now() + u64::from(cluster.config.request_timeout_ms));
-        if cluster.is_due(self.missing_at) && self.error.is_none() {
-            (self.error, self.missing_at) =
-                (Some(Problem::Refused(UNKNOWN).of(&cluster.topics, topic, partition, -1)), NEVER);
-        }
+        }));
+        self.finish(brokers, ticket);
+        Poll::Ready(())
     }
 
-    /// Whether the next poll returns an error.
-    #[inline(never)]
-    pub fn has_error(&mut self) -> bool {
-        if self.error.is_none() {
-            self.error = self.cluster.take_error().map(ConsumeError::Client);
-        }
-        self.error.is_some()
+    /// Whether the latest Fetch response has had any records.
+    pub fn has_fetched_records(&self) -> bool {
+        self.reading.has_records()
     }
 
-    /// See [`Selection::new`].
-    pub fn select(&self, first: usize, cost: &dyn Fn(usize, &Partition) -> usize) -> Selection {
-        Selection::new(&self.cluster.topics, first, self.budget, cost)
-    }
-
-    /// Gives the buffer to a response. Returns whether the response is new, or `None` if another one has the buffer.
-    #[inline(never)]
-    pub fn claim(&mut self, ticket: Ticket) -> Option<bool> {
-        if let Some(owner) = self.reading.filter(|owner| self.cluster.status(*owner) != Status::Lost) {
-            return (owner == ticket).then_some(false);
+    /// Gives the buffer to a response, once no other has it. The result is whether the response is new.
+    pub fn poll_claim(&mut self, links: &Links<'_>, ticket: Ticket) -> Poll<bool> {
+        if let Some(owner) = self.owner.filter(|owner| !owner.is_over(links)) {
+            return if owner == ticket { Poll::Ready(false) } else { Poll::Pending };
         }
-        (self.reading, self.topic, self.slot, self.has_records) = (Some(ticket), None, None, false);
+        (self.owner, self.partition, self.reading) = (Some(ticket), None, Reading::NEW);
         self.field.start(0);
-        Some(true)
+        Poll::Ready(true)
     }
 
-    /// Ends a request. The partitions that got no answer back off.
-    #[inline(never)]
-    pub fn finish(&mut self, ticket: Ticket) {
-        self.cluster.abandon(ticket);
-        if self.reading == Some(ticket) {
-            (self.reading, self.slot) = (None, None);
-            self.cluster.wake_at(0); // for a response that waits for the buffer
+    fn claim_for_fetch(&mut self, links: &Links<'_>, ticket: Ticket, arriving: Arriving) -> Poll<()> {
+        if ready!(self.poll_claim(links, ticket)) {
+            self.events = ChunkedEvents::new(arriving.len, arriving.version).ok();
         }
-        for cursor in self.cursors.iter_mut().take(self.cluster.topics.partitions().len()) {
-            if cursor.socket == Some(ticket.socket) {
-                cursor.socket = None;
-                self.cluster.backoff(&mut cursor.backoff);
+        Poll::Ready(())
+    }
+
+    /// Lends the reader of Fetch responses and the decompressor to a caller that does not use the buffer.
+    pub fn poll_lend(
+        &mut self,
+        links: &Links<'_>,
+        ticket: Ticket,
+        arriving: Arriving,
+    ) -> Poll<(Option<&mut Events>, Option<&mut (dyn Codecs + 'm)>)> {
+        ready!(self.claim_for_fetch(links, ticket, arriving));
+        Poll::Ready((self.events.as_mut(), self.field.codecs.as_deref_mut()))
+    }
+
+    /// The partition that gets the records of the current response.
+    pub fn partition(&self) -> Option<PartitionSlot> {
+        self.partition
+    }
+
+    pub fn set_partition(&mut self, partition: Option<PartitionSlot>) {
+        self.partition = partition;
+    }
+
+    /// Reads the rest of the current records field.
+    pub fn poll_records(
+        &mut self,
+        links: &mut Links<'_>,
+        socket: SocketSlot,
+        mut aborted: Option<&mut Aborted>,
+        can_wait: bool,
+    ) -> Poll<()> {
+        let window = links[socket].connection.window();
+        self.partition.take_if(|slot| !self.cursors[*slot].waits_for(socket));
+        let result = match self.partition {
+            Some(slot) => {
+                let (progress, focus) = self.cursors[slot].reading();
+                let judge = &mut |batch: &BatchHeader<'_>| {
+                    *focus = batch.producer_id();
+                    aborted.as_mut().map_or(Verdict::Keep, |aborted| aborted.judge(batch))
+                };
+                self.field.read(window, Some(Destination { slot, progress, can_wait, judge }))
+            }
+            None => self.field.read(window, None),
+        };
+        if result.is_ok() { Poll::Ready(()) } else { Poll::Pending }
+    }
+
+    /// Takes the end of a request. The partitions that got no answer back off.
+    pub fn finish(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+        if self.owner == Some(ticket) {
+            (self.owner, self.partition) = (None, None);
+            brokers.context.wake(); // for a response that waits for the buffer
+        }
+        for slot in brokers.topics.partition_slots() {
+            let cursor = &mut self.cursors[slot];
+            if cursor.waits_for(ticket.socket()) {
+                cursor.stop_waiting();
+                brokers.context.back_off(&mut cursor.backoff);
             }
         }
     }

@@ -4,6 +4,7 @@ use super::buffer::{Draft, RecordBuffer};
 use super::codecs::Codecs;
 use super::progress::Progress;
 use super::unreadable::Unreadable;
+use crate::slot::PartitionSlot;
 use kafka_view::Window;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
@@ -54,7 +55,7 @@ pub(crate) enum Halt {
 
 /// Where the records of a field go.
 pub(crate) struct Destination<'a> {
-    pub(crate) slot: usize,
+    pub(crate) slot: PartitionSlot,
     pub(crate) progress: &'a mut Progress,
     /// Whether to halt when the buffer is full, instead of skipping the rest.
     pub(crate) can_wait: bool,
@@ -91,7 +92,6 @@ impl<'m> FieldReader<'m> {
     }
 
     /// Reads a header. Returns whether to go on with the field.
-    #[inline(never)]
     fn begin_batch(&mut self, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
         let bytes = window.unread().get(..HEADER_LEN.min(self.left)).ok_or(Halt::Input)?;
         let header = match BatchHeader::decode_prefix(bytes) {
@@ -147,7 +147,6 @@ impl<'m> FieldReader<'m> {
     }
 
     /// Reads the payload and verifies it. Returns whether to go on with the field.
-    #[inline(never)]
     fn continue_batch(&mut self, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
         let Some(batch) = &mut self.batch else { return Ok(true) };
         while let Ok(Some(draft @ Draft { overflow: None, .. })) = &mut batch.draft {

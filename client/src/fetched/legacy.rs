@@ -4,6 +4,7 @@ use super::buffer::{OVERHEAD, RecordBuffer};
 use super::codecs::Codecs;
 use super::progress::Progress;
 use super::unreadable::Unreadable;
+use crate::slot::PartitionSlot;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchSettings, Batches, BuildError, HEADER_LEN, NewRecord, RecordBatchBuilder};
 
@@ -18,7 +19,7 @@ pub(super) fn store(
     message: &[u8],
     codecs: Option<&mut (dyn Codecs + '_)>,
     buffer: &mut RecordBuffer<'_>,
-    slot: usize,
+    slot: PartitionSlot,
     progress: &mut Progress,
 ) -> Result<bool, Unreadable> {
     let message = Batches::new(message).next().ok_or(Unreadable::Inconsistent)??;

@@ -2,6 +2,21 @@
 
 use super::unreadable::Unreadable;
 
+/// Where reading continues.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Position {
+    pub offset: i64,
+    /// The leader epoch of the record before it, or -1.
+    pub leader_epoch: i32,
+}
+
+impl Position {
+    /// A position without a leader epoch.
+    pub const fn at(offset: i64) -> Self {
+        Position { offset, leader_epoch: -1 }
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Progress {
     /// Every wanted record below this offset is verified, and has entered the buffer.
@@ -18,7 +33,6 @@ impl Progress {
     }
 
     /// Notes that a batch is unreadable from the current offset on. A record that is too large affects no other.
-    #[inline(never)]
     pub(crate) fn fail(&mut self, cause: Unreadable, last_offset: i64) {
         let is_single = matches!(cause, Unreadable::TooLarge { .. });
         self.failure = Some((cause, if is_single { self.offset } else { last_offset.max(self.offset) }));

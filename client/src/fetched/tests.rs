@@ -5,6 +5,7 @@ use super::buffer::{OVERHEAD, RecordBuffer};
 use super::field::{Destination, FieldReader, Halt};
 use super::progress::Progress;
 use super::unreadable::Unreadable;
+use crate::slot::Slot;
 use kafka_view::compression::{Codec, Decompressor, compress};
 use kafka_view::records::{BatchSettings, HEADER_LEN, NewRecord, RecordBatchBuilder, crc32, crc32c};
 use kafka_view::{ReadError, Window};
@@ -103,7 +104,7 @@ impl Log {
                     focus = batch.producer_id();
                     aborted.judge(batch)
                 };
-                let to = Destination { slot: 3, progress: &mut progress, can_wait: setup.can_wait, judge };
+                let to = Destination { slot: Slot::at(3), progress: &mut progress, can_wait: setup.can_wait, judge };
                 let result = reader.read(&mut window, Some(to));
                 if setup.can_wait || result.is_ok() {
                     outcome.drain(&mut reader.buffer);
@@ -133,7 +134,7 @@ impl Outcome {
             let offset = buffer.peek_offset().unwrap();
             let (record, _) = buffer.pop(offset).unwrap();
             let entry = (offset, record.value.unwrap().len());
-            assert_eq!((slot, record.offset, record.timestamp), (3, offset, offset << 20));
+            assert_eq!((slot.index(), record.offset, record.timestamp), (3, offset, offset << 20));
             assert_eq!(record.value.unwrap(), value(entry));
             self.records.push(entry);
         }
@@ -232,16 +233,16 @@ fn a_missing_codec_or_a_small_window_is_named() {
 fn an_invalid_record_hides_the_later_ones_of_its_partition_only() {
     let (mut log, mut memory) = (Log::default(), [0; 4 * OVERHEAD]);
     let mut buffer = RecordBuffer::new(&mut memory);
-    for (offset, slot) in (0..).zip([1, 1, 2]) {
+    for (offset, slot) in (0..).zip([1, 1, 2].map(Slot::at)) {
         let batch = log.push(Codec::None, &[(offset, 1)]);
         batch[HEADER_LEN + 3] = if offset == 0 { 2 } else { 0 }; // an offset delta beyond the batch
         let mut draft = buffer.begin(batch, 0).unwrap();
         buffer.extend(&mut draft, &batch[HEADER_LEN..]);
         buffer.commit(&mut draft, slot).unwrap();
     }
-    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(1), None));
+    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(Slot::at(1)), None));
     assert_eq!(buffer.pop(0), Err((Unreadable::Inconsistent, 0)));
-    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(2), Some(2)));
+    assert_eq!((buffer.front(), buffer.peek_offset()), (Some(Slot::at(2)), Some(2)));
 }
 
 #[test]

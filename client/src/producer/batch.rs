@@ -125,7 +125,6 @@ impl Batch {
     }
 
     /// Keeps the records for which `keep` is true, and puts all of them into the front.
-    #[inline(never)]
     pub fn retain(&mut self, memory: &mut [u8], keep: &mut dyn FnMut(&Entry<'_>) -> bool) {
         let count = self.front.count + self.held_back;
         *self = Batch::new(self.base_timestamp);
@@ -149,14 +148,12 @@ impl Batch {
     }
 
     /// The timestamp and the content of the record at a position.
-    #[inline(never)]
     fn read(&self, memory: &[u8], at: usize) -> (i64, Range<usize>) {
         let (prefix, len) = memory.get(at..).and_then(RecordPrefix::read).unwrap_or_default();
         (self.base_timestamp.wrapping_add(prefix.timestamp_delta), at + len..at + len + prefix.content_len)
     }
 
     /// Writes the header and the checksum of the front.
-    #[inline(never)]
     pub fn seal(&self, memory: &mut [u8], numbers: &Numbers) {
         let header = ProduceHeader {
             codec: self.finished.unwrap_or(Codec::None),

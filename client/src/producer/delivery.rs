@@ -2,46 +2,38 @@
 
 use super::batch;
 use super::outcome::Outcome;
-use super::pool::{Pool, Queue, State};
-use super::state::Producer;
+use super::pool::{Pool, Queue};
+use crate::slot::BlockSlot;
 use core::fmt;
 use kafka_view::Records;
 
 /// The outcome of consecutive records of one partition. Dropping it frees their memory.
 pub struct Delivery<'a, 'm> {
     pool: &'a mut Pool<'m>,
-    /// The records are the front of its first batch.
     queue: &'a mut Queue,
+    /// The first batch of the queue. The records are its front.
+    block: BlockSlot,
     topic: &'a str,
     outcome: Outcome,
     now: u64,
-    pub(crate) is_sent_again: bool,
+    is_sent_again: bool,
 }
 
-impl<'m> Producer<'m> {
-    /// The next outcome. Those of a partition come in the order of its records.
-    ///
-    /// Records keep their memory until it is taken. After a failure, their partition also waits for that.
-    #[inline(never)]
-    pub fn delivery(&mut self) -> Option<Delivery<'_, 'm>> {
-        let known = &self.cluster.topics;
-        let assigned = self
-            .partitions
-            .iter_mut()
-            .zip(known.partitions())
-            .map(|(state, partition)| (partition.topic, &mut state.queue));
-        let unassigned = self.topics.iter_mut().map(|topic| &mut topic.unassigned).enumerate();
-        for (topic, queue) in assigned.chain(unassigned) {
-            if let Some(State::Done(outcome)) = self.pool.blocks.get(queue.first).map(|block| block.state) {
-                let (topic, now) = (known.get(topic)?.name(), self.cluster.now());
-                return Some(Delivery { pool: &mut self.pool, queue, topic, outcome, now, is_sent_again: false });
-            }
-        }
-        None
+impl<'a, 'm> Delivery<'a, 'm> {
+    /// The delivery of a queue's first batch, if that has its outcome.
+    pub(super) fn new(pool: &'a mut Pool<'m>, queue: &'a mut Queue, topic: &'a str, now: u64) -> Option<Self> {
+        let (block, outcome) = Self::waiting_in(pool, queue)?;
+        Some(Delivery { pool, queue, block, topic, outcome, now, is_sent_again: false })
     }
-}
 
-impl Delivery<'_, '_> {
+    pub(super) fn waiting_in(pool: &Pool<'_>, queue: &Queue) -> Option<(BlockSlot, Outcome)> {
+        queue.first().and_then(|block| Some((block, pool[block].outcome()?)))
+    }
+
+    pub(crate) fn is_sent_again(&self) -> bool {
+        self.is_sent_again
+    }
+
     /// What became of the records.
     #[must_use]
     pub fn outcome(&self) -> Outcome {
@@ -57,18 +49,18 @@ impl Delivery<'_, '_> {
     /// Their partition, unless they were refused before it was chosen.
     #[must_use]
     pub fn partition(&self) -> Option<i32> {
-        self.pool.view(self.queue.first).0.partition
+        self.pool[self.block].partition
     }
 
     /// The number of records.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.pool.view(self.queue.first).0.batch.front.count
+        self.pool[self.block].batch.front.count
     }
 
     /// The [ID](super::Record::id) of each record, or the one ID of a finished batch.
     pub fn ids(&self) -> impl Iterator<Item = u32> {
-        let (block, memory) = self.pool.view(self.queue.first);
+        let (block, memory) = (&self.pool[self.block], self.pool.memory(self.block));
         let count = if block.batch.finished.is_some() { 1 } else { self.count() };
         (0..count).map(|index| batch::id(memory, index))
     }
@@ -76,7 +68,7 @@ impl Delivery<'_, '_> {
     /// The records as one batch, for example to keep failed ones in flash. It is compressed only if it was accepted so.
     #[must_use]
     pub fn records(&self) -> Records<'_> {
-        let (block, memory) = self.pool.view(self.queue.first);
+        let (block, memory) = (&self.pool[self.block], self.pool.memory(self.block));
         memory.get(..block.batch.front.len).unwrap_or_default().into()
     }
 
@@ -89,16 +81,16 @@ impl Delivery<'_, '_> {
 
 impl Drop for Delivery<'_, '_> {
     fn drop(&mut self) {
-        let Some((block, memory)) = self.pool.get(self.queue.first) else { return };
+        let (block, memory) = self.pool.with_memory(self.block);
         block.requeue();
         if self.is_sent_again {
-            (block.since, block.needs_backoff) = (self.now, true);
+            block.restart(self.now);
         } else if block.batch.held_back > 0 {
             let mut delivered = 0..block.batch.front.count;
             block.batch.retain(memory, &mut |_| delivered.next().is_none());
         } else {
-            let index = self.pool.pop(self.queue);
-            self.pool.free(index);
+            self.pool.pop(self.queue);
+            self.pool.free(self.block);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Obtains the producer ID.
 
-use crate::cluster::{Backoff, Cluster, Ticket};
+use crate::cluster::{Brokers, Call, Channel, Refusal, Ticket};
 use crate::error::{Error, ProtocolError};
 use core::task::Poll;
 use kafka_view::messages::init_producer_id::InitProducerIdRequest;
@@ -9,45 +9,89 @@ use kafka_view::{ApiKey, ErrorCode};
 const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 
 pub(super) struct Identity {
-    /// The ID, and its first epoch.
-    pub current: Option<(i64, i16)>,
-    request: Option<Ticket>,
-    backoff: Backoff,
+    state: State,
+    call: Call,
+}
+
+#[derive(Clone, Copy)]
+enum State {
+    /// The producer is not idempotent.
+    Anonymous,
+    Wanted,
+    Known(ProducerId),
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct ProducerId {
+    pub id: i64,
+    pub first_epoch: i16,
 }
 
 impl Identity {
-    pub const NONE: Self = Identity { current: None, request: None, backoff: Backoff::NONE };
+    pub const fn new(is_idempotent: bool) -> Self {
+        Identity { state: if is_idempotent { State::Wanted } else { State::Anonymous }, call: Call::NEW }
+    }
 
-    #[inline(never)]
-    pub fn receive(&mut self, cluster: &mut Cluster<'_>) {
-        let Some(ticket) = self.request else { return };
-        let read = cluster.read::<InitProducerIdRequest<'_>, _>(ticket, |response| {
-            let result = match (response.error_code, response.producer_id, response.producer_epoch) {
-                (ErrorCode::NONE, id @ 0.., epoch @ 0..) => Ok((id, epoch)),
-                (ErrorCode::NONE, ..) => Err(ProtocolError::Malformed(API).into()),
-                (code, ..) => Err(Error::Broker(API, code)),
-            };
-            (result, response.throttle_time_ms)
+    #[cfg(test)]
+    pub const fn known(id: i64) -> Self {
+        Identity { state: State::Known(ProducerId { id, first_epoch: 0 }), call: Call::NEW }
+    }
+
+    /// What batches are sent with, unless they have to wait for it. Without idempotence, its numbers are -1.
+    pub fn current(&self) -> Option<ProducerId> {
+        match self.state {
+            State::Anonymous => Some(ProducerId { id: -1, first_epoch: -1 }),
+            State::Wanted => None,
+            State::Known(id) => Some(id),
+        }
+    }
+
+    /// Asks for another ID in place of the current one.
+    pub fn discard(&mut self) {
+        if let State::Known(_) = self.state {
+            self.state = State::Wanted;
+        }
+    }
+
+    /// Asks for an ID if one is wanted.
+    pub fn send(&mut self, brokers: &mut Brokers<'_>) {
+        if matches!(self.state, State::Wanted) && self.call.poll_due(&mut brokers.context).is_ready() {
+            self.call.start(send(brokers));
+        }
+    }
+
+    /// Reads the response, if it has arrived.
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>) {
+        let answer = self.call.poll(|ticket| {
+            ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
+                (response.error_code, ProducerId { id: response.producer_id, first_epoch: response.producer_epoch })
+            })
         });
-        let Poll::Ready(response) = read else { return };
-        self.request = None;
-        if let Some((result, throttle_time_ms)) = response {
-            cluster.throttle(ticket.socket, throttle_time_ms);
-            self.current = result.map_err(|error| cluster.report(error)).ok();
+        let Poll::Ready((socket, answer)) = answer else { return };
+        match answer {
+            Ok((ErrorCode::NONE, id @ ProducerId { id: 0.., first_epoch: 0.. })) => {
+                info!("the producer ID is {}", id.id);
+                self.state = State::Known(id);
+                // A producer that uses up its IDs must not ask for them in a busy loop.
+                return self.call.back_off(&mut brokers.context);
+            }
+            Ok((ErrorCode::NONE, _)) => {
+                let error = Error::from(ProtocolError::Malformed(API));
+                warn!("{}: {}", brokers.describe(socket), error);
+                brokers.context.report(error);
+            }
+            Ok((code, _)) => Refusal::of_request(brokers, socket, API, code).report(brokers),
+            Err(_) => {}
         }
-        match self.current {
-            Some(_) => cluster.backoff(&mut self.backoff),
-            None => cluster.retry_anywhere(&mut self.backoff),
-        }
+        self.call.retry_anywhere(brokers);
     }
+}
 
-    #[inline(never)]
-    pub fn request(&mut self, cluster: &mut Cluster<'_>) {
-        if self.current.is_none() && self.request.is_none() && cluster.is_due(self.backoff.until) {
-            self.request = cluster.any_socket().and_then(|socket| {
-                let version = cluster.version(socket, API, 0..=4)?;
-                cluster.send(socket, &InitProducerIdRequest::idempotent(), version, 0)
-            });
-        }
-    }
+fn send(brokers: &mut Brokers<'_>) -> Option<Ticket> {
+    let socket = brokers.any_socket()?;
+    Channel::open(&mut brokers.links, socket, API, 0..=4)?.send(
+        &mut brokers.links,
+        &InitProducerIdRequest::idempotent(),
+        0,
+    )
 }

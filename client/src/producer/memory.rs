@@ -1,15 +1,17 @@
 //! The memory of a producer.
 
 use super::config::ProducerConfig;
-use super::identity::Identity;
-use super::pool::{Block, Pool, Queue};
+use super::dispatch::{BATCHES_PER_REQUEST, Dispatcher, Splices};
+use super::partitioner::{Partitioner, Topic};
+use super::partitions::Partitions;
+use super::pool::{Pool, Row};
+use super::response::{NO_READINGS, Readings, Responses};
 use super::sequencer::Sequencer;
-use super::state::{BATCHES_PER_REQUEST, Producer, Response, TopicState};
 use crate::bytes::take;
 use crate::cluster::{Cluster, Tables};
 use crate::connection::Splice;
 use crate::error::{Error, Resource};
-use crate::time::NEVER;
+use crate::slot::{Rows, Table};
 
 const MIN_BLOCK_LEN: usize = 96;
 
@@ -44,11 +46,11 @@ pub struct Memory<
     const BATCHES: usize = 6,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    blocks: [Block; BATCHES],
-    partitions: [Sequencer; PARTITIONS],
-    topics: [TopicState; TOPICS],
-    splices: [[Splice; BATCHES_PER_REQUEST]; SOCKETS],
-    responses: [Option<Response>; SOCKETS],
+    blocks: [Row; BATCHES],
+    sequencers: Rows<Sequencer, PARTITIONS>,
+    topics: Rows<Topic, TOPICS>,
+    splices: [Splices; SOCKETS],
+    readings: [Readings; SOCKETS],
     bytes: B,
 }
 
@@ -61,11 +63,11 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         const { assert!(Q >= 2, "a producer needs two batches") };
         Memory {
             tables: Tables::new(),
-            blocks: [Block::FREE; Q],
-            partitions: [Sequencer::NEW; P],
-            topics: [TopicState { unassigned: Queue::EMPTY, sticky: None }; T],
+            blocks: [Row::FREE; Q],
+            sequencers: Rows::filled(Sequencer::NEW),
+            topics: Rows::filled(Topic::NEW),
             splices: [[Splice::default(); BATCHES_PER_REQUEST]; S],
-            responses: [const { None }; S],
+            readings: [NO_READINGS; S],
             bytes,
         }
     }
@@ -81,39 +83,25 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     }
 }
 
-impl<'m> Producer<'m> {
-    /// Creates a producer that connects on demand. `entropy` must be unpredictable: it seeds jitter and SCRAM nonces.
-    ///
-    /// # Errors
-    ///
-    /// A setting is invalid, or the memory is too small.
+type Parts<'m> = (Cluster<'m>, Partitioner<'m>, Partitions<'m>, Dispatcher<'m>, Responses<'m>);
+
+impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
+    Memory<'m, B, S, P, T, N, Q>
+{
+    /// Divides the memory among the parts of a producer.
     #[inline]
-    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
-        config: &'m ProducerConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
-        entropy: [u8; 32],
-    ) -> Result<Self, Error> {
-        config.check()?;
-        let mut bytes = memory.bytes.as_mut();
+    pub(super) fn divide(&'m mut self, config: &'m ProducerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
+        let mut bytes = self.bytes.as_mut();
         Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN))?;
         let for_sockets = take(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
-        let mut identity = Identity::NONE;
-        identity.current = (!config.idempotent).then_some((-1, -1));
-        let mut cluster = Cluster::with_tables(&config.client, &mut memory.tables, for_sockets, entropy)?;
-        cluster.topics.allows_sparse = true;
-        Ok(Producer {
-            config,
-            pool: Pool::new(&mut memory.blocks, bytes, block_len),
-            partitions: &mut memory.partitions,
-            topics: &mut memory.topics,
-            splices: &mut memory.splices,
-            responses: &mut memory.responses,
-            error_message: heapless::Vec::new(),
-            due_at: NEVER,
-            is_awaited: false,
-            identity,
-            cluster,
-        })
+        let pool = Pool::new(Table::new(&mut self.blocks)?, bytes, block_len);
+        Ok((
+            Cluster::with_tables(&config.client, &mut self.tables, for_sockets, entropy)?,
+            Partitioner::new(self.topics.table()?),
+            Partitions::new(config, pool, self.sequencers.table()?),
+            Dispatcher::new(Table::new(&mut self.splices)?),
+            Responses::new(Table::new(&mut self.readings)?),
+        ))
     }
 }

@@ -92,7 +92,6 @@ fn write_field(field: Option<&[u8]>, out: &mut Writer<'_>) {
 }
 
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-#[cfg_attr(not(target_pointer_width = "64"), inline(never))]
 fn write_varint(value: i64, out: &mut Writer<'_>) {
     let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
     while zigzag >= 0x80 {

@@ -1,136 +1,139 @@
 //! Reads Produce responses. From version 8, they can have an error for each record, and so any size.
 
-use super::pool::State;
-use super::state::{Answer, BATCHES_PER_REQUEST, Producer, Response};
-use crate::cluster::Ticket;
+use super::dispatch::BATCHES_PER_REQUEST;
+use super::partitions::{Answer, Partitions};
+use crate::cluster::{Arriving, Brokers, Ticket};
 use crate::config::IS_HOST;
-use crate::connection::Status;
-use crate::error::{Error, Invalid};
+use crate::error::{Error, ProtocolError};
+use crate::slot::{SocketSlot, Table, TopicSlot};
+use core::task::Poll;
 use kafka_view::events::Next;
-use kafka_view::messages::produce::{ProduceRequest, ProduceResponseEvent as Event};
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
+use kafka_view::messages::produce::{ProduceRequest, ProduceResponseEvent as Event, ProduceResponseView};
+use kafka_view::{ApiKey, ChunkedEvents, Str};
 
 const API: ApiKey = ApiKey::PRODUCE;
 
-impl Producer<'_> {
-    /// Reads what has arrived.
-    #[inline(never)]
-    pub(super) fn receive(&mut self) {
-        for socket in 0..self.responses.len() {
-            while self.read_response(socket).is_some() {}
+/// The first version with error messages.
+const WITH_MESSAGES: i16 = 8;
+
+const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 0 };
+
+/// Reading in chunks takes too much flash for a microcontroller, which so needs no room for that either.
+const READINGS_PER_SOCKET: usize = IS_HOST as usize;
+
+pub(super) struct Responses<'m> {
+    readings: Table<'m, SocketSlot, Readings>,
+    error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
+}
+
+pub(super) type Readings = [Option<Reading>; READINGS_PER_SOCKET];
+
+pub(super) const NO_READINGS: Readings = [const { None }; READINGS_PER_SOCKET];
+
+/// The latest response on a socket that was read in chunks.
+pub(super) struct Reading {
+    ticket: Ticket,
+    topic: Option<TopicSlot>,
+    /// The result of its current partition, until the error message has arrived too.
+    answer: Option<Answer>,
+    events: ChunkedEvents<ProduceResponseView<'static>>,
+}
+
+impl<'m> Responses<'m> {
+    pub fn new(readings: Table<'m, SocketSlot, Readings>) -> Self {
+        Responses { readings, error_message: heapless::Vec::new() }
+    }
+
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        (!self.error_message.is_empty()).then(|| self.error_message.as_slice().into())
+    }
+
+    /// Reads what has arrived. A batch that a response leaves out is lost from here on.
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, socket: SocketSlot) {
+        while let Some((ticket, version)) = Ticket::oldest(&brokers.links, socket, API) {
+            let result = match version {
+                WITH_MESSAGES.. if IS_HOST => {
+                    ticket.poll(brokers, |brokers, arriving| self.read_chunks(brokers, partitions, ticket, arriving))
+                }
+                _ => poll_whole(brokers, partitions, ticket),
+            };
+            match result {
+                Poll::Pending => return,
+                Poll::Ready(Ok(())) => {}
+                // The connection reports it in the next round, but its batches need their cause in this one.
+                Poll::Ready(Err(error)) => brokers.context.report(error),
+            }
         }
     }
 
-    fn read_response(&mut self, socket: usize) -> Option<()> {
-        let connection = self.cluster.connection(socket)?;
-        let ticket = Ticket { socket, id: connection.oldest_of(API)? };
-        match connection.status(ticket.id) {
-            // Reading in chunks takes too much flash for a microcontroller.
-            Status::Arriving { version: version @ 8.., len } if IS_HOST => self.read_event(ticket, version, len),
-            _ => self.read_whole(ticket),
-        }
-    }
-
-    fn read_whole(&mut self, ticket: Ticket) -> Option<()> {
-        let (connection, topics) = self.cluster.connection_and_topics(ticket.socket)?;
-        let response = match connection.response::<ProduceRequest<'_>>(ticket.id) {
-            Ok(response) => response?,
-            Err(error) => return self.fail(ticket, error),
+    fn read_chunks(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        ticket: Ticket,
+        arriving: Arriving,
+    ) -> Poll<Result<(), Error>> {
+        const MALFORMED: ProtocolError = ProtocolError::Malformed(API);
+        let reading = match self.readings[ticket.socket()].first_mut().ok_or(MALFORMED)? {
+            Some(reading) if reading.ticket == ticket => reading,
+            other => {
+                let events = ChunkedEvents::new(arriving.len, arriving.version).map_err(|_| MALFORMED)?;
+                other.insert(Reading { ticket, topic: None, answer: None, events })
+            }
         };
-        let mut answers = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+        loop {
+            match &reading.events.next_part(brokers.links[ticket.socket()].connection.window()) {
+                Ok((Next::Event(Event::ProduceResponse(part)), _)) => {
+                    let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
+                    ticket.throttle(brokers, throttle_time_ms);
+                }
+                Ok((Next::Event(Event::TopicProduceResponse(part)), _)) => {
+                    reading.topic = part.name().and_then(|name| brokers.topics.find(name.as_bytes()));
+                }
+                Ok((Next::Event(Event::PartitionProduceResponse(part)), _)) => {
+                    if let (Some(index), Some(code), Some(base_offset)) =
+                        (part.index(), part.error_code(), part.base_offset())
+                    {
+                        let slot = reading.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
+                        let has_create_time = part.log_append_time_ms() == Some(-1);
+                        reading.answer = Some(Answer { slot, code, base_offset, has_create_time });
+                    }
+                    if let Some(answer) = reading.answer.take_if(|_| part.is_end()) {
+                        // It is not traced, because it can quote records.
+                        if !answer.code.is_ok() {
+                            let message = part.error_message().flatten().unwrap_or_default().as_bytes();
+                            self.error_message.clear();
+                            let _ =
+                                self.error_message.extend_from_slice(message.get(..MAX_MESSAGE_LEN).unwrap_or(message));
+                        }
+                        partitions.answered(brokers, ticket, &answer);
+                    }
+                }
+                Ok((Next::End, _)) => return Poll::Ready(Ok(())),
+                Ok((Next::More, _)) => return Poll::Pending,
+                Ok(_) => {}
+                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+            }
+        }
+    }
+}
+
+fn poll_whole(brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, ticket: Ticket) -> Poll<Result<(), Error>> {
+    let mut answers = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+    let result = ticket.poll_whole::<ProduceRequest<'_>, _>(brokers, |response, known| {
         for topic in response.responses {
-            let topic_slot = topics.find(topic.name.as_bytes());
+            let topic_slot = known.topics.find(topic.name.as_bytes());
             for result in topic.partition_responses {
                 // There is room for all that were sent.
                 let _ = answers.push(Answer {
-                    slot: topic_slot.and_then(|topic| topics.find_partition(topic, result.index)),
+                    slot: topic_slot.and_then(|topic| known.topics.find_partition(topic, result.index)),
                     code: result.error_code,
                     base_offset: result.base_offset,
                     has_create_time: result.log_append_time_ms == -1,
                 });
             }
         }
-        connection.throttle(response.throttle_time_ms);
-        connection.finish(ticket.id);
-        for answer in &answers {
-            self.apply(ticket, answer);
-        }
-        Some(())
-    }
-
-    fn read_event(&mut self, ticket @ Ticket { socket, id }: Ticket, version: i16, len: usize) -> Option<()> {
-        let (connection, topics) = self.cluster.connection_and_topics(socket)?;
-        let response = match self.responses.get_mut(socket)? {
-            Some(response) if response.id == id => response,
-            other => {
-                other.insert(Response { id, topic: None, answer: None, events: ChunkedEvents::new(len, version).ok()? })
-            }
-        };
-        match &response.events.next_part(connection.window()) {
-            Ok((Next::Event(Event::ProduceResponse(part)), _)) => {
-                let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-                connection.throttle(throttle_time_ms);
-            }
-            Ok((Next::Event(Event::TopicProduceResponse(part)), _)) => {
-                response.topic = part.name().and_then(|name| topics.find(name.as_bytes()));
-            }
-            Ok((Next::Event(Event::PartitionProduceResponse(part)), _)) => {
-                if let Some(index) = part.index() {
-                    response.answer = Some(Answer {
-                        slot: response.topic.and_then(|topic| topics.find_partition(topic, index)),
-                        code: part.error_code()?,
-                        base_offset: part.base_offset()?,
-                        has_create_time: part.log_append_time_ms()? == -1,
-                    });
-                }
-                if let Some(answer) = response.answer.take_if(|_| part.is_end()) {
-                    if !answer.code.is_ok() {
-                        let message = part.error_message().flatten().unwrap_or_default().as_bytes();
-                        self.error_message.clear();
-                        let _ = self
-                            .error_message
-                            .extend_from_slice(message.get(..self.error_message.capacity()).unwrap_or(message));
-                    }
-                    self.apply(ticket, &answer);
-                }
-            }
-            // A batch that the response leaves out is lost from here on.
-            Ok((Next::End, _)) => connection.finish(id),
-            Ok((Next::More, _)) => return None,
-            Ok(_) => {}
-            Err(error) => {
-                let error = Error::reading(API, error);
-                return self.fail(ticket, error);
-            }
-        }
-        Some(())
-    }
-
-    fn fail(&mut self, ticket: Ticket, error: Error) -> Option<()> {
-        self.cluster.fail(ticket.socket, error);
-        self.cluster.report(error);
-        None
-    }
-
-    fn apply(&mut self, ticket: Ticket, answer: &Answer) -> Option<()> {
-        let partition = self.partitions.get_mut(answer.slot?)?;
-        let is_sent = |state| matches!(state, State::InFlight(sent) if sent == ticket);
-        let (index, block) = self.pool.iter(partition.queue.first).find(|(_, block)| is_sent(block.state))?;
-        if self.config.log_append_time && answer.code.is_ok() && answer.has_create_time && !block.is_in_doubt {
-            self.cluster.report(Invalid::LogAppendTime.into());
-        }
-        match answer.code {
-            ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER => {
-                partition.stored(&mut self.pool, index, Some(answer.base_offset).filter(|offset| *offset >= 0));
-            }
-            code => {
-                // Also after a timeout, the broker may be a former leader that is cut off from its cluster.
-                if code.is_retriable() {
-                    self.cluster.refused(Some(ticket.socket), code, &partition.backoff);
-                }
-                partition.failed(&mut self.pool, index, Ok(code));
-            }
-        }
-        Some(())
-    }
+    });
+    answers.iter().for_each(|answer| partitions.answered(brokers, ticket, answer));
+    result
 }

@@ -12,13 +12,16 @@
 //!    batch, so they are sent with a new producer ID.
 
 use super::batch::Numbers;
+use super::block::Block;
 use super::config::ProducerConfig;
-use super::outcome::Outcome;
-use super::pool::{Block, Pool, Queue, State};
-use crate::cluster::Backoff;
+use super::identity::Identity;
+use super::numbering::{Numbering, Renewal};
+use super::pool::{Pool, Queue};
+use crate::cluster::{Backoff, Refusal};
 use crate::error::Error;
+use crate::slot::{BlockSlot, SocketSlot};
 use crate::time::Time;
-use kafka_view::{ApiKey, ErrorCode};
+use kafka_view::{ErrorAction, ErrorCode};
 
 /// A wall clock that shows an earlier time (September 2001) has not been set.
 const MIN_UNIX_MS: i64 = 1_000_000_000_000;
@@ -46,9 +49,8 @@ impl Clock {
         Clock { append_time, horizon: time.map_or(i64::MAX, |time| time - i64::from(safe_ms)) }
     }
 
-    #[inline(never)]
     fn stamp(&self, block: &Block) -> i64 {
-        if block.sequence.is_some() { block.stamp } else { self.append_time.unwrap_or(block.batch.front.max_timestamp) }
+        block.stamp().or(self.append_time).unwrap_or(block.batch.front.max_timestamp)
     }
 }
 
@@ -56,19 +58,17 @@ impl Clock {
 pub(super) struct Sequencer {
     pub queue: Queue,
     /// The size to which batches are split, after the broker has found one too large. It grows back.
-    pub max_len: usize,
+    max_len: usize,
     pub backoff: Backoff,
     /// Why the latest attempt failed.
-    pub error: Option<Error>,
-    /// The numbers of the next new batch.
-    next: Numbers,
-    /// The stamp of the last stored batch, or `i64::MIN` after a failure.
+    error: Option<Error>,
+    numbering: Numbering,
+    /// The stamp of the last stored batch, or `UNCONFIRMED` after a failure.
     confirmed: i64,
-    needs_epoch: bool,
-    needs_id: bool,
-    /// Whether a batch in doubt has been repeated with this producer ID.
-    has_repeated: bool,
 }
+
+/// A stamp before every horizon.
+const UNCONFIRMED: i64 = i64::MIN;
 
 impl Sequencer {
     pub const NEW: Self = Sequencer {
@@ -76,164 +76,152 @@ impl Sequencer {
         max_len: usize::MAX,
         backoff: Backoff::NONE,
         error: None,
-        next: Numbers::NONE,
-        confirmed: i64::MIN,
-        needs_epoch: true,
-        needs_id: false,
-        has_repeated: false,
+        numbering: Numbering::NEW,
+        confirmed: UNCONFIRMED,
     };
 
-    /// The index of the oldest batch that is not stored.
-    #[inline(never)]
-    pub fn head(&self, pool: &Pool<'_>) -> usize {
-        pool.iter(self.queue.first).find(|(_, block)| !block.is_stored()).map_or(usize::MAX, |(index, _)| index)
+    /// The size to which batches are split.
+    #[inline]
+    pub fn max_len(&self) -> usize {
+        self.max_len
+    }
+
+    /// Why the latest attempt failed.
+    pub fn error(&self) -> Option<Error> {
+        self.error
+    }
+
+    /// The oldest batch that is not stored.
+    pub fn head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
+        pool.iter(self.queue.first()).find(|(_, block)| !block.is_stored()).map(|(slot, _)| slot)
     }
 
     /// The head, if it is queued and nothing is in flight.
-    #[inline(never)]
-    pub fn resting_head(&self, pool: &Pool<'_>) -> Option<usize> {
-        let head = self.head(pool);
-        (pool.blocks.get(head)?.is_queued() && self.socket(pool).is_none()).then_some(head)
+    pub fn resting_head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
+        self.head(pool).filter(|head| pool[*head].is_queued() && self.socket(pool).is_none())
     }
 
     /// The socket of the batches in flight. Another one would not keep the order.
-    #[inline(never)]
-    pub fn socket(&self, pool: &Pool<'_>) -> Option<usize> {
-        pool.iter(self.queue.first).find_map(|(_, block)| match block.state {
-            State::InFlight(ticket) => Some(ticket.socket),
-            _ => None,
-        })
+    pub fn socket(&self, pool: &Pool<'_>) -> Option<SocketSlot> {
+        pool.iter(self.queue.first()).find_map(|(_, block)| block.ticket()).map(|ticket| ticket.socket())
     }
 
     /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
-    #[inline(never)]
-    fn is_remembered(pool: &Pool<'_>, first: usize, clock: &Clock) -> bool {
-        pool.iter(first).all(|(_, block)| block.sequence.is_none() || block.stamp > clock.horizon)
+    fn is_remembered(pool: &Pool<'_>, first: BlockSlot, clock: &Clock) -> bool {
+        pool.iter(Some(first)).all(|(_, block)| block.stamp().is_none_or(|stamp| stamp > clock.horizon))
     }
 
     /// Whether the resting head can be sent without the risk of a duplicate or a wrong order.
-    pub fn is_safe(pool: &Pool<'_>, head: usize, clock: &Clock) -> bool {
-        match pool.blocks.get(head) {
-            Some(block) if block.is_in_doubt => block.sequence.is_some() && Self::is_remembered(pool, head, clock),
+    pub fn is_safe(pool: &Pool<'_>, head: BlockSlot, clock: &Clock) -> bool {
+        let is_numbered = pool[head].sequence().is_some();
+        if pool[head].is_in_doubt() {
+            is_numbered && Self::is_remembered(pool, head, clock)
+        } else {
             // Only a broker that forgot the producer too early lets a later batch pass.
-            Some(block) if block.sequence.is_some() => !pool.iter(head).any(|(_, block)| block.is_stored()),
-            _ => true,
+            !(is_numbered && pool.iter(Some(head)).any(|(_, block)| block.is_stored()))
         }
     }
 
-    /// Asks for a new producer ID if the resting head would make the broker forget a repeated batch.
-    pub fn protect_repeated(&mut self, pool: &mut Pool<'_>, head: usize, clock: &Clock) {
-        let Some((block, memory)) = pool.get(head).filter(|(block, _)| self.has_repeated && !block.is_in_doubt) else {
-            return;
-        };
-        let mut batch = block.batch;
-        batch.shorten(memory, self.max_len);
-        if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
-            (self.needs_epoch, self.needs_id, self.confirmed) = (true, true, i64::MIN);
-        }
-    }
-
-    /// Starts a new epoch if one is needed and the resting head allows it. Takes `identity` if it is used up.
-    pub fn renew(&mut self, pool: &mut Pool<'_>, head: usize, identity: &mut Option<(i64, i16)>) {
-        if !self.needs_epoch || pool.blocks.get(head).is_none_or(|block| block.is_in_doubt) {
+    /// Starts a new epoch if one is needed and the resting head allows it.
+    pub fn prepare(&mut self, pool: &mut Pool<'_>, head: BlockSlot, identity: &mut Identity, clock: &Clock) {
+        if pool[head].is_in_doubt() {
             return;
         }
-        let Some((producer_id, first_epoch)) = *identity else { return };
-        let epoch = match self.next.epoch.checked_add(1) {
-            _ if producer_id != self.next.producer_id || producer_id < 0 => first_epoch,
-            Some(epoch) if !self.needs_id => epoch,
-            _ => return *identity = None,
-        };
-        self.has_repeated &= producer_id == self.next.producer_id;
-        (self.next, self.needs_epoch, self.needs_id) = (Numbers { producer_id, epoch, sequence: 0 }, false, false);
-        let mut next = head;
-        while let Some(block) = pool.blocks.get_mut(next) {
-            (block.sequence, next) = (None, block.next);
+        if self.numbering.has_repeated() {
+            let mut batch = pool[head].batch;
+            batch.shorten(pool.memory(head), self.max_len);
+            if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
+                self.numbering
+                    .require(Renewal::ProducerId, "old timestamps would make the broker forget a repeated batch");
+                self.confirmed = UNCONFIRMED;
+            }
+        }
+        let mut next = self.numbering.renew(identity).then_some(head);
+        while let Some(slot) = next {
+            pool[slot].forget_sequence();
+            next = pool.next(slot);
         }
     }
 
     pub fn forget_numbers(&mut self) {
-        (self.next, self.confirmed, self.needs_epoch) = (Numbers::NONE, i64::MIN, true);
+        self.numbering.forget();
+        self.confirmed = UNCONFIRMED;
     }
 
     /// The batch that may be sent next.
-    #[inline(never)]
-    pub fn sendable(&self, pool: &Pool<'_>, max_in_flight: usize, clock: &Clock) -> Option<usize> {
-        if let Some(head) = self.resting_head(pool) {
-            return (!self.needs_epoch || pool.blocks.get(head)?.is_in_doubt).then_some(head);
+    pub fn sendable(&self, pool: &Pool<'_>, max_in_flight: usize, clock: &Clock) -> Option<BlockSlot> {
+        let head = self.head(pool)?;
+        if self.resting_head(pool).is_some() {
+            return (!self.numbering.needs_renewal() || pool[head].is_in_doubt()).then_some(head);
         }
-        let head = self.head(pool);
         if self.confirmed <= clock.horizon || !Self::is_remembered(pool, head, clock) {
             return None;
         }
-        let is_passed = |block: &Block| {
-            block.is_stored() || matches!(block.state, State::InFlight(_)) && block.batch.held_back == 0
-        };
-        let (index, block) = pool.iter(head).take(max_in_flight).find(|(_, block)| !is_passed(block))?;
+        let is_passed = |block: &Block| block.is_stored() || block.ticket().is_some() && block.batch.held_back == 0;
+        let (slot, block) = pool.iter(Some(head)).take(max_in_flight).find(|(_, block)| !is_passed(block))?;
         // Splitting may leave older timestamps in front, and a batch in doubt from an earlier epoch cannot be repeated.
-        let is_regular = block.sequence.is_some() || !block.is_in_doubt && block.batch.front.len <= self.max_len;
-        (block.is_queued() && is_regular && clock.stamp(block) > clock.horizon).then_some(index)
+        let is_regular = block.sequence().is_some() || !block.is_in_doubt() && block.batch.front.len <= self.max_len;
+        (block.is_queued() && is_regular && clock.stamp(block) > clock.horizon).then_some(slot)
     }
 
     /// Closes a batch, and numbers it unless it has numbers.
     pub fn number(&mut self, block: &mut Block, memory: &[u8], clock: &Clock) -> Numbers {
-        block.state = State::Waiting;
-        self.has_repeated |= block.is_in_doubt;
-        if block.sequence.is_none() {
+        block.close();
+        if block.is_in_doubt() {
+            self.numbering.repeat();
+        }
+        let sequence = block.sequence().unwrap_or_else(|| {
             block.batch.shorten(memory, self.max_len);
-            (block.stamp, block.sequence) = (clock.stamp(block), Some(self.next.sequence));
-            let count = i32::try_from(block.batch.front.count).unwrap_or(i32::MAX);
-            self.next.sequence = self.next.sequence.wrapping_add(count) & i32::MAX;
-        }
-        Numbers { sequence: block.sequence.filter(|_| self.next.producer_id >= 0).unwrap_or(-1), ..self.next }
+            let sequence = self.numbering.take(block.batch.front.count);
+            block.number(sequence, clock.stamp(block));
+            sequence
+        });
+        self.numbering.numbers(sequence)
     }
 
-    pub fn stored(&mut self, pool: &mut Pool<'_>, index: usize, base_offset: Option<i64>) {
-        let is_head = self.head(pool) == index;
-        let Some(block) = pool.blocks.get_mut(index) else { return };
-        block.state = State::Done(Outcome::Stored { base_offset });
+    pub fn stored(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, base_offset: Option<i64>) {
+        let is_head = self.head(pool) == Some(slot);
+        let block = &mut pool[slot];
+        block.stored(base_offset);
         self.max_len = self.max_len.saturating_add(self.max_len / GROWTH_DIVISOR + 1);
-        if is_head && !self.needs_epoch {
-            (self.confirmed, self.backoff, self.error) = (block.stamp, Backoff::NONE, None);
+        if is_head && !self.numbering.needs_renewal() {
+            (self.confirmed, self.backoff, self.error) = (block.stamp().unwrap_or(UNCONFIRMED), Backoff::NONE, None);
         }
     }
 
-    /// Takes the error code of an attempt, or the reason why its response is lost.
-    #[inline(never)]
-    pub fn failed(&mut self, pool: &mut Pool<'_>, index: usize, answer: Result<ErrorCode, Error>) {
-        let is_head = self.head(pool) == index;
-        let Some(block) = pool.blocks.get_mut(index) else { return };
-        block.state = State::Waiting;
-        block.is_in_doubt |= !answer.is_ok_and(precedes_append);
-        self.confirmed = i64::MIN;
+    /// Takes the refusal of an attempt, or the reason why its response is lost.
+    pub fn failed(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, answer: Result<Refusal, Error>) {
+        let is_head = self.head(pool) == Some(slot);
+        let block = &mut pool[slot];
+        block.failed(!answer.is_ok_and(|refusal| precedes_append(refusal.code)));
+        self.confirmed = UNCONFIRMED;
         if !is_head {
             return;
         }
-        let error = *self.error.insert(answer.map_or_else(|cause| cause, |code| Error::Broker(ApiKey::PRODUCE, code)));
-        match answer {
-            Err(_) => {}
-            Ok(_) if error.is_retriable() => {}
-            Ok(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
-                if !block.is_in_doubt && block.batch.can_split() =>
-            {
-                (self.max_len, self.needs_epoch) = (block.batch.front.len / 2, true);
-                return;
+        let error = *self.error.insert(answer.map_or_else(|cause| cause, Refusal::error));
+        if let Some(refusal) = answer.ok().filter(|refusal| !refusal.may_pass()) {
+            match refusal.action() {
+                ErrorAction::SplitBatch if !block.is_in_doubt() && block.batch.can_split() => {
+                    self.max_len = block.batch.front.len / 2;
+                    return self.numbering.require(Renewal::Epoch, "a batch is split");
+                }
+                ErrorAction::RenewProducerId if !block.is_in_doubt() => {
+                    self.numbering.require(Renewal::Epoch, "the broker expects other numbers");
+                }
+                _ if refusal.code == ErrorCode::INVALID_PRODUCER_EPOCH && !block.is_in_doubt() => {
+                    self.numbering.require(Renewal::ProducerId, "the broker knows a later epoch");
+                }
+                _ => return self.give_up(pool, slot, error),
             }
-            Ok(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID) if !block.is_in_doubt => {
-                self.needs_epoch = true
-            }
-            Ok(ErrorCode::INVALID_PRODUCER_EPOCH) if !block.is_in_doubt => {
-                (self.needs_epoch, self.needs_id) = (true, true)
-            }
-            Ok(_) => return self.give_up(pool, index, error),
         }
-        block.needs_backoff = true;
+        block.require_pause();
     }
 
-    #[inline(never)]
-    pub fn give_up(&mut self, pool: &mut Pool<'_>, head: usize, error: Error) {
-        self.needs_epoch |= pool.blocks.get(head).is_some_and(|block| block.sequence.is_some());
-        self.confirmed = i64::MIN;
+    pub fn give_up(&mut self, pool: &mut Pool<'_>, head: BlockSlot, error: Error) {
+        if pool[head].sequence().is_some() {
+            self.numbering.require(Renewal::Epoch, "a batch that was given up leaves a gap");
+        }
+        self.confirmed = UNCONFIRMED;
         pool.give_up(head, error);
     }
 }
@@ -268,33 +256,75 @@ fn precedes_append(code: ErrorCode) -> bool {
     )
 }
 
-/// The limits that a simulation would need billions of records, or thousands of failures, to reach.
 #[cfg(test)]
 mod tests {
+    use super::super::batch::Batch;
+    use super::super::pool::with_pool;
     use super::*;
+    use crate::cluster::Ticket;
+    use kafka_view::ApiKey;
 
-    #[test]
-    fn the_sequence_wraps_to_zero_also_inside_a_batch() {
-        let clock = Clock::new(&ProducerConfig::new(""), Time::new(0, None));
-        for (sequence, expected) in [(i32::MAX - 3, i32::MAX), (i32::MAX - 2, 0), (i32::MAX, 2)] {
-            let mut sequencer = Sequencer { next: Numbers { producer_id: 1, epoch: 0, sequence }, ..Sequencer::NEW };
-            let [mut first, mut second] = [Block::FREE; 2];
-            first.batch.front.count = 3;
-            assert_eq!(sequencer.number(&mut first, &[], &clock).sequence, sequence);
-            assert_eq!(sequencer.number(&mut second, &[], &clock).sequence, expected);
+    const NOW: i64 = 2 * MIN_UNIX_MS;
+
+    fn clock(unix_ms: i64) -> Clock {
+        Clock::new(&ProducerConfig::new(""), Time::new(0, Some(unix_ms)))
+    }
+
+    /// Queues three batches of one record.
+    fn sequencer(pool: &mut Pool<'_>) -> (Sequencer, [BlockSlot; 3]) {
+        let mut sequencer = Sequencer::NEW;
+        let slots = [(); 3].map(|()| {
+            let slot = pool.allocate(1, 0).unwrap();
+            let (block, memory) = pool.with_memory(slot);
+            *block = Block::new(Batch::new(NOW), Some(0), 0);
+            block.batch.push(memory, usize::MAX, 0, NOW, 1).unwrap();
+            pool.push(&mut sequencer.queue, slot);
+            slot
+        });
+        (sequencer, slots)
+    }
+
+    /// Sends what may be sent, and returns its epoch and sequence number.
+    fn send(sequencer: &mut Sequencer, pool: &mut Pool<'_>) -> Option<(i16, i32)> {
+        if let Some(head) = sequencer.resting_head(pool) {
+            sequencer.prepare(pool, head, &mut Identity::known(1), &clock(NOW));
         }
+        let slot = sequencer.sendable(pool, 5, &clock(NOW))?;
+        let (block, memory) = pool.with_memory(slot);
+        let numbers = sequencer.number(block, memory, &clock(NOW));
+        block.send(Ticket::new(SocketSlot::FIRST, 0));
+        Some((numbers.epoch, numbers.sequence))
     }
 
     #[test]
-    fn the_last_epoch_is_followed_by_a_new_producer_id() {
-        let mut blocks = [Block::FREE];
-        let mut pool = Pool::new(&mut blocks, &mut [], 0);
-        let mut sequencer =
-            Sequencer { next: Numbers { producer_id: 1, epoch: i16::MAX, sequence: 9 }, ..Sequencer::NEW };
-        let mut identity = Some((1, 0));
-        sequencer.renew(&mut pool, 0, &mut identity);
-        assert!(identity.is_none() && sequencer.needs_epoch);
-        sequencer.renew(&mut pool, 0, &mut Some((2, 0)));
-        assert!(matches!(sequencer.next, Numbers { producer_id: 2, epoch: 0, sequence: 0 }));
+    fn batches_are_pipelined_only_once_the_broker_knows_the_producer() {
+        with_pool(|pool| {
+            let (mut sequencer, [first, ..]) = sequencer(pool);
+            assert_eq!([(); 2].map(|()| send(&mut sequencer, pool)), [Some((0, 0)), None]);
+            sequencer.stored(pool, first, Some(0));
+            assert_eq!([(); 2].map(|()| send(&mut sequencer, pool)), [Some((0, 1)), Some((0, 2))]);
+        });
+    }
+
+    #[test]
+    fn a_batch_in_doubt_keeps_its_numbers_while_the_broker_must_remember_it() {
+        with_pool(|pool| {
+            let (mut sequencer, [first, ..]) = sequencer(pool);
+            send(&mut sequencer, pool);
+            sequencer.failed(pool, first, Err(Error::TimedOut));
+            assert_eq!([NOW, NOW + 86_400_000].map(|now| Sequencer::is_safe(pool, first, &clock(now))), [true, false]);
+            assert_eq!(send(&mut sequencer, pool), Some((0, 0)));
+        });
+    }
+
+    #[test]
+    fn a_refused_batch_is_renumbered_in_a_new_epoch() {
+        with_pool(|pool| {
+            let (mut sequencer, [first, ..]) = sequencer(pool);
+            send(&mut sequencer, pool);
+            let refusal = Refusal { api: ApiKey::PRODUCE, code: ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER };
+            sequencer.failed(pool, first, Ok(refusal));
+            assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
+        });
     }
 }

@@ -1,19 +1,19 @@
 //! The memory of a share consumer.
 
-use super::config::{MAX_TOPICS, ShareConfig};
-use super::pace::Pace;
-use super::request::MIN_REQUEST_LEN;
-use super::state::{AcquiredRange, Member, Response, Session, ShareConsumer, SharePartition};
-use crate::cluster::Tables;
-use crate::error::{Error, Invalid, Resource};
-use crate::fetched::{Cursor, Fetcher, HeapExtras};
-use kafka_view::Uuid;
-use zerocopy::FromBytes;
+use super::config::ShareConfig;
+use super::partition::SharePartition;
+use super::ranges::{RANGE_LEN, Ranges};
+use super::session::Session;
+use super::sessions::Sessions;
+use crate::cluster::{Cluster, Tables};
+use crate::error::Error;
+use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
+use crate::slot::{Rows, Table};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
 const RANGES_SHARE: usize = 4;
 
-/// The bytes and tables of one [`ShareConsumer`]. `PARTITIONS` counts those that are assigned at one time.
+/// The bytes and tables of one [`ShareConsumer`](super::ShareConsumer). `PARTITIONS` counts those that are assigned at one time.
 ///
 /// [`ShareConfig::memory_len`] has the bytes that the sockets take. The rest is the record buffer, which needs 69 bytes more
 /// than the largest record that is read as a whole.
@@ -28,8 +28,8 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: [Cursor; PARTITIONS],
-    partitions: [SharePartition; PARTITIONS],
+    cursors: Rows<Cursor, PARTITIONS>,
+    partitions: Rows<SharePartition, PARTITIONS>,
     sessions: [Session; SOCKETS],
     bytes: B,
     extras: HeapExtras<'m>,
@@ -41,9 +41,9 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     pub fn new(bytes: B) -> Self {
         Memory {
             tables: Tables::new(),
-            cursors: [Cursor::NEW; P],
-            partitions: core::array::from_fn(|_| SharePartition::new()),
-            sessions: [Session::default(); S],
+            cursors: Rows::filled(Cursor::NEW),
+            partitions: Rows::from_fn(SharePartition::new),
+            sessions: [Session::NONE; S],
             bytes,
             extras: HeapExtras::default(),
         }
@@ -73,72 +73,28 @@ impl ShareConfig<'_> {
     /// The bytes that a [`Memory`] with these `SOCKETS` needs for a record buffer of `buffer_len` bytes.
     #[must_use]
     pub const fn memory_len(&self, sockets: usize, buffer_len: usize) -> usize {
-        let ranges = self.ranges_per_session().saturating_mul(size_of::<AcquiredRange>());
+        let ranges = self.ranges_per_session().saturating_mul(RANGE_LEN);
         let per_socket = self.client.request_buffer_len.saturating_add(self.window_len).saturating_add(ranges);
         per_socket.saturating_mul(sockets).saturating_add(buffer_len)
     }
 }
 
-impl<'m> ShareConsumer<'m> {
-    /// Creates a member that joins its group. `entropy` must be unpredictable: it seeds the member ID, jitter and SCRAM nonces.
-    ///
-    /// # Errors
-    ///
-    /// A setting is invalid, or the memory is too small.
-    #[inline(never)]
-    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
+    /// Divides the memory among the parts of a consumer.
+    #[inline]
+    pub(super) fn divide(
+        &'m mut self,
         config: &'m ShareConfig<'m>,
-        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
         entropy: [u8; 32],
-    ) -> Result<Self, Error> {
-        if config.group.is_empty() {
-            return Err(Invalid::Group.into());
-        }
-        if !(1..=MAX_TOPICS).contains(&config.topics.len()) {
-            return Err(Invalid::Subscription.into());
-        }
-        if config.max_records == 0 {
-            return Err(Invalid::MaxRecords.into());
-        }
-        let needed = MIN_REQUEST_LEN + config.client.client_id.len() + config.group.len();
-        Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
-        let (spare_len, codecs) = (memory.extras.window_len(), memory.extras.codecs());
-        let Memory { tables, cursors, partitions, sessions, bytes, .. } = memory;
-        let ranges = config.ranges_per_session().saturating_add(spare_len / RANGES_SHARE / size_of::<AcquiredRange>());
-        let reserved = ranges.saturating_mul(S * size_of::<AcquiredRange>());
-        let [for_sockets, ranges, for_records] =
-            Fetcher::split(&config.client, config.window_len.saturating_add(spare_len), S, reserved, bytes.as_mut())?;
-        let mut fetcher =
-            Fetcher::new(&config.client, config.group, tables, cursors, [for_sockets, for_records], codecs, entropy)?;
-        for topic in config.topics {
-            fetcher.cluster.topics.add(topic, false)?;
-        }
-        Ok(ShareConsumer {
-            wants_records: false,
-            is_held_back: false,
-            is_flushing: false,
-            is_closing: false,
-            config,
-            partitions,
-            sessions,
-            ranges: <[AcquiredRange]>::mut_from_bytes(ranges).unwrap_or_default(),
-            pace: Pace::NEW,
-            lock_ms: 0,
-            member: Member::new(&mut fetcher.cluster),
-            fetcher,
-            unreadable: None,
-            next_unreadable: None,
-            unsent: None,
-            response: Response {
-                topic_id: Uuid::ZERO,
-                free: 0..0,
-                last_offset: -1,
-                locked_until: 0,
-                has_acquired: false,
-                has_foreign_error: false,
-                refusal: None,
-                events: None,
-            },
-        })
+    ) -> Result<(Cluster<'m>, Sessions<'m>), Error> {
+        let (client, spare_len) = (&config.client, self.extras.window_len());
+        let ranges = config.ranges_per_session().saturating_add(spare_len / RANGES_SHARE / RANGE_LEN);
+        let window_len = config.window_len.saturating_add(spare_len);
+        let layout = Layout::new(client, window_len, S, ranges.saturating_mul(S * RANGE_LEN), self.bytes.as_mut())?;
+        let cluster = Cluster::with_tables(client, &mut self.tables, layout.sockets, entropy)?;
+        let fetcher =
+            Fetcher::new(client, window_len, config.group, self.cursors.table()?, layout.records, self.extras.codecs());
+        let (partitions, sessions) = (self.partitions.table()?, Table::new(&mut self.sessions)?);
+        Ok((cluster, Sessions::new(config, partitions, sessions, Ranges::new(layout.reserved), fetcher)))
     }
 }

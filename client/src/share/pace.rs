@@ -1,7 +1,9 @@
 //! Measures the time that the application takes for a record, and decides how many to acquire.
 
+use crate::slot::{Slot, SocketSlot};
+
 pub(super) struct Pace {
-    /// The socket after the one that acquired last.
+    /// The index after that of the socket that acquired last.
     next_socket: usize,
     /// How many records to acquire from a broker. It starts at 1 and grows with each record, like TCP's slow start.
     record_limit: u32,
@@ -43,14 +45,14 @@ impl Pace {
     }
 
     /// Returns how many records to ask for, so that those of all `sessions` take half a lock at most.
-    pub fn acquire(&mut self, socket: usize, sessions: u32, lock_ms: u32, max_records: u32) -> u32 {
+    pub fn acquire(&mut self, socket: SocketSlot, sessions: u32, lock_ms: u32, max_records: u32) -> u32 {
         let fitting = (lock_ms / 2).checked_div(self.job_ms.saturating_mul(sessions)).unwrap_or(u32::MAX);
         self.record_limit = self.record_limit.min(fitting).min(max_records).max(1);
-        self.next_socket = socket + 1;
+        self.next_socket = socket.index() + 1;
         self.record_limit
     }
 
-    /// The socket that may acquire first, so that brokers take turns.
+    /// The index of the socket that may acquire first, so that brokers take turns.
     pub fn next_socket(&self) -> usize {
         self.next_socket
     }
@@ -81,7 +83,7 @@ impl Pace {
 
 #[cfg(test)]
 mod tests {
-    use super::Pace;
+    use super::*;
 
     const LOCK_MS: u32 = 30_000;
 
@@ -89,7 +91,7 @@ mod tests {
     fn limits<const N: usize>(job_ms: u64, sessions: u32) -> [u32; N] {
         let (mut pace, mut now) = (Pace::NEW, 0);
         core::array::from_fn(|_| {
-            let limit = pace.acquire(0, sessions, LOCK_MS, 20);
+            let limit = pace.acquire(SocketSlot::FIRST, sessions, LOCK_MS, 20);
             for _ in 0..limit {
                 pace.hand_over(now);
                 now += job_ms;

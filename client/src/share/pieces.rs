@@ -1,13 +1,16 @@
 //! Streams an acquired record that is larger than the record buffer. A program that does not use this links none of it.
 
-use super::state::{EXPIRED, Receipt, SESSION_LOST, ShareConsumer};
-use crate::cluster::{Lane, Ticket};
-use crate::connection::Status;
-use crate::error::{Error, Invalid};
+use super::receipt::{EXPIRED, Receipt, SESSION_LOST};
+use super::sessions::Sessions;
+use super::state::ShareConsumer;
+use crate::cluster::{Brokers, Channel, Lane, Ticket};
+use crate::error::{Error, Invalid, ProtocolError};
 use crate::fetched::{BY_ID, ConsumeError, Problem, Unreadable};
 use crate::machine::{Machine, Socket};
+use crate::slot::SocketSlot;
 use crate::time::Time;
 use core::fmt;
+use core::task::{Poll, ready};
 use kafka_view::compression::Decompressor;
 use kafka_view::events::Next;
 use kafka_view::messages::fetch::{
@@ -41,9 +44,15 @@ pub struct Piece<'a> {
 pub struct PieceReader<'a, 'm, F> {
     consumer: &'a mut ShareConsumer<'m>,
     receipt: Receipt,
-    request: Option<Ticket>,
+    progress: Progress,
     search: Search<F>,
-    result: Option<Result<(), Failure>>,
+}
+
+#[derive(Clone, Copy)]
+enum Progress {
+    Unsent,
+    Sent(Ticket),
+    Done(Result<(), Failure>),
 }
 
 /// Looks for the record in a Fetch response.
@@ -66,11 +75,10 @@ enum Failure {
 impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
     /// Starts to read the record of a receipt into `sink`. It makes one attempt, so no piece is repeated.
     pub fn new(consumer: &'a mut ShareConsumer<'m>, receipt: Receipt, sink: F) -> Self {
-        consumer.wants_records = false;
-        let search = Search { sink, offset: receipt.first_offset, found: None, throttle_time_ms: 0 };
-        let result =
-            (receipt.first_offset != receipt.last_offset).then_some(Err(Failure::Client(Invalid::Receipt.into())));
-        PieceReader { consumer, receipt, request: None, search, result }
+        consumer.set_wants_records(false);
+        let (offset, last) = receipt.offsets().into_inner();
+        let progress = if offset == last { Progress::Unsent } else { Progress::failed(Invalid::Receipt.into()) };
+        PieceReader { consumer, receipt, progress, search: Search { sink, offset, found: None, throttle_time_ms: 0 } }
     }
 
     /// The consumer, whose [results](ShareConsumer::acknowledged) have to be taken in the meantime.
@@ -81,79 +89,36 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
     /// Whether the record is complete and its checksum has matched, once that is known.
     #[must_use]
     pub fn result(&self) -> Option<Result<(), ConsumeError>> {
-        let Receipt { topic, partition, first_offset: offset, .. } = self.receipt;
-        let topics = &self.consumer.fetcher.cluster.topics;
-        Some(self.result?.map_err(|failure| match failure {
+        let (Progress::Done(result), topics) = (self.progress, self.consumer.topics()) else { return None };
+        Some(result.map_err(|failure| match failure {
             Failure::Client(error) => error.into(),
-            Failure::Unreadable(cause) => Problem::Unreadable(cause, offset).of(topics, topic, partition, offset),
-            Failure::Empty => Problem::OutOfRange.of(topics, topic, partition, offset),
+            Failure::Unreadable(cause) => self.receipt.error(topics, Problem::Unreadable(cause, self.search.offset)),
+            Failure::Empty => self.receipt.error(topics, Problem::OutOfRange),
         }))
-    }
-
-    /// Asks for the one batch, on the connection of the record's session.
-    #[inline(never)]
-    fn send(&mut self) -> Option<Ticket> {
-        let (state, cluster) = (self.consumer.partitions.get(self.receipt.slot)?, &mut self.consumer.fetcher.cluster);
-        let session = self.consumer.sessions.get(state.socket?)?;
-        // This ends the retries for a batch that a quota never admits.
-        if self.search.throttle_time_ms > 0 && cluster.is_due(session.held_until) {
-            self.result = Some(Err(Failure::Client(EXPIRED)));
-            return None;
-        }
-        let (node, _) = session.peer?;
-        let socket = cluster.socket_to(node, Lane::Data)?;
-        let version = cluster.version(socket, API, BY_ID..=BY_ID)?;
-        let Receipt { partition, first_offset: fetch_offset, .. } = self.receipt;
-        let partitions = [FetchPartition { partition, fetch_offset, partition_max_bytes: 1, ..Default::default() }];
-        let topics = [FetchTopic { topic_id: state.topic_id, partitions: (&partitions).into(), ..Default::default() }];
-        cluster.send(socket, &FetchRequest { topics: (&topics).into(), ..Default::default() }, version, 0)
-    }
-
-    fn read(&mut self, ticket: Ticket) -> Option<Result<(), Failure>> {
-        let fetcher = &mut self.consumer.fetcher;
-        // If the request is lost, so is the session.
-        let Status::Arriving { version, len } = fetcher.cluster.status(ticket) else { return None };
-        if fetcher.claim(ticket)? {
-            fetcher.events = ChunkedEvents::new(len, version).ok();
-        }
-        let (connection, events) = (fetcher.cluster.connection(ticket.socket)?, fetcher.events.as_mut()?);
-        let (window, mut result) = (connection.window(), None);
-        match &mut fetcher.field.codecs {
-            Some(codecs) => codecs.lend(&mut |codecs| result = self.search.read(events, window, Some(codecs))),
-            None => result = self.search.read(events, window, None),
-        }
-        let result = result?;
-        connection.throttle(self.search.throttle_time_ms);
-        connection.finish(self.request.take()?.id);
-        let is_throttled = matches!(result, Err(Failure::Empty)) && self.search.throttle_time_ms > 0;
-        (!is_throttled).then_some(result)
-    }
-
-    fn has_session(&self) -> bool {
-        let partition = self.consumer.partitions.get(self.receipt.slot);
-        partition.is_some_and(|partition| partition.lease == self.receipt.lease && partition.socket.is_some())
     }
 }
 
 impl<F> PieceReader<'_, '_, F> {
+    /// Ends the attempt, and skips what is left of its response.
     fn abandon(&mut self) {
-        if let Some(ticket) = self.request.take() {
-            self.consumer.fetcher.cluster.abandon(ticket);
+        if let Progress::Sent(ticket) = core::mem::replace(&mut self.progress, Progress::failed(SESSION_LOST)) {
+            ticket.abandon(&mut self.consumer.brokers().links);
         }
     }
 }
 
 impl<'m, F: FnMut(Piece<'_>)> Machine<'m> for PieceReader<'_, 'm, F> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.consumer.fetcher.begin(now, false);
-        match (self.result, self.request) {
-            (Some(_), _) => self.abandon(),
-            (None, Some(ticket)) => self.result = self.read(ticket),
-            (None, None) => self.request = self.send(),
-        }
-        let wake_at = self.consumer.finish_round();
-        if self.result.is_none() && !self.has_session() {
-            self.result = Some(Err(Failure::Client(SESSION_LOST)));
+        let wake_at = self.consumer.round(now, |brokers, sessions| {
+            self.progress = match self.progress {
+                Progress::Unsent => self.search.send(brokers, sessions, &self.receipt),
+                Progress::Sent(ticket) => self.search.receive(brokers, sessions, ticket),
+                done @ Progress::Done(_) => done,
+            };
+        });
+        if !matches!(self.progress, Progress::Done(_)) && session_of(self.consumer.sessions(), &self.receipt).is_none()
+        {
+            self.abandon();
         }
         wake_at
     }
@@ -169,15 +134,67 @@ impl<F> Drop for PieceReader<'_, '_, F> {
     }
 }
 
+impl Progress {
+    fn failed(error: Error) -> Self {
+        Progress::Done(Err(Failure::Client(error)))
+    }
+}
+
+fn session_of(sessions: &Sessions<'_>, receipt: &Receipt) -> Option<SocketSlot> {
+    let (slot, lease) = receipt.lease();
+    sessions.partitions.get(slot)?.socket_for(lease)
+}
+
 impl<F: FnMut(Piece<'_>)> Search<F> {
-    /// Returns `None` while the window needs more bytes.
-    #[inline(never)]
+    /// Asks for the one batch, on the connection of the record's session.
+    fn send(&self, brokers: &mut Brokers<'_>, sessions: &Sessions<'_>, receipt: &Receipt) -> Progress {
+        let Some(session) = session_of(sessions, receipt).map(|socket| &sessions.sockets[socket]) else {
+            return Progress::failed(SESSION_LOST);
+        };
+        // This ends the retries for a batch that a quota never admits.
+        if self.throttle_time_ms > 0 && brokers.context.poll_timer(session.held_until()).is_ready() {
+            return Progress::failed(EXPIRED);
+        }
+        let (partition, topic_id) = (receipt.partition(), sessions.partitions[receipt.lease().0].topic_id());
+        let partitions =
+            [FetchPartition { partition, fetch_offset: self.offset, partition_max_bytes: 1, ..Default::default() }];
+        let topics = [FetchTopic { topic_id, partitions: (&partitions).into(), ..Default::default() }];
+        let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
+        let socket = session.peer().and_then(|peer| brokers.socket_to(peer.node, Lane::Data));
+        let channel = socket.and_then(|socket| Channel::open(&mut brokers.links, socket, API, BY_ID..=BY_ID));
+        channel
+            .and_then(|channel| channel.send(&mut brokers.links, &request, 0))
+            .map_or(Progress::Unsent, Progress::Sent)
+    }
+
+    fn receive(&mut self, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticket: Ticket) -> Progress {
+        let result = ticket.poll(brokers, |brokers, arriving| {
+            let (events, codecs) = ready!(sessions.fetcher.poll_lend(&brokers.links, ticket, arriving));
+            let (events, mut result) = (events.ok_or(ProtocolError::Malformed(API))?, Poll::Pending);
+            let window = brokers.links[ticket.socket()].connection.window();
+            match codecs {
+                Some(codecs) => codecs.lend(&mut |codecs| result = self.read(events, window, Some(codecs))),
+                None => result = self.read(events, window, None),
+            }
+            let result = ready!(result);
+            ticket.throttle(brokers, self.throttle_time_ms);
+            Poll::Ready(Ok(result))
+        });
+        match result {
+            Poll::Pending => Progress::Sent(ticket),
+            Poll::Ready(Ok(Err(Failure::Empty))) if self.throttle_time_ms > 0 => Progress::Unsent,
+            Poll::Ready(Ok(result)) => Progress::Done(result),
+            // The session ends with its connection.
+            Poll::Ready(Err(_)) => Progress::failed(SESSION_LOST),
+        }
+    }
+
     fn read(
         &mut self,
         events: &mut ChunkedEvents<FetchResponseView<'static>>,
         window: &mut Window<'_>,
         mut decompressor: Option<&mut Decompressor<'_>>,
-    ) -> Option<Result<(), Failure>> {
+    ) -> Poll<Result<(), Failure>> {
         let failure = loop {
             let next = match &mut decompressor {
                 Some(decompressor) => events.next_with(window, decompressor),
@@ -185,12 +202,12 @@ impl<F: FnMut(Piece<'_>)> Search<F> {
             };
             let mut code = None;
             match &next {
-                Ok(Next::More) => return None,
+                Ok(Next::More) => return Poll::Pending,
                 Ok(Next::Event(Event::FetchResponse(part))) if part.is_start() => {
                     (code, self.throttle_time_ms) = (part.error_code(), part.throttle_time_ms().unwrap_or(0));
                 }
                 Ok(Next::Event(Event::PartitionData(part))) => code = part.error_code(),
-                Ok(Next::Records(Ok(BatchEvent::End))) if self.found.is_some() => return Some(Ok(())),
+                Ok(Next::Records(Ok(BatchEvent::End))) if self.found.is_some() => return Poll::Ready(Ok(())),
                 Ok(Next::Records(Ok(BatchEvent::End))) => break Failure::Unreadable(Unreadable::Inconsistent),
                 Ok(Next::Records(Ok(BatchEvent::Whole(batch)))) => break Failure::Unreadable(unsupported(batch)),
                 Ok(Next::Records(Ok(event))) if self.take(event) => events.skip_batch(),
@@ -203,7 +220,7 @@ impl<F: FnMut(Piece<'_>)> Search<F> {
                 break Failure::Client(Error::Broker(API, code));
             }
         };
-        Some(Err(failure))
+        Poll::Ready(Err(failure))
     }
 
     /// Returns whether the rest of the batch matters only for its checksum.

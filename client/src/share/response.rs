@@ -1,148 +1,143 @@
 //! Reads the responses of a session. Those to ShareFetch can have any size.
 
-use super::state::{AcquiredRange, Locks, Purpose, SESSION_LOST, ShareConsumer, SharePartition};
-use crate::cluster::{Backoff, Partition, Ticket};
-use crate::connection::Status;
+use super::locks::Locks;
+use super::ranges::{Run, Span};
+use super::receipt::SESSION_LOST;
+use super::session::Purpose;
+use super::sessions::Sessions;
+use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket, Topics};
 use crate::error::{Error, ProtocolError, Resource};
-use crate::fetched::report_refusal;
+use crate::fetched::Position;
+use crate::slot::{PartitionSlot, SocketSlot};
+use crate::trace::IS_TRACING;
+use core::task::{Poll, ready};
 use kafka_view::events::Next;
 use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
-use kafka_view::messages::share_fetch::ShareFetchResponseEvent as Event;
+use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
 use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 
+/// Errors name this API, whichever request carried the acknowledgements.
 const API: ApiKey = ApiKey::SHARE_FETCH;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 
-impl ShareConsumer<'_> {
+/// It reads one ShareFetch response at a time: the one that has the record buffer.
+pub(super) struct Responses {
+    findings: Findings,
+    /// The room for the response's ranges.
+    room: Span,
+    /// The last acquired offset of the current partition, or -1.
+    last_offset: i64,
+    /// When the locks of the response's records expire.
+    locked_until: u64,
+    topic_id: Uuid,
+    events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+}
+
+/// What counts at the end of a ShareFetch response.
+struct Findings {
+    has_acquired: bool,
+    /// Whether it has an error for a partition that the session should not have.
+    has_foreign_error: bool,
+    /// The latest error of a partition, with that partition's earlier failures.
+    refusal: Option<(ErrorCode, Backoff)>,
+}
+
+impl Findings {
+    const NONE: Self = Findings { has_acquired: false, has_foreign_error: false, refusal: None };
+}
+
+impl Responses {
+    pub const fn new() -> Self {
+        let (findings, room, topic_id) = (Findings::NONE, Span::EMPTY, Uuid::ZERO);
+        Responses { findings, room, last_offset: -1, locked_until: 0, topic_id, events: None }
+    }
+
     /// Reads what has arrived for a session. It never waits for the application, because heartbeats may follow.
-    #[inline(never)]
-    pub(super) fn read_response(&mut self, socket: usize) -> Option<()> {
-        let session = self.sessions.get_mut(socket)?;
-        let (ticket, purpose) = session.request?;
-        if purpose == Purpose::Reread {
-            self.fetcher.read_fetch(ticket, None, false).then(|| session.request = None)?;
-            return if self.fetcher.has_records { Some(()) } else { self.pause_fruitless_rereads(socket) };
-        }
-        let result = match self.fetcher.cluster.status(ticket) {
-            Status::Pending => return None,
-            Status::Lost => Err(self.fetcher.cluster.cause()),
-            Status::Arriving { version, len } => {
-                let result = if purpose == Purpose::Acquire {
-                    if self.fetcher.claim(ticket)? {
-                        (self.response.free, self.response.has_acquired) = (self.free_ranges(socket), false);
-                        (self.response.refusal, self.response.has_foreign_error) = (None, false);
-                        self.response.events = ChunkedEvents::new(len, version).ok();
-                    }
-                    self.read_events(socket)?
-                } else {
-                    self.read_results(ticket)?
-                };
-                result.inspect_err(|error| match error {
-                    Error::Broker(..) => {
-                        report_refusal(&mut self.fetcher.cluster, *error);
-                        self.fetcher.cluster.refresh(); // a topic may have been deleted
-                    }
-                    _ => self.fetcher.cluster.fail(socket, *error),
-                })
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+        let Some((ticket, purpose)) = sessions.sockets[socket].request() else { return };
+        let code = match purpose {
+            Purpose::Reread => return receive_records(brokers, sessions, ticket),
+            Purpose::Acquire => {
+                ticket.poll(brokers, |brokers, arriving| self.read(brokers, sessions, ticket, arriving))
             }
+            Purpose::Acknowledge | Purpose::Close => poll_results(brokers, sessions, ticket),
         };
+        let Poll::Ready(code) = code else { return };
+        if let Some(code) = code.ok().filter(|code| !code.is_ok()) {
+            Refusal::of_request(brokers, socket, API, code).report(brokers);
+            brokers.refresh(); // a topic may have been deleted
+        }
         // A response may break off among the ranges of a partition.
-        if let Some(slot) = self.fetcher.cursors.iter().position(|cursor| cursor.socket == Some(socket)) {
-            self.end_partition(slot);
+        if let Some(slot) = sessions.slots().find(|slot| sessions.fetcher.cursors[*slot].waits_for(socket)) {
+            self.end_partition(sessions, slot);
         }
-        self.fetcher.finish(ticket);
-        if result.is_err() || purpose == Purpose::Close {
-            return self.end_session(socket, result.err().unwrap_or(SESSION_LOST));
+        sessions.fetcher.finish(brokers, ticket);
+        match code.and_then(to_result) {
+            Err(error) => sessions.end(&mut brokers.context, socket, error),
+            Ok(()) if purpose == Purpose::Close => sessions.end(&mut brokers.context, socket, SESSION_LOST),
+            Ok(()) => end_request(brokers, sessions, socket),
         }
-        self.sessions.get_mut(socket)?.request = None;
-        for partition in self.partitions.iter_mut().filter(|partition| partition.socket == Some(socket)) {
-            partition.settle(Err(MALFORMED)); // unless the response had a result
-        }
-        Some(())
     }
 
-    /// Lets the other partitions go on if a Fetch has brought nothing, as under a quota that never admits the batch.
-    fn pause_fruitless_rereads(&mut self, socket: usize) -> Option<()> {
-        let until = self.fetcher.cluster.now() + u64::from(self.config.client.max_backoff_ms);
-        for slot in 0..self.len() {
-            if self.partitions.get(slot)?.socket == Some(socket) && self.needs_reread(slot) {
-                self.fetcher.cursors.get_mut(slot)?.backoff.until = until;
-                self.fetcher.cluster.wake_at(until);
-            }
+    /// Reads a ShareFetch response. The result is its error code.
+    fn read(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut Sessions<'_>,
+        ticket: Ticket,
+        arriving: Arriving,
+    ) -> Poll<Result<ErrorCode, Error>> {
+        let socket = ticket.socket();
+        if ready!(sessions.fetcher.poll_claim(&brokers.links, ticket)) {
+            (self.findings, self.room) = (Findings::NONE, sessions.room(socket));
+            self.events = ChunkedEvents::new(arriving.len, arriving.version).ok();
         }
-        Some(())
-    }
-
-    /// Reads a ShareAcknowledge response. Returns `None` until all of it has arrived.
-    #[inline(never)]
-    fn read_results(&mut self, ticket: Ticket) -> Option<Result<(), Error>> {
-        let (connection, topics) = self.fetcher.cluster.connection_and_topics(ticket.socket)?;
-        let response = match connection.response::<ShareAcknowledgeRequest<'_>>(ticket.id).transpose()? {
-            Ok(response) => response,
-            Err(error) => return Some(Err(error)),
-        };
-        for topic in response.responses {
-            for result in topic.partitions {
-                let key = (ticket.socket, &topic.topic_id, result.partition_index);
-                settle(topics.partitions(), self.partitions, key, result.error_code);
-            }
-        }
-        let code = response.error_code;
-        connection.throttle(response.throttle_time_ms);
-        Some(to_result(code))
-    }
-
-    /// Returns `None` until the response has ended.
-    #[inline(never)]
-    fn read_events(&mut self, socket: usize) -> Option<Result<(), Error>> {
         loop {
-            self.fetcher.read_records(socket, None, false)?;
-            let next = self.response.events.as_mut()?.next_part(self.fetcher.cluster.connection(socket)?.window());
+            ready!(sessions.fetcher.poll_records(&mut brokers.links, socket, None, false));
+            let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.links[socket].connection.window());
             let (event, records_len) = match &next {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
-                Ok((Next::End, _)) => {
-                    let (cluster, has_acquired) = (&mut self.fetcher.cluster, self.response.has_acquired);
-                    cluster.connection(socket)?.end_long_poll(has_acquired);
-                    // This may replace the connection, so it waits until no records are at stake.
-                    if let Some((code, backoff)) = self.response.refusal.filter(|_| !has_acquired) {
-                        cluster.refused(Some(socket), code, &backoff);
-                    }
-                    // Another connection of this member has reached the same broker, and replaced the session.
-                    let is_replaced = self.response.has_foreign_error && !self.holds_records(socket);
-                    return Some(if is_replaced { Err(SESSION_LOST) } else { Ok(()) });
-                }
-                Ok(_) => return None,
-                Err(error) => return Some(Err(Error::reading(API, error))),
+                Ok((Next::End, _)) => return Poll::Ready(Ok(self.conclude(brokers, sessions, socket))),
+                Ok(_) => return Poll::Pending,
+                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
             };
-            self.fetcher.field.start(records_len);
+            sessions.fetcher.field.start(records_len);
             match event {
                 Event::ShareFetchResponse(part) if part.is_start() => {
-                    let (code, lock_ms, throttle_time_ms) =
-                        (part.error_code()?, part.acquisition_lock_timeout_ms()?, part.throttle_time_ms()?);
-                    self.fetcher.cluster.throttle(socket, throttle_time_ms);
+                    let (code, lock_ms) = (part.error_code().unwrap_or_default(), part.acquisition_lock_timeout_ms());
+                    let throttle_time_ms = part.throttle_time_ms();
+                    ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
                     if !code.is_ok() {
-                        return Some(Err(Error::Broker(API, code)));
+                        return Poll::Ready(Ok(code));
                     }
-                    self.start_locks(socket, lock_ms);
+                    sessions.set_lock_ms(lock_ms.unwrap_or(0));
+                    self.start_locks(brokers, sessions, socket);
                 }
-                Event::ShareFetchableTopicResponse(part) if part.is_start() => {
-                    self.response.topic_id = part.topic_id()?
-                }
+                Event::ShareFetchableTopicResponse(part) => self.topic_id = part.topic_id().unwrap_or(self.topic_id),
                 Event::PartitionData(part) => {
                     let is_end = part.is_end();
-                    if let Some(index) = part.partition_index() {
-                        let (code, ack_code) = (part.error_code()?, part.acknowledge_error_code()?);
-                        self.start_partition(socket, index, code, ack_code);
+                    if let (Some(index), Some(code), Some(ack_code)) =
+                        (part.partition_index(), part.error_code(), part.acknowledge_error_code())
+                    {
+                        match settle(&brokers.topics, sessions, socket, (&self.topic_id, index), ack_code) {
+                            Some(slot) => self.start_partition(brokers, sessions, socket, slot, code),
+                            None => self.findings.has_foreign_error |= !code.is_ok(),
+                        }
                     }
-                    if let Some(slot) = self.fetcher.slot.take_if(|_| is_end) {
-                        self.end_partition(slot);
+                    if let Some(slot) = sessions.fetcher.partition().filter(|_| is_end) {
+                        sessions.fetcher.set_partition(None);
+                        self.end_partition(sessions, slot);
                     }
                 }
+                // The records of a partition that was not asked for are left to their locks.
                 Event::AcquiredRecords(part) => {
-                    let (first, last, count) = (part.first_offset()?, part.last_offset()?, part.delivery_count()?);
-                    // The records of a partition that was not asked for are left to their locks.
-                    if self.fetcher.slot.is_some_and(|slot| self.add_range(slot, first, last, count).is_none()) {
-                        return Some(Err(MALFORMED));
+                    if let (Some(slot), Some(range)) = (sessions.fetcher.partition(), part.whole()) {
+                        let run = Run {
+                            first: range.first_offset,
+                            last: range.last_offset,
+                            delivery_count: range.delivery_count,
+                        };
+                        self.add_range(brokers, sessions, slot, run)?;
                     }
                 }
                 _ => {}
@@ -150,90 +145,154 @@ impl ShareConsumer<'_> {
         }
     }
 
-    fn start_locks(&mut self, socket: usize, lock_ms: i32) -> Option<()> {
-        let (session, cluster) = (self.sessions.get_mut(socket)?, &self.fetcher.cluster);
-        self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { cluster.config.request_timeout_ms };
+    fn start_locks(&mut self, brokers: &Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+        let (lock_ms, max_wait_ms) = (sessions.lock_ms(), sessions.config().max_wait_ms);
+        let session = &mut sessions.sockets[socket];
         // The response may have waited in the socket while the application was busy.
-        let acquired_at = cluster.now().min(session.sent_at + u64::from(self.config.max_wait_ms));
-        self.response.locked_until = acquired_at + u64::from(self.lock_ms);
-        session.must_yield = cluster.is_draining(socket);
-        Some(())
+        let acquired_at = brokers.context.now().min(session.sent_at() + u64::from(max_wait_ms));
+        self.locked_until = acquired_at + u64::from(lock_ms);
+        session.set_must_yield(brokers.links[socket].is_draining());
     }
 
-    #[inline(never)]
-    fn start_partition(&mut self, socket: usize, index: i32, code: ErrorCode, ack_code: ErrorCode) -> Option<()> {
-        let key = (socket, &self.response.topic_id, index);
-        let slot = settle(self.fetcher.cluster.topics.partitions(), self.partitions, key, ack_code);
-        self.response.has_foreign_error |= slot.is_none() && !code.is_ok();
-        let slot = slot?;
-        let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
+    fn start_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut Sessions<'_>,
+        socket: SocketSlot,
+        slot: PartitionSlot,
+        code: ErrorCode,
+    ) {
+        let (partition, cursor) = (&mut sessions.partitions[slot], &mut sessions.fetcher.cursors[slot]);
         if !code.is_ok() {
-            self.response.refusal = Some((code, cursor.backoff));
-            cursor.refused(&mut self.fetcher.cluster, API, code);
+            self.findings.refusal = Some((code, cursor.backoff));
+            let refusal = Refusal::of_partition(brokers, socket, API, slot, code);
+            cursor.refused(brokers, refusal);
         } else if partition.unread.is_empty() {
-            partition.unread = self.response.free.start..self.response.free.start;
-            (partition.locks, partition.locked_until) = (Locks::Held, self.response.locked_until);
-            cursor.restart(partition.guess, -1);
-            (cursor.socket, cursor.backoff) = (Some(socket), Backoff::NONE);
-            (self.fetcher.slot, self.response.last_offset) = (Some(slot), -1);
+            (partition.unread, partition.locks) = (self.room.start(), Locks::held_until(self.locked_until));
+            cursor.restart(Position::at(partition.guess()));
+            cursor.wait_for(socket);
+            (cursor.backoff, self.last_offset) = (Backoff::NONE, -1);
+            sessions.fetcher.set_partition(Some(slot));
         }
-        Some(())
     }
 
-    /// Returns `None` if the range is invalid.
-    #[inline(never)]
-    fn add_range(&mut self, slot: usize, first: i64, last: i64, delivery_count: i16) -> Option<()> {
-        let previous_last = core::mem::replace(&mut self.response.last_offset, last);
-        let partition = self.partitions.get_mut(slot)?;
-        if first <= previous_last || last < first || last == i64::MAX {
-            return None;
+    fn add_range(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut Sessions<'_>,
+        slot: PartitionSlot,
+        run: Run,
+    ) -> Result<(), Error> {
+        let previous_last = core::mem::replace(&mut self.last_offset, run.last);
+        if run.first <= previous_last || run.last < run.first || run.last == i64::MAX {
+            return Err(MALFORMED);
         }
-        self.response.has_acquired = true;
-        match self.ranges.get_mut(partition.unread.clone())?.last_mut() {
-            Some(range) if range.last.get() + 1 == first && range.delivery_count.get() == delivery_count => {
-                range.last.set(last)
-            }
-            _ => match self.response.free.next() {
-                Some(index) => {
-                    *self.ranges.get_mut(index)? =
-                        AcquiredRange { first: first.into(), last: last.into(), delivery_count: delivery_count.into() };
-                    partition.unread.end = index + 1;
-                }
-                // Only a broker that exceeds `max_records` gets here. The locks of these are left to expire.
-                None => self.fetcher.cluster.report(Resource::MaxRecords.needs(self.config.ranges_per_session() + 1)),
-            },
+        self.findings.has_acquired = true;
+        // Only a broker that exceeds `max_records` fills the table. The locks of the other records are left to expire.
+        if sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.room, run).is_err() {
+            let error = Resource::MaxRecords.needs(sessions.config().ranges_per_session() + 1);
+            warn!("{}: offsets {} to {} are dropped: {}", brokers.topics.describe(slot), run.first, run.last, error);
+            brokers.context.report(error);
         }
-        Some(())
+        Ok(())
     }
 
-    #[inline(never)]
-    fn end_partition(&mut self, slot: usize) -> Option<()> {
-        let first = self.next_range(slot).map(|range| range.first.get());
-        let (partition, cursor) = (self.partitions.get_mut(slot)?, self.fetcher.cursors.get_mut(slot)?);
-        cursor.socket = None;
-        if first? < partition.guess {
-            partition.guess = 0;
-            cursor.restart(first?, -1);
-            self.fetcher.field.buffer.discard(slot);
-        } else if partition.guess > 0 || cursor.progress.offset <= self.response.last_offset {
-            partition.guess = self.response.last_offset + 1;
+    fn end_partition(&self, sessions: &mut Sessions<'_>, slot: PartitionSlot) {
+        let cursor = &mut sessions.fetcher.cursors[slot];
+        cursor.stop_waiting();
+        let (stored, Some(range)) = (cursor.position().offset, sessions.next_range(slot)) else { return };
+        if sessions.partitions[slot].update_guess(range.first, self.last_offset, stored) {
+            sessions.fetcher.seek(slot, Position::at(range.first));
         }
-        Some(())
+    }
+
+    /// Acts on the findings of a complete response, and returns its error code.
+    fn conclude(&self, brokers: &mut Brokers<'_>, sessions: &Sessions<'_>, socket: SocketSlot) -> ErrorCode {
+        let Findings { has_acquired, has_foreign_error, refusal } = &self.findings;
+        brokers.links[socket].connection.end_long_poll(*has_acquired);
+        // This may replace the connection, so it waits until no records are at stake.
+        if let (Some((code, backoff)), false) = (refusal, has_acquired) {
+            brokers.doubt_leader(Some(socket), *code, backoff);
+        }
+        // Another connection of this member has reached the same broker, and replaced the session.
+        let is_replaced = *has_foreign_error && !sessions.holds_records(socket, brokers.context.now());
+        if is_replaced { ErrorCode::SHARE_SESSION_NOT_FOUND } else { ErrorCode::NONE }
     }
 }
 
-/// Gives a result to the partition with this socket, topic ID and index. Returns its slot.
-#[inline(never)]
+/// Reads a ShareAcknowledge response. The result is its error code.
+fn poll_results(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut Sessions<'_>,
+    ticket: Ticket,
+) -> Poll<Result<ErrorCode, Error>> {
+    ticket.poll_whole::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, known| {
+        for topic in response.responses {
+            for result in topic.partitions {
+                settle(
+                    known.topics,
+                    sessions,
+                    ticket.socket(),
+                    (&topic.topic_id, result.partition_index),
+                    result.error_code,
+                );
+            }
+        }
+        response.error_code
+    })
+}
+
+/// Reads a Fetch response. If it has brought nothing, as under a quota that never admits the batch, its partitions pause
+/// so that the others can go on.
+fn receive_records(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticket: Ticket) {
+    if sessions.fetcher.poll_fetch(brokers, ticket, None, false).is_pending() {
+        return;
+    }
+    sessions.sockets[ticket.socket()].end_request();
+    if sessions.fetcher.has_fetched_records() {
+        return;
+    }
+    let until = brokers.context.after(sessions.config().client.max_backoff_ms);
+    for slot in sessions.slots() {
+        if sessions.partitions[slot].is_at(ticket.socket()) && sessions.needs_reread(brokers, slot) {
+            sessions.fetcher.cursors[slot].backoff.pause_until(until);
+            brokers.context.wake_at(until);
+        }
+    }
+}
+
+/// Ends a request after which the session goes on.
+fn end_request(brokers: &Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+    sessions.sockets[socket].end_request();
+    for slot in sessions.slots() {
+        let partition = &mut sessions.partitions[slot];
+        if partition.is_at(socket) {
+            partition.settle(Err(MALFORMED)); // unless the response had a result
+            if let (true, Some(Err(error))) = (IS_TRACING, partition.acks.result()) {
+                warn!(
+                    "{}: acknowledgements for {}: {}",
+                    brokers.describe(socket),
+                    brokers.topics.describe(slot),
+                    error
+                );
+            }
+        }
+    }
+}
+
+/// Gives a result to the session's partition with this topic ID and index. Returns its slot.
 fn settle(
-    names: &[Partition],
-    partitions: &mut [SharePartition],
-    (socket, topic_id, index): (usize, &Uuid, i32),
+    topics: &Topics<'_>,
+    sessions: &mut Sessions<'_>,
+    socket: SocketSlot,
+    (topic_id, index): (&Uuid, i32),
     code: ErrorCode,
-) -> Option<usize> {
-    let (slot, (_, partition)) = names.iter().zip(partitions).enumerate().find(|(_, (found, partition))| {
-        found.index == index && partition.socket == Some(socket) && partition.topic_id == *topic_id
+) -> Option<PartitionSlot> {
+    let slot = sessions.slots().find(|slot| {
+        let partition = &sessions.partitions[*slot];
+        topics[*slot].index == index && partition.is_at(socket) && partition.topic_id() == *topic_id
     })?;
-    partition.settle(to_result(code));
+    sessions.partitions[slot].settle(to_result(code));
     Some(slot)
 }
 

@@ -1,157 +1,231 @@
-//! A round of the consumer: which partition belongs to which share session, and when sessions end.
+//! Which partition belongs to which share session, when sessions end, and when locks run short.
 
-use super::state::{Locks, SESSION_LOST, Session, ShareConsumer};
-use crate::cluster::Lane;
-use crate::error::Error;
-use crate::machine::{Machine, Socket};
-use crate::time::Time;
+use super::acks::ACK_RANGES;
+use super::config::ShareConfig;
+use super::demand::Demand;
+use super::partition::SharePartition;
+use super::ranges::{Ranges, Run, Span};
+use super::receipt::SESSION_LOST;
+use super::session::{Peer, Purpose, Session};
+use crate::cluster::{Brokers, Context, Lane, Topics};
+use crate::error::{Error, Resource};
+use crate::fetched::Fetcher;
+use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot, slots};
+use kafka_view::messages::share_group_heartbeat::AssignmentView;
 
-impl<'m> Machine<'m> for ShareConsumer<'m> {
-    fn advance(&mut self, now: Time) -> u64 {
-        self.fetcher.begin(now, false);
-        self.finish_round()
-    }
-
-    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.fetcher.cluster.socket(index)
-    }
+pub(super) struct Sessions<'m> {
+    config: &'m ShareConfig<'m>,
+    pub partitions: Table<'m, PartitionSlot, SharePartition>,
+    /// The number of partitions that have a slot.
+    len: usize,
+    pub sockets: Table<'m, SocketSlot, Session>,
+    pub ranges: Ranges<'m>,
+    /// How long a lock lasts, or 0 until a broker has said so.
+    lock_ms: u32,
+    pub fetcher: Fetcher<'m>,
 }
 
-impl ShareConsumer<'_> {
-    /// Does the work of a round that the fetcher has begun.
-    #[inline(never)]
-    pub(super) fn finish_round(&mut self) -> u64 {
-        self.pace.update(self.fetcher.cluster.now(), self.wants_records);
-        for socket in 0..self.sessions.len() {
-            self.read_response(socket);
-            self.check_session(socket);
-        }
-        self.heartbeat();
-        for slot in 0..self.len() {
-            self.check_locks(slot);
-        }
-        self.prepare();
-        self.is_flushing &= !self.is_flushed();
-        for slot in 0..self.len() {
-            self.place(slot);
-        }
-        let (first, count) = (self.pace.next_socket(), self.sessions.len());
-        self.is_held_back = false;
-        for socket in (first..count).chain(0..first) {
-            self.send_request(socket);
-            self.guard_session(socket);
-        }
-        if self.unsent.is_some() || self.used().iter().any(|partition| partition.result.is_some()) {
-            self.fetcher.cluster.wake_at(0); // work continues once the application has taken the results
-        }
-        self.fetcher.cluster.end()
+impl<'m> Sessions<'m> {
+    pub fn new(
+        config: &'m ShareConfig<'m>,
+        partitions: Table<'m, PartitionSlot, SharePartition>,
+        sockets: Table<'m, SocketSlot, Session>,
+        ranges: Ranges<'m>,
+        fetcher: Fetcher<'m>,
+    ) -> Self {
+        Sessions { config, partitions, len: 0, sockets, ranges, lock_ms: 0, fetcher }
     }
 
-    /// Keeps the connection open while the session holds records, and the next job from delaying its requests.
-    fn guard_session(&mut self, socket: usize) -> Option<()> {
-        let (session, holds_records) = (self.sessions.get(socket)?, self.holds_records(socket));
-        let connection = self.fetcher.cluster.connection(socket)?;
-        let mut has_unsent = session.request.is_some() && !connection.outgoing.is_empty();
-        for partition in self.partitions.iter().filter(|partition| partition.socket == Some(socket)) {
-            has_unsent |= !partition.queued.is_empty();
-            self.is_held_back |= partition.locks.await_renewal();
-            if holds_records {
-                connection.keep_open_until(session.held_until.max(partition.locked_until));
+    pub fn config(&self) -> &'m ShareConfig<'m> {
+        self.config
+    }
+
+    pub fn lock_ms(&self) -> u32 {
+        self.lock_ms
+    }
+
+    /// Takes the lock duration of a response. Without one, a request's timeout stands in.
+    pub fn set_lock_ms(&mut self, lock_ms: i32) {
+        self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { self.config.client.request_timeout_ms };
+    }
+
+    // Partitions
+
+    pub fn slots(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
+        slots(self.len)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &SharePartition> {
+        self.slots().map(|slot| &self.partitions[slot])
+    }
+
+    /// The first range of a partition that has not been handed over.
+    pub fn next_range(&self, slot: PartitionSlot) -> Option<Run> {
+        self.ranges.first(&self.partitions[slot].unread)
+    }
+
+    /// The ranges that a response on the socket can fill.
+    pub fn room(&self, socket: SocketSlot) -> Span {
+        self.ranges.room(socket, self.sockets.len(), self.iter().map(|partition| &partition.unread))
+    }
+
+    pub fn revoke_all(&mut self) {
+        self.slots().for_each(|slot| self.partitions[slot].set_assigned(false));
+    }
+
+    /// Marks the assigned partitions. Returns `false` if some have to wait for metadata, or for the slots of revoked ones.
+    pub fn assign(&mut self, topics: &mut Topics<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
+        let (mut count, mut is_complete) = (0, true);
+        self.revoke_all();
+        for assigned in assignment.topic_partitions {
+            let topic = topics.find_id(assigned.topic_id);
+            for index in assigned.partitions {
+                count += 1;
+                match topic.and_then(|topic| self.find_slot(topics, topic, index)) {
+                    Some(slot) => self.partitions[slot].set_assigned(true),
+                    None => is_complete = false,
+                }
             }
         }
-        self.is_held_back |= has_unsent && self.pace.is_slow();
-        self.fetcher.cluster.pin(socket, holds_records);
-        Some(())
+        debug!("the group assigns {} partitions", count);
+        Resource::Partitions.check(topics.partition_capacity(), count).map(|()| is_complete)
     }
 
-    /// Ends a session whose connection has closed, or that has nothing to close.
-    fn check_session(&mut self, socket: usize) -> Option<()> {
-        let session = self.sessions.get(socket).filter(|session| session.request.is_none())?;
-        let ((node, generation), cluster) = (session.peer?, &mut self.fetcher.cluster);
-        let is_connected = cluster.find_socket(node, Lane::Data) == Some(socket)
-            && cluster.connection(socket)?.generation() == generation;
-        if !is_connected || self.is_closing && session.epoch == 0 {
-            self.end_session(socket, SESSION_LOST);
+    /// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
+    fn find_slot(&mut self, topics: &mut Topics<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
+        if let Ok(slot) = topics.add_partition(topic, index) {
+            self.len = topics.partition_len();
+            return Some(slot);
         }
-        Some(())
-    }
-
-    /// Fails the acknowledgements in flight. The broker releases the records.
-    #[inline(never)]
-    pub(super) fn end_session(&mut self, socket: usize, cause: Error) -> Option<()> {
-        *self.sessions.get_mut(socket)? = Session::default();
-        for slot in 0..self.len() {
-            let partition = self.partitions.get_mut(slot)?;
-            if partition.socket == Some(socket) {
-                partition.settle(Err(cause));
-                self.fetcher.cluster.backoff(&mut self.fetcher.cursors.get_mut(slot)?.backoff);
-                self.detach(slot);
-            }
-        }
-        Some(())
-    }
-
-    #[inline(never)]
-    fn detach(&mut self, slot: usize) -> Option<()> {
-        let partition = self.partitions.get_mut(slot)?;
-        (partition.socket, partition.is_in_session, partition.held) = (None, false, 0);
-        (partition.lease, partition.locks, partition.locked_until) = (partition.lease.wrapping_add(1), Locks::Lost, 0);
-        self.fetcher.cluster.wake_at(0);
-        Some(())
+        let slot = self.slots().find(|slot| self.partitions[*slot].is_done()).filter(|_| index >= 0)?;
+        topics.replace_partition(slot, topic, index);
+        Some(slot)
     }
 
     /// Whether the partition's session is with its leader, and the topic has not been created anew.
-    #[inline(never)]
-    pub(super) fn is_at_leader(&self, slot: usize) -> bool {
-        let check = || {
-            let (partition, topics) = (self.partitions.get(slot)?, &self.fetcher.cluster.topics);
-            let ((node, _), found) = (self.sessions.get(partition.socket?)?.peer?, topics.partitions().get(slot)?);
-            Some(found.leader == node && topics.get(found.topic)?.id == partition.topic_id)
-        };
-        check() == Some(true)
+    pub fn is_at_leader(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
+        let (partition, found) = (&self.partitions[slot], &topics[slot]);
+        let peer = partition.socket().and_then(|socket| self.sockets[socket].peer());
+        peer.is_some_and(|peer| peer.node == found.leader) && topics.id(found.topic) == partition.topic_id()
+    }
+
+    /// Whether the next acquired record of a partition has to be fetched, and can be.
+    pub fn needs_reread(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+        let cursor = &self.fetcher.cursors[slot];
+        self.next_range(slot).is_some_and(|range| range.first == cursor.position().offset)
+            && cursor.is_free(brokers.context.now())
+            && self.is_at_leader(&brokers.topics, slot)
     }
 
     /// Moves a partition out of a session that is done with it, and into its leader's session.
-    #[inline(never)]
-    fn place(&mut self, slot: usize) -> Option<()> {
-        let is_at_leader = self.is_at_leader(slot);
-        let (partition, cluster) = (self.partitions.get_mut(slot)?, &mut self.fetcher.cluster);
-        let is_in_use = partition.is_assigned || !partition.unread.is_empty();
-        if let Some(socket) = partition.socket {
-            let session = self.sessions.get(socket)?;
-            if partition.held > 0 && cluster.is_due(session.held_until) {
-                partition.held = 0;
+    pub fn place(&mut self, brokers: &mut Brokers<'_>, demand: &Demand, slot: PartitionSlot) {
+        let is_at_leader = self.is_at_leader(&brokers.topics, slot);
+        let (partition, context) = (&mut self.partitions[slot], &mut brokers.context);
+        if let Some(socket) = partition.socket() {
+            let session = &self.sockets[socket];
+            if partition.is_held() && context.poll_timer(session.held_until()).is_ready() {
+                partition.expire_held();
             }
-            let is_needed = is_at_leader && (is_in_use || partition.held > 0);
-            if !is_needed && !partition.is_in_session && partition.is_flushed() && session.request.is_none() {
-                self.detach(slot);
+            let is_needed = is_at_leader && (partition.is_in_use() || partition.is_held());
+            if !is_needed && !partition.is_listed() && partition.acks.is_flushed() && session.request().is_none() {
+                partition.detach();
+                context.wake();
             }
-        } else if !partition.is_flushed() {
-            if partition.sent.is_empty() {
-                partition.send_queued();
+        } else if !partition.acks.is_flushed() {
+            if partition.acks.is_idle() {
+                partition.acks.send();
                 partition.settle(Err(SESSION_LOST));
             }
-        } else if is_in_use && self.wants_records && !self.is_closing {
-            let found = *cluster.topics.partitions().get(slot)?;
-            cluster.is_due(self.fetcher.cursors.get(slot)?.backoff.until).then_some(())?;
-            let socket = cluster.socket_to(found.leader, Lane::Data)?;
-            self.sessions.get_mut(socket)?.peer = Some((found.leader, cluster.connection(socket)?.generation()));
-            let topic_id = cluster.topics.get(found.topic)?.id;
-            if core::mem::replace(&mut partition.topic_id, topic_id) != topic_id {
-                partition.unread = 0..0; // they were deleted with their topic
-            }
-            partition.socket = Some(socket);
+        } else if partition.is_in_use()
+            && demand.wants_records()
+            && !demand.is_closing()
+            && context.poll_timer(self.fetcher.cursors[slot].backoff.until()).is_ready()
+        {
+            let found = brokers.topics[slot];
+            let Some(socket) = brokers.socket_to(found.leader, Lane::Data) else { return };
+            let generation = brokers.links[socket].connection.generation();
+            self.sockets[socket].open(Peer { node: found.leader, generation });
+            partition.attach(socket, brokers.topics.id(found.topic));
         }
-        Some(())
+    }
+
+    /// Notices locks that would expire during the next job, or soon in the current one.
+    pub fn check_locks(&mut self, context: &mut Context<'_>, demand: &Demand, slot: PartitionSlot) {
+        let (partition, pace) = (&self.partitions[slot], &demand.pace);
+        let (Some(range), Some(socket)) = (self.next_range(slot), partition.socket()) else { return };
+        let until = partition.locks.until();
+        let margin_ms = if demand.wants_records() { pace.needed_ms(until, self.lock_ms) } else { self.lock_ms / 8 };
+        if !partition.locks.are_running()
+            || self.fetcher.cursors[slot].is_waiting()
+            || context.poll_timer(until.saturating_sub(margin_ms.into())).is_pending()
+        {
+            return;
+        }
+        let can_renew = context.poll_timer(until).is_pending()
+            && self.sockets[socket].can_renew()
+            && partition.unread.len() <= ACK_RANGES;
+        // First deliveries that would outlast a lock go to other members. A paused consumer renews nothing.
+        let is_working = demand.wants_records() || self.iter().any(SharePartition::is_held);
+        let others = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
+        let keeps = is_working && (range.is_redelivered() || !pace.outlasts(others, self.lock_ms));
+        self.partitions[slot].locks.run_short(can_renew && keeps);
+    }
+
+    // Sessions
+
+    pub fn count(&self) -> u32 {
+        self.sockets.iter().map(|session| u32::from(session.peer().is_some())).sum()
+    }
+
+    pub fn has_request(&self, purpose: Purpose) -> bool {
+        self.sockets.iter().any(|session| session.request().is_some_and(|(_, sent)| sent == purpose))
     }
 
     /// Whether closing the socket would release records.
-    #[inline(never)]
-    pub(super) fn holds_records(&self, socket: usize) -> bool {
-        let mut partitions = self.used().iter().filter(|partition| partition.socket == Some(socket));
-        partitions.any(|partition| {
-            let has_prefetched = !partition.unread.is_empty() && partition.locked_until > self.fetcher.cluster.now();
-            partition.held > 0 || has_prefetched || !partition.queued.is_empty()
-        })
+    pub fn holds_records(&self, socket: SocketSlot, now: u64) -> bool {
+        self.iter().any(|partition| partition.is_at(socket) && partition.holds_records(now))
+    }
+
+    /// Ends a session whose connection has closed, or that has nothing to close.
+    pub fn check(&mut self, brokers: &mut Brokers<'_>, demand: &Demand, socket: SocketSlot) {
+        let session = &self.sockets[socket];
+        let (Some(peer), None) = (session.peer(), session.request()) else { return };
+        let is_connected = brokers.links.to_node(peer.node, Lane::Data) == Some(socket)
+            && brokers.links[socket].connection.generation() == peer.generation;
+        if !is_connected || demand.is_closing() && !session.has_begun() {
+            self.end(&mut brokers.context, socket, SESSION_LOST);
+        }
+    }
+
+    /// Ends a session, and fails its acknowledgements in flight. The broker releases its records.
+    pub fn end(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
+        debug!("the share session on socket {:?} ends: {}", socket, cause);
+        self.sockets[socket] = Session::NONE;
+        for slot in self.slots() {
+            let partition = &mut self.partitions[slot];
+            if partition.is_at(socket) {
+                partition.settle(Err(cause));
+                partition.detach();
+                context.back_off(&mut self.fetcher.cursors[slot].backoff);
+                context.wake();
+            }
+        }
+    }
+
+    /// Keeps the connection open while the session holds records. Returns whether the next job has to wait, because it
+    /// would delay a renewal, or the acknowledgements of earlier jobs.
+    pub fn guard(&self, brokers: &mut Brokers<'_>, demand: &Demand, socket: SocketSlot) -> bool {
+        let (session, holds_records) = (&self.sockets[socket], self.holds_records(socket, brokers.context.now()));
+        let link = &mut brokers.links[socket];
+        let (mut has_unsent, mut renews) = (session.request().is_some() && link.connection.is_writing(), false);
+        for partition in self.iter().filter(|partition| partition.is_at(socket)) {
+            has_unsent |= !partition.acks.queued().is_empty();
+            renews |= partition.locks.await_renewal();
+            if holds_records {
+                link.connection.keep_open_until(session.held_until().max(partition.locks.until()));
+            }
+        }
+        link.pin(holds_records);
+        renews || has_unsent && demand.pace.is_slow()
     }
 }

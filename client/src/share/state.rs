@@ -1,309 +1,305 @@
-//! The state of a share consumer.
+//! The public face of the share consumer, and its round.
 
-use super::config::ShareConfig;
-use super::pace::Pace;
-use crate::cluster::{Backoff, Coordinator, Ticket};
-use crate::config::IS_HOST;
-use crate::error::Error;
-use crate::fetched::{Fetcher, TopicName};
+use super::config::{MAX_TOPICS, ShareConfig};
+use super::demand::Demand;
+use super::handover::{Acquired, Handover};
+use super::heartbeat;
+use super::memory::Memory;
+use super::receipt::{Acknowledged, Receipt};
+use super::request::{self, MIN_REQUEST_LEN};
+use super::response::Responses;
+use super::sessions::Sessions;
+use crate::cluster::{Brokers, Cluster, Context, Coverage, Topics};
+use crate::connection::LoginFailure;
+use crate::error::{Error, Invalid, Resource};
+use crate::fetched::{AssignedBy, ConsumeError, TopicName};
+use crate::group::{Intent, Membership};
+use crate::machine::{Machine, Socket};
+use crate::slot::slots_from;
+use crate::time::Time;
 use core::fmt;
-use core::ops::Range;
+use core::task::Poll;
 use kafka_view::compression::Decompressor;
-use kafka_view::messages::share_fetch::ShareFetchResponseView;
-use kafka_view::share::{AcknowledgeType, Acknowledgements};
-use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
-use zerocopy::native_endian::{I16, I64};
-use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
+use kafka_view::share::AcknowledgeType;
 
-/// The ranges of acknowledgements per partition and request. More of them take more requests.
-pub(super) const ACK_RANGES: usize = if IS_HOST { 16 } else { 8 };
-
-/// The result of an acknowledgement whose session has ended. The broker delivers the record again.
-pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::SHARE_SESSION_NOT_FOUND);
-
-/// What the broker says about a record whose lock has expired.
-pub(super) const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
-
-/// A sans-IO member of a share group. Drive it as a [`Machine`](crate::Machine).
+/// A sans-IO member of a share group. Drive it as a [`Machine`].
 ///
 /// After each advance, [`poll`](Self::poll) for records, [`acknowledge`](Self::acknowledge) them, and take all results
 /// from [`acknowledged`](Self::acknowledged). It hands over a record only if this member has acquired it, and the checksum of
 /// its batch has matched.
-#[repr(C)] // Small offsets for the busiest fields make Thumb code shorter.
 pub struct ShareConsumer<'m> {
-    /// Whether the last poll found nothing. Only then are records acquired, because their locks start to run.
-    pub(crate) wants_records: bool,
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
-    pub(super) is_held_back: bool,
-    pub(super) is_flushing: bool,
-    pub(crate) is_closing: bool,
-    pub(super) config: &'m ShareConfig<'m>,
-    /// Indexed by slot, like the cluster's table.
-    pub(super) partitions: &'m mut [SharePartition],
-    /// Indexed by socket, because a session ends with its connection.
-    pub(super) sessions: &'m mut [Session],
-    /// Each socket has an equal part. Unread ranges stay there when their partition leaves the session.
-    pub(super) ranges: &'m mut [AcquiredRange],
-    pub(super) pace: Pace,
-    pub(super) lock_ms: u32,
-    pub(super) member: Member,
-    pub(crate) fetcher: Fetcher<'m>,
-    /// The receipts for the latest error that was returned, and for the one that the next poll returns.
-    pub(super) unreadable: Option<Receipt>,
-    pub(super) next_unreadable: Option<Receipt>,
-    /// An acknowledgement that failed without being sent.
-    pub(super) unsent: Option<(Receipt, AcknowledgeType, Error)>,
-    pub(super) response: Response,
-}
-
-#[repr(C)]
-pub(super) struct Member {
-    pub epoch: i32,
-    /// Whether the coordinator may know the member.
-    pub has_joined: bool,
-    /// Whether the latest heartbeat asked to leave.
-    pub is_leaving: bool,
-    pub request: Option<Ticket>,
-    pub sent_at: u64,
-    /// When the next heartbeat is due.
-    pub backoff: Backoff,
-    pub coordinator: Coordinator,
-    /// A UUID in base64url.
-    pub id: [u8; 22],
-}
-
-/// The ShareFetch response that is being read.
-pub(super) struct Response {
-    pub topic_id: Uuid,
-    /// The free part of the session's ranges.
-    pub free: Range<usize>,
-    /// The last acquired offset of the current partition, or -1.
-    pub last_offset: i64,
-    /// When the locks of its records expire.
-    pub locked_until: u64,
-    pub has_acquired: bool,
-    /// Whether it has an error for a partition that the session should not have.
-    pub has_foreign_error: bool,
-    /// The latest error of a partition, with that partition's earlier failures.
-    pub refusal: Option<(ErrorCode, Backoff)>,
-    pub events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
-}
-
-#[derive(Clone, Copy, Default)]
-pub(super) struct Session {
-    /// The broker, and the generation of the connection to it.
-    pub peer: Option<(i32, u32)>,
-    /// The epoch of the next request.
-    pub epoch: i32,
-    pub can_renew: bool,
-    pub request: Option<(Ticket, Purpose)>,
-    /// Whether another broker was waiting for the socket when records were last acquired.
-    pub must_yield: bool,
-    /// When the latest ShareFetch or ShareAcknowledge was sent.
-    pub sent_at: u64,
-    /// When the last of the locks that the application holds expires.
-    pub held_until: u64,
-}
-
-impl Session {
-    /// Takes the epoch for a request. After the largest comes 1, because 0 opens a session.
-    pub fn next_epoch(&mut self, now: u64) -> i32 {
-        let next = self.epoch.checked_add(1).unwrap_or(1);
-        self.sent_at = now;
-        core::mem::replace(&mut self.epoch, next)
-    }
-}
-
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Purpose {
-    Acquire,
-    Acknowledge,
-    Close,
-    /// A Fetch for acquired records that found no room.
-    Reread,
-}
-
-#[repr(C)]
-pub(super) struct SharePartition {
-    pub is_assigned: bool,
-    /// Whether the broker's session has the partition.
-    pub is_in_session: bool,
-    /// Whether the queue may renew a lock.
-    pub renews: bool,
-    pub locks: Locks,
-    /// The session from which its records come, and to which they are acknowledged.
-    pub socket: Option<usize>,
-    /// Changes when it leaves that session, which voids its receipts.
-    pub lease: u32,
-    /// The number of receipts that the application has not acknowledged.
-    pub held: u32,
-    /// The acquired ranges that have not been handed over, as indices.
-    pub unread: Range<usize>,
-    /// When their locks expire.
-    pub locked_until: u64,
-    /// Where the next acquired records probably start, so that the start of a large batch need not be stored. It is 0 while
-    /// all records fit, and after a wrong guess.
-    pub guess: i64,
-    /// The result for `sent`, and how many of its ranges the application has seen.
-    pub result: Option<Result<(), Error>>,
-    pub reported: usize,
-    pub topic_id: Uuid,
-    pub queued: Acknowledgements<ACK_RANGES>,
-    pub sent: Acknowledgements<ACK_RANGES>,
-}
-
-impl SharePartition {
-    pub const fn new() -> Self {
-        SharePartition {
-            is_assigned: false,
-            is_in_session: false,
-            renews: false,
-            locks: Locks::Lost,
-            socket: None,
-            lease: 0,
-            held: 0,
-            unread: 0..0,
-            locked_until: 0,
-            guess: 0,
-            result: None,
-            reported: 0,
-            topic_id: Uuid::ZERO,
-            queued: Acknowledgements::new(),
-            sent: Acknowledgements::new(),
-        }
-    }
-
-    /// Whether all of its acknowledgements have been reported.
-    pub fn is_flushed(&self) -> bool {
-        self.queued.is_empty() && self.sent.is_empty()
-    }
-
-    #[inline(never)]
-    pub fn send_queued(&mut self) {
-        self.sent.clone_from(&self.queued);
-        self.queued.clear();
-        self.renews = false;
-    }
-
-    /// Takes the result of the acknowledgements in flight, if there are any.
-    #[inline(never)]
-    pub fn settle(&mut self, result: Result<(), Error>) {
-        if self.locks == Locks::Renewing {
-            self.locks = if result.is_ok() { Locks::Held } else { Locks::Ending };
-            self.sent.clear(); // the application did not ask for this
-        } else if !self.sent.is_empty() && self.result.is_none() {
-            (self.result, self.reported) = (Some(result), 0);
-        }
-    }
-}
-
-/// The state of the locks on a partition's unread records.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) enum Locks {
-    /// They outlast the next job.
-    Held,
-    /// They are to be renewed before the next job.
-    Short,
-    /// The renewal is in flight. It shares no request with the partition's acknowledgements, which would fail with it.
-    Renewing,
-    /// They run out, or have expired.
-    Ending,
-    /// Their session has ended, so nothing can be acknowledged.
-    Lost,
-}
-
-impl Locks {
-    pub fn await_renewal(self) -> bool {
-        matches!(self, Locks::Short | Locks::Renewing)
-    }
-}
-
-#[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
-#[repr(C)]
-pub(super) struct AcquiredRange {
-    pub first: I64,
-    pub last: I64,
-    pub delivery_count: I16,
-}
-
-impl AcquiredRange {
-    /// Whether this may be the last delivery of its records.
-    pub fn is_redelivered(&self) -> bool {
-        self.delivery_count.get() > 1
-    }
-}
-
-/// Identifies a delivery to the consumer that made it. Unlike the record, it borrows nothing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "defmt", derive(defmt::Format))]
-pub struct Receipt {
-    pub(super) slot: usize,
-    pub(super) lease: u32,
-    pub(super) topic: usize,
-    pub(super) partition: i32,
-    pub(super) delivery_count: i16,
-    pub(super) first_offset: i64,
-    pub(super) last_offset: i64,
-}
-
-impl Receipt {
-    /// The number of deliveries so far, including this one.
-    #[must_use]
-    pub const fn delivery_count(&self) -> i16 {
-        self.delivery_count
-    }
+    is_held_back: bool,
+    demand: Demand,
+    cluster: Cluster<'m>,
+    sessions: Sessions<'m>,
+    member: Membership,
+    handover: Handover,
+    responses: Responses,
 }
 
 impl<'m> ShareConsumer<'m> {
+    /// Creates a member that joins its group. `entropy` must be unpredictable: it seeds the member ID, jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m ShareConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        if config.group.is_empty() {
+            return Err(Invalid::Group.into());
+        }
+        if !(1..=MAX_TOPICS).contains(&config.topics.len()) {
+            return Err(Invalid::Subscription.into());
+        }
+        if config.max_records == 0 {
+            return Err(Invalid::MaxRecords.into());
+        }
+        let needed = MIN_REQUEST_LEN + config.client.client_id.len() + config.group.len();
+        Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
+        let (mut cluster, sessions) = memory.divide(config, entropy)?;
+        for topic in config.topics {
+            cluster.brokers.topics.add(topic, Coverage::Chosen)?;
+        }
+        Ok(ShareConsumer {
+            is_held_back: false,
+            demand: Demand::NONE,
+            member: Membership::new(&mut cluster.brokers.context),
+            cluster,
+            sessions,
+            handover: Handover::NEW,
+            responses: Responses::new(),
+        })
+    }
+
     /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.fetcher.field.codecs = Some(decompressor);
+        self.sessions.fetcher.field.codecs = Some(decompressor);
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out.
     #[must_use]
     pub fn last_error(&self) -> Option<Error> {
-        self.fetcher.cluster.last_error()
+        self.cluster.last_error()
+    }
+
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    #[must_use]
+    pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        self.cluster.login_failure()
     }
 
     /// How long a lock lasts from its acquisition or renewal, once a broker has said so.
     #[must_use]
     pub fn lock_timeout_ms(&self) -> Option<u32> {
-        (self.lock_ms > 0).then_some(self.lock_ms)
+        Some(self.sessions.lock_ms()).filter(|lock_ms| *lock_ms > 0)
     }
 
     /// The whole name of the topic in an error.
     #[must_use]
     pub fn topic(&self, name: &TopicName) -> &str {
-        self.fetcher.cluster.topics.name(name.slot)
+        name.resolve(self.topics())
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.fetcher.cluster.topics.partitions().len()
+    pub(crate) fn context(&mut self) -> &mut Context<'m> {
+        &mut self.cluster.brokers.context
     }
 
-    /// The part of `ranges` that a response on the socket can fill.
-    #[inline(never)]
-    pub(super) fn free_ranges(&self, socket: usize) -> Range<usize> {
-        let count = self.ranges.len().checked_div(self.sessions.len()).unwrap_or(0);
-        let mut free = socket * count..(socket + 1) * count;
-        for SharePartition { unread, .. } in self.used() {
-            if !unread.is_empty() && free.contains(&unread.start) {
-                free.start = unread.end;
-            }
+    pub(super) fn topics(&self) -> &Topics<'m> {
+        &self.cluster.brokers.topics
+    }
+}
+
+/// Membership.
+impl ShareConsumer<'_> {
+    /// The ID under which the group lists this member.
+    #[must_use]
+    pub fn member_id(&self) -> &str {
+        self.member.id().to_str().unwrap_or_default()
+    }
+
+    /// The member's epoch, which grows when the group changes. It is 0 while the member is joining.
+    #[must_use]
+    pub fn member_epoch(&self) -> i32 {
+        self.member.epoch()
+    }
+
+    /// The assigned topics and partitions. Other members may have the same ones.
+    pub fn assignment(&self) -> impl Iterator<Item = (&str, i32)> {
+        let assigned = self.topics().partitions().filter(|(slot, _)| self.sessions.partitions[*slot].is_assigned());
+        assigned.map(|(_, found)| (self.topics().name(found.topic), found.index))
+    }
+
+    /// Starts to send the remaining acknowledgements, close the sessions and leave the group. The brokers release all other
+    /// records of this member. An outage is retried without limit, so set a deadline of your own.
+    pub fn close(&mut self) {
+        self.demand.close();
+    }
+
+    pub(crate) fn is_closing(&self) -> bool {
+        self.demand.is_closing()
+    }
+
+    /// Whether [`close`](Self::close) has finished, and all results have been taken.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.intent() == Intent::Leave && !self.member.has_joined() && self.is_flushed()
+    }
+
+    fn intent(&self) -> Intent {
+        match self.is_closing() {
+            false => Intent::Stay,
+            true if self.sessions.count() > 0 => Intent::Finish,
+            true => Intent::Leave,
         }
-        free
+    }
+}
+
+/// Taking and acknowledging records.
+impl ShareConsumer<'_> {
+    /// Takes the next record. Unless you acknowledge it before its lock expires, it is delivered again.
+    /// After `None`, advance the consumer. It may have records, but first send what must not wait for another job.
+    ///
+    /// # Errors
+    ///
+    /// After [`ConsumeError::Unreadable`], you hold the records: see [`unreadable`](Self::unreadable). After other errors, the
+    /// consumer tries again with a backoff.
+    pub fn poll(&mut self) -> Result<Option<Acquired<'_>>, ConsumeError> {
+        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
     }
 
-    /// The partitions that have a slot.
-    #[inline(never)]
-    pub(super) fn used(&self) -> &[SharePartition] {
-        self.partitions.get(..self.len()).unwrap_or_default()
+    /// Ready if [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
+    pub fn poll_ready(&mut self) -> Poll<()> {
+        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
+        let result = match self.handover.poll_record(brokers, sessions, demand) {
+            Poll::Ready(()) if !self.is_held_back && !demand.pace.needs_round() => Poll::Ready(()),
+            _ => sessions.fetcher.next_error.poll(&mut brokers.context),
+        };
+        demand.set_wants_records(result.is_pending());
+        result
+    }
+
+    /// Whether [`poll_ready`](Self::poll_ready) is ready.
+    #[deprecated = "use `poll_ready`, whose name shows that it makes the consumer acquire records"]
+    pub fn is_ready(&mut self) -> bool {
+        self.poll_ready().is_ready()
+    }
+
+    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
+        self.handover.take(&self.cluster.brokers, &mut self.sessions, &mut self.demand)
+    }
+
+    /// Tells the next round whether the application is waiting for a record, without a poll.
+    pub(crate) fn set_wants_records(&mut self, wants_records: bool) {
+        self.demand.set_wants_records(wants_records);
+    }
+
+    /// Takes the receipt for the latest [`ConsumeError::Unreadable`]. Reject it, or release it to a member that can read it.
+    /// A record that is [too large](Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
+    pub fn unreadable(&mut self) -> Option<Receipt> {
+        self.handover.take_unreadable()
+    }
+
+    /// Queues an acknowledgement. It is sent before the next record is handed over. If recent jobs took under a
+    /// millisecond, it waits for the next fetch instead, or for at most 200 ms if none is in flight.
+    ///
+    /// Accept, release or reject each receipt once, in any order. Before that, you can renew its lock. An acknowledgement
+    /// replaces one for the same offset that is still queued, and only the later one gets a result.
+    ///
+    /// # Errors
+    ///
+    /// `kind` is none of these four, or the broker cannot renew. If you hold several receipts or have left a result, it
+    /// can also be [`Error::Full`]: advance the consumer, take the results, and repeat the call.
+    pub fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
+        if !(AcknowledgeType::ACCEPT.0..=AcknowledgeType::RENEW.0).contains(&kind.0) {
+            return Err(Invalid::AcknowledgeType.into());
+        }
+        self.handover.acknowledge(&mut self.sessions, receipt, kind)
+    }
+
+    /// Takes the next result. A session waits until all of its results have been taken.
+    pub fn acknowledged(&mut self) -> Option<Acknowledged<'_>> {
+        self.handover.take_result(&self.cluster.brokers.topics, &mut self.sessions)
+    }
+
+    /// Sends the queued acknowledgements without delay, and acquires no records until the next poll.
+    pub fn flush(&mut self) {
+        self.demand.flush();
+    }
+
+    /// Whether all of its acknowledgements have been reported.
+    #[must_use]
+    pub fn is_flushed(&self) -> bool {
+        self.handover.is_flushed(&self.sessions)
+    }
+}
+
+impl<'m> ShareConsumer<'m> {
+    /// Does a round. A request that is not the consumer's own gets its turn in `first`.
+    #[inline]
+    pub(super) fn round(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut Sessions<'m>)) -> u64 {
+        self.cluster.begin(now);
+        self.sessions.fetcher.begin(&mut self.cluster.brokers, AssignedBy::Coordinator);
+        first(&mut self.cluster.brokers, &mut self.sessions);
+        self.receive();
+        self.send();
+        self.cluster.end()
+    }
+
+    pub(super) fn sessions(&self) -> &Sessions<'m> {
+        &self.sessions
+    }
+
+    pub(super) fn brokers(&mut self) -> &mut Brokers<'m> {
+        &mut self.cluster.brokers
+    }
+
+    fn receive(&mut self) {
+        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
+        demand.pace.update(brokers.context.now(), demand.wants_records());
+        for socket in sessions.sockets.slots() {
+            self.responses.receive(brokers, sessions, socket);
+            sessions.check(brokers, demand, socket);
+        }
+    }
+
+    fn send(&mut self) {
+        let intent = self.intent();
+        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
+        heartbeat::advance(&mut self.member, brokers, sessions, intent);
+        sessions.slots().for_each(|slot| sessions.check_locks(&mut brokers.context, demand, slot));
+        let _ = self.handover.poll_record(brokers, sessions, demand); // for the gaps and releases that it queues
+        if self.handover.is_flushed(sessions) {
+            demand.flushed();
+        }
+        sessions.slots().for_each(|slot| sessions.place(brokers, demand, slot));
+        self.is_held_back = false;
+        for socket in slots_from(demand.pace.next_socket(), sessions.sockets.len()) {
+            request::send(brokers, sessions, demand, self.member.id(), socket);
+            self.is_held_back |= sessions.guard(brokers, demand, socket);
+        }
+        if self.handover.has_result(sessions) {
+            brokers.context.wake(); // work continues once the application has taken the results
+        }
+    }
+}
+
+impl<'m> Machine<'m> for ShareConsumer<'m> {
+    fn advance(&mut self, now: Time) -> u64 {
+        self.round(now, |_, _| ())
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.cluster.socket(index)
     }
 }
 
 impl fmt::Debug for ShareConsumer<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ShareConsumer(epoch {})", self.member.epoch)
+        write!(f, "ShareConsumer(epoch {})", self.member_epoch())
     }
 }

@@ -21,6 +21,8 @@ pub fn connection() {
     black_box(&mut connection).resume();
     drive(&mut connection);
     black_box((connection.is_ready(), connection.is_closed(), connection.error(), connection.reauthenticate_at()));
+    black_box(connection.login_failure());
+    #[expect(deprecated, reason = "released programs call them")]
     black_box((connection.rejection_message(), connection.offered_mechanisms().last()));
     black_box((connection.versions(ApiKey(unknown())), connection.status(unknown())));
     black_box(&connection.response::<MetadataRequest<'_>>(unknown()));
@@ -39,6 +41,7 @@ pub fn cluster() {
     drive(&mut cluster);
     cluster.refresh();
     black_box((cluster.take_error(), cluster.last_error(), cluster.connection(unknown())));
+    black_box(cluster.login_failure());
     let mut route = Route::new(&mut cluster, black_box(Target::Any));
     drive(&mut route);
     black_box(route.result());

@@ -21,7 +21,9 @@ pub fn partitions() {
     black_box(&consumer.unassign(unknown(), unknown()));
     consumer.unassign_all(unknown());
     black_box(&consumer.commit_offset(unknown(), unknown(), unknown()));
+    #[expect(deprecated, reason = "released programs call it")]
     black_box(consumer.is_ready());
+    black_box((consumer.poll_ready().is_ready(), consumer.login_failure()));
     black_box(&consumer.poll());
     black_box(&consumer.commit());
     consumer.query_offsets();
@@ -42,7 +44,9 @@ pub fn share() {
     let Ok(mut consumer) = ShareConsumer::new(&config, &mut memory, unknown()) else { return };
     consumer.set_decompressor(&mut decompressor);
     drive(&mut consumer);
+    #[expect(deprecated, reason = "released programs call it")]
     black_box(consumer.is_ready());
+    black_box((consumer.poll_ready().is_ready(), consumer.login_failure()));
     black_box(&consumer.poll());
     if let Some(receipt) = black_box(consumer.unreadable()) {
         black_box(&consumer.acknowledge(receipt, black_box(AcknowledgeType::ACCEPT)));

@@ -205,7 +205,7 @@ impl App for ConsumerApp<'_, '_> {
     fn work(&mut self) -> bool {
         // Fetching starts in the first call after the application has asked for a record.
         if self.appetite > 0 {
-            self.consumer.is_ready();
+            let _ = self.consumer.poll_ready();
         }
         self.world.advance(&mut self.consumer);
         if let Some(result) = self.consumer.commit_result() {

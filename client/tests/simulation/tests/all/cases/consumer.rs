@@ -174,8 +174,8 @@ fn a_seek_drops_an_error_about_the_old_position() {
         app.writer.write(app.world, 0, 3);
         app.assign(0, Start::Offset(9));
         app.appetite = 0;
-        assert!(!app.consumer.is_ready());
-        app.run_until("the error is ready", |app| app.consumer.is_ready());
+        assert!(app.consumer.poll_ready().is_pending());
+        app.run_until("the error is ready", |app| app.consumer.poll_ready().is_ready());
         app.assign(0, Start::Offset(2));
         app.appetite = usize::MAX;
         app.catch_up();

@@ -62,7 +62,7 @@ fn a_first_delivery_whose_lock_has_expired_is_not_handed_over() {
     share(1, ROOMY, Codec::None, |app| {
         app.world.cluster.profile = Profile::EarlyShareGroups; // it acquires the whole batch
         app.writer.write(app.world, 0, 3);
-        while !app.consumer.is_ready() {
+        while app.consumer.poll_ready().is_pending() {
             app.world.advance(&mut app.consumer);
             app.wait(app.world.now() + 10);
         }

@@ -238,7 +238,7 @@ fn last_deliveries_are_handed_over_whatever_becomes_of_their_locks() {
         join(&mut world(1), |app| {
             redeliver_one_batch(app);
             app.world.cluster.partitions[0].share.delivery_limit = 2;
-            while !app.consumer.is_ready() {
+            while app.consumer.poll_ready().is_pending() {
                 app.world.advance(&mut app.consumer);
                 app.wait(app.world.now() + 10);
             }

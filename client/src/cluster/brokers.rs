@@ -1,0 +1,342 @@
+//! Gives the parts of a client a socket to the broker that they need, and gets their retries out of a rut.
+//!
+//! After a few rounds, each retry loop changes the connection, the broker or the metadata:
+//!
+//! | what keeps happening | what changes |
+//! |---|---|
+//! | a broker denies that it is the leader or coordinator | the connection, which may lead to another broker |
+//! | a request that any broker can answer fails | the broker |
+//! | new metadata does not help | the broker |
+//! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |
+//! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
+
+use super::backoff::Backoff;
+use super::context::Context;
+use super::link::Link;
+use super::links::Links;
+use super::nodes::{Nodes, Peer, PeerName, Stored};
+use super::probes::Probes;
+use super::queue::{Lane, Queue};
+use super::refresh::{Refresh, Verdict};
+use super::topics::Topics;
+use crate::error::Error;
+use crate::machine::Socket;
+use crate::slot::SocketSlot;
+use crate::trace::IS_TRACING;
+use kafka_view::ErrorCode;
+
+pub(crate) struct Brokers<'m> {
+    pub context: Context<'m>,
+    pub links: Links<'m>,
+    pub topics: Topics<'m>,
+    pub(super) nodes: Nodes<'m>,
+    pub(super) refresh: Refresh,
+    binding: Binding,
+    /// Whether another cluster has replaced the previous one in this round.
+    is_replaced: bool,
+    /// The broker that got the application's latest own request.
+    routed: Option<i32>,
+    queue: Queue,
+    probes: Probes,
+}
+
+/// Which cluster the known brokers belong to. The numbers are hashes of a cluster ID.
+#[derive(Clone, Copy, PartialEq)]
+enum Binding {
+    /// No cluster has answered yet. Only the bootstrap list is used.
+    New,
+    To(u32),
+    /// The client has forgotten this cluster's brokers. Only the bootstrap list is used.
+    Left(u32),
+}
+
+impl<'m> Brokers<'m> {
+    pub(super) fn new(
+        mut context: Context<'m>,
+        links: Links<'m>,
+        topics: Topics<'m>,
+        nodes: Nodes<'m>,
+        bootstrap_len: usize,
+    ) -> Self {
+        let probes = Probes::new(bootstrap_len, context.random());
+        let (refresh, binding, queue) = (Refresh::NEW, Binding::New, Queue::NEW);
+        Brokers { context, links, topics, nodes, refresh, binding, is_replaced: false, routed: None, queue, probes }
+    }
+
+    // Sockets. Ask in every round until there is one.
+
+    /// The least busy socket that can take a request for any broker.
+    pub fn any_socket(&mut self) -> Option<SocketSlot> {
+        self.probes.socket(&mut self.links, &self.nodes, &mut self.context)
+    }
+
+    /// A socket that can take a request for a broker.
+    pub fn socket_to(&mut self, node: i32, lane: Lane) -> Option<SocketSlot> {
+        if self.refresh.is_due(self.context.now()) {
+            self.start_refresh();
+        }
+        self.cluster_id()?;
+        if let Some(socket) = self.links.to_node(node, lane) {
+            let link = &mut self.links[socket];
+            link.want();
+            return link.is_ready().then_some(socket);
+        }
+        match self.nodes.candidate_mut(node) {
+            Some(candidate) => candidate.want(lane),
+            None => self.refresh(),
+        }
+        None
+    }
+
+    /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, it is one without long polls.
+    pub fn control_socket(&mut self, node: i32) -> Option<SocketSlot> {
+        let leaders = self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count();
+        self.socket_to(node, if leaders.max(1) < self.links.len() { Lane::Control } else { Lane::Data })
+    }
+
+    /// Notes which broker gets the application's own request.
+    pub(super) fn route_to(&mut self, node: i32) {
+        self.routed = Some(node);
+    }
+
+    /// When the pause after a broker's failed connection ends, if the broker is known.
+    pub(super) fn backoff_until(&self, node: i32) -> Option<u64> {
+        self.nodes.candidate(node).map(|candidate| candidate.backoff().until())
+    }
+
+    /// Whether a broker is known, and has not failed recently. Only another attempt shows that it is back.
+    pub fn is_reachable(&self, node: i32) -> bool {
+        let since = self.context.now().saturating_sub(self.context.config().request_timeout_ms.into());
+        self.backoff_until(node).is_some_and(|until| until <= since)
+    }
+
+    /// The name of a socket's broker, for logs.
+    pub fn describe(&self, socket: SocketSlot) -> PeerName<'_> {
+        self.nodes.describe(self.links[socket].peer(), self.context.config())
+    }
+
+    // Metadata
+
+    /// Asks for new metadata, because something is missing from it.
+    pub fn refresh(&mut self) {
+        if !self.is_refreshing() {
+            self.refresh.doubt();
+        }
+        self.start_refresh();
+    }
+
+    /// Asks for new metadata, without counting that against the broker that gave the old.
+    pub(super) fn start_refresh(&mut self) {
+        if !self.is_refreshing() {
+            self.refresh.start();
+            self.context.wake();
+        }
+    }
+
+    pub fn is_refreshing(&self) -> bool {
+        self.refresh.is_running(self.topics.len())
+    }
+
+    /// Forgets the partition counts once they are past their maximum age, so that records wait for new ones.
+    #[inline]
+    pub fn expire_partition_counts(&mut self, now: u64) {
+        if self.refresh.take_expiry(now) {
+            self.topics.forget_partition_counts();
+        }
+    }
+
+    /// The hash of the cluster ID, if the brokers are known to be that cluster's.
+    pub(super) fn cluster_id(&self) -> Option<u32> {
+        match self.binding {
+            Binding::To(id) => Some(id),
+            Binding::New | Binding::Left(_) => None,
+        }
+    }
+
+    /// Whether another cluster has replaced the previous one in this round. No request to the previous one is in flight.
+    pub fn is_replaced(&self) -> bool {
+        self.is_replaced
+    }
+
+    /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
+    pub(super) fn bind(&mut self, id: u32) {
+        debug_assert!(self.cluster_id().is_none_or(|bound| bound == id), "another cluster needs a new bootstrap");
+        if matches!(self.binding, Binding::Left(previous) if previous != id) {
+            warn!("the bootstrap list leads to another cluster now, which the client follows");
+            self.is_replaced = true;
+            self.topics.forget_leaders();
+        }
+        self.binding = Binding::To(id);
+        self.nodes.retain_listed();
+        self.links.for_each(|link| {
+            if matches!(link.peer(), Peer::Node(id, _) if self.nodes.candidate(id).is_none()) {
+                link.retire();
+            }
+        });
+    }
+
+    /// Brings the sockets in line with the result of [`Nodes::store`].
+    pub(super) fn node_stored(&mut self, id: i32, stored: Result<Stored, Error>) {
+        let stored = stored.unwrap_or_else(|error| {
+            warn!("broker {} cannot be used: {}", id, error);
+            self.context.report(error);
+            Stored::No
+        });
+        if stored == Stored::No {
+            return;
+        }
+        let (node, config) = (Peer::Node(id, Lane::Data), self.context.config());
+        let mut is_connected = self.links.to_node(id, Lane::Data).is_some();
+        self.links.for_each(|link| match link.peer() {
+            _ if !link.connection.is_open() => {}
+            // The old address may belong to another broker.
+            Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
+            peer @ Peer::Bootstrap(_)
+                if link.is_probe()
+                    && !is_connected
+                    && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
+            {
+                link.identify(node);
+                is_connected = true;
+            }
+            _ => {}
+        });
+    }
+
+    // Ways out of a rut
+
+    /// Takes a partition's error from the broker at `socket`. `backoff` has counted the partition's earlier failures.
+    pub fn doubt_leader(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
+        self.start_refresh();
+        self.refresh.request_failed();
+        let is_wrong_broker = matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        if is_wrong_broker && backoff.is_stuck() {
+            self.links.reconnect(socket);
+        }
+    }
+
+    /// Backs off after the failure of a request that any broker can answer.
+    pub(super) fn retry_anywhere(&mut self, backoff: &mut Backoff) {
+        let is_stuck = backoff.is_stuck();
+        self.context.back_off(backoff);
+        if is_stuck {
+            // After a pause, the new broker might have lost its socket again.
+            backoff.pause_until(self.context.now());
+            self.context.wake();
+            // Either connection may lead to the wrong broker. A random choice avoids a cycle.
+            let (choice, asked) = (self.context.random() % 4, self.probes.asked());
+            let is_chosen = |link: &Link<'_>| choice == 0 && link.is_probe() || choice == 1 && link.peer() == asked;
+            self.links.reconnect(self.links.find(|link| link.is_established() && is_chosen(link)));
+            self.change_broker();
+            self.start_refresh(); // the client may know no other broker yet
+        }
+    }
+
+    pub(super) fn change_broker(&mut self) {
+        self.probes.change_broker(&mut self.links, &self.queue);
+    }
+
+    /// Counts a refresh whose first request has ended, and starts the pause before the next.
+    pub(super) fn count_refresh(&mut self, backoff: &mut Backoff) {
+        backoff.start_over_after(2 * u64::from(self.context.config().request_timeout_ms), self.context.now());
+        self.context.count_failure(backoff);
+        match self.refresh.count(self.topics.slots().any(|topic| self.topics.is_missing(topic))) {
+            Verdict::Routine => backoff.forgive(),
+            Verdict::Patience => {}
+            Verdict::AnotherBroker => self.change_broker(),
+            Verdict::AnotherBrokerAndConnection => {
+                self.change_broker();
+                // Only the application knows how its own requests were answered.
+                self.links.reconnect(self.routed.and_then(|node| self.links.to_node(node, Lane::Data)));
+            }
+        }
+    }
+
+    /// Closes all connections, forgets all brokers, and starts again from the bootstrap list (KIP-1102).
+    pub(super) fn rebootstrap(&mut self, reason: Error) {
+        self.links.for_each(|link| link.connection.close());
+        self.nodes.clear();
+        self.binding = self.cluster_id().map_or(self.binding, Binding::Left);
+        self.probes.forget_asked();
+        self.context.note(reason);
+        self.refresh.start();
+    }
+
+    // The steps of a round
+
+    pub(super) fn begin(&mut self, now: u64) {
+        self.context.begin(now);
+        self.is_replaced = false;
+    }
+
+    /// Puts a socket into use after its login.
+    pub(super) fn establish(&mut self, socket: SocketSlot) {
+        debug!("connected to {}", self.describe(socket));
+        if self.links[socket].is_probe() {
+            self.links.end_probes(Some(socket));
+        }
+        self.links[socket].establish(self.context.now());
+    }
+
+    /// Starts a backoff if a socket has failed, and ends it if the socket has answered.
+    pub(super) fn take_news(&mut self, socket: SocketSlot) {
+        let link = &mut self.links[socket];
+        let Some(news) = link.connection.take_news() else { return };
+        if link.is_probe() {
+            self.probes.update(&news, &mut self.context);
+        }
+        if let Peer::Node(id, _) = link.peer() {
+            if let Some(candidate) = self.nodes.candidate_mut(id) {
+                candidate.update(&news, &mut self.context);
+            }
+        }
+        if let Err(error) = news {
+            self.trace_failure(socket, error);
+            self.refresh.connection_failed();
+            self.context.report(error);
+        }
+    }
+
+    fn trace_failure(&self, socket: SocketSlot, error: Error) {
+        warn!("{}: {}", self.describe(socket), error);
+        if IS_TRACING {
+            if let Some(failure) = self.links[socket].connection.login_failure() {
+                warn!("{}: {}", self.describe(socket), failure);
+            }
+        }
+    }
+
+    /// Opens the connections that were asked for, and returns when to start the next round.
+    pub(super) fn end(&mut self) -> u64 {
+        let is_contended = self.open_wanted();
+        if self.links.rotate(is_contended, &mut self.context) {
+            self.probes.stay(&mut self.context);
+        }
+        self.probes.candidate().withdraw();
+        self.nodes.candidates().for_each(|(_, candidate)| candidate.withdraw());
+        self.links.iter().for_each(|link| self.context.wake_at(link.connection.deadline()));
+        self.context.next_round()
+    }
+
+    /// Connects free sockets, for the longest waiting first. Returns whether a broker is left waiting.
+    fn open_wanted(&mut self) -> bool {
+        loop {
+            let nodes = self.nodes.candidates().map(|(id, candidate)| (Some(id), candidate));
+            let candidates = nodes.chain(Some((None, self.probes.candidate())));
+            let Some((node, lane, candidate)) = self.queue.next(candidates, &mut self.context) else { return false };
+            let Some(socket) = self.links.free() else { return true };
+            self.queue.serve(candidate);
+            let peer = node.map(|id| Peer::Node(id, lane));
+            if let Some(peer) = peer.or_else(|| self.probes.start(&self.links, &self.nodes, &mut self.context)) {
+                self.links[socket].open(peer, node.is_none());
+                debug!("socket {:?} connects to {}", socket, self.describe(socket));
+            }
+        }
+    }
+
+    pub(super) fn socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
+        let (link, nodes, config) = (&mut self.links[socket], &self.nodes, self.context.config());
+        let peer = link.peer();
+        Socket::new(&mut link.connection, || nodes.address(peer, config))
+    }
+}

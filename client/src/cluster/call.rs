@@ -1,0 +1,343 @@
+//! The request engine. Every request of every client takes these steps:
+//!
+//! 1. [`Brokers`] gives it a socket, and [`Channel::open`] a version.
+//! 2. [`Channel::send`] returns a [`Ticket`].
+//! 3. [`Ticket::poll`] or [`Ticket::poll_whole`] waits for the response, or finds that the request is lost.
+//! 4. A [`Refusal`](super::Refusal) says what to do about an error code.
+//!
+//! An error of the protocol fails the connection, which reports it and starts the broker's backoff. A [`Call`] adds a
+//! backoff of its own, for a request that is repeated as a whole.
+
+use super::backoff::Backoff;
+use super::brokers::Brokers;
+use super::context::Context;
+use super::links::Links;
+use super::nodes::Nodes;
+use super::topics::Topics;
+use crate::connection::{Splice, Status};
+use crate::error::Error;
+use crate::slot::SocketSlot;
+use core::ops::RangeInclusive;
+use core::task::{Poll, ready};
+use kafka_view::{ApiKey, Request};
+
+/// A socket that is ready for a request, with the version to use.
+#[derive(Clone, Copy)]
+pub(crate) struct Channel {
+    pub socket: SocketSlot,
+    pub version: i16,
+}
+
+impl Channel {
+    /// Chooses the highest of `versions` that the broker supports. Without one, the connection fails.
+    pub fn open(links: &mut Links<'_>, socket: SocketSlot, api: ApiKey, versions: RangeInclusive<i16>) -> Option<Self> {
+        let connection = &mut links[socket].connection;
+        let version = connection.version(api, versions).map_err(|error| connection.fail(error)).ok()?;
+        Some(Channel { socket, version })
+    }
+
+    /// Sends a request. `wait_ms` extends the timeout, for a long poll. If it cannot be sent, the connection fails.
+    pub fn send<R: Request>(self, links: &mut Links<'_>, request: &R, wait_ms: u32) -> Option<Ticket> {
+        trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
+        let sent = links[self.socket].connection.send(request, self.version, wait_ms);
+        self.ticket(links, sent)
+    }
+
+    /// Like `send`, without copying the request's records.
+    pub fn send_spliced<R: Request>(
+        self,
+        links: &mut Links<'_>,
+        request: &R,
+        splices: &mut [Splice],
+    ) -> Option<Ticket> {
+        trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
+        let sent = links[self.socket].connection.send_spliced(request, self.version, splices);
+        self.ticket(links, sent)
+    }
+
+    fn ticket(self, links: &mut Links<'_>, sent: Result<i32, Error>) -> Option<Ticket> {
+        sent.map(|id| Ticket::new(self.socket, id)).map_err(|error| links[self.socket].connection.fail(error)).ok()
+    }
+}
+
+/// A request in flight.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Ticket {
+    socket: SocketSlot,
+    id: i32,
+}
+
+/// A response whose body is next in its socket's window.
+#[derive(Clone, Copy)]
+pub(crate) struct Arriving {
+    pub version: i16,
+    pub len: usize,
+}
+
+/// The tables that the reader of a whole response can use, while the response borrows its socket.
+pub(crate) struct Known<'a, 'm> {
+    pub topics: &'a mut Topics<'m>,
+    pub nodes: &'a mut Nodes<'m>,
+}
+
+/// A request whose response is read as a whole.
+pub(crate) trait Throttled: Request {
+    fn throttle_time_ms(response: &Self::Response<'_>) -> i32;
+}
+
+macro_rules! throttled {
+    ($($module:ident::$request:ident,)+) => { $(
+        impl Throttled for kafka_view::messages::$module::$request<'_> {
+            fn throttle_time_ms(response: &Self::Response<'_>) -> i32 {
+                response.throttle_time_ms
+            }
+        }
+    )+ };
+}
+
+throttled! {
+    find_coordinator::FindCoordinatorRequest,
+    init_producer_id::InitProducerIdRequest,
+    list_offsets::ListOffsetsRequest,
+    offset_commit::OffsetCommitRequest,
+    offset_fetch::OffsetFetchRequest,
+    produce::ProduceRequest,
+    share_acknowledge::ShareAcknowledgeRequest,
+    share_group_heartbeat::ShareGroupHeartbeatRequest,
+}
+
+impl Ticket {
+    pub fn new(socket: SocketSlot, id: i32) -> Self {
+        Ticket { socket, id }
+    }
+
+    /// The oldest request on a socket and its version, if it is of this API.
+    pub fn oldest(links: &Links<'_>, socket: SocketSlot, api: ApiKey) -> Option<(Self, i16)> {
+        links[socket].connection.oldest_of(api).map(|(id, version)| (Ticket { socket, id }, version))
+    }
+
+    pub fn socket(self) -> SocketSlot {
+        self.socket
+    }
+
+    /// Whether the request has been finished, or its connection has closed.
+    pub fn is_over(self, links: &Links<'_>) -> bool {
+        links[self.socket].connection.status(self.id) == Status::Lost
+    }
+
+    /// Whether part of the request has yet to be written.
+    pub fn is_being_written(self, links: &Links<'_>) -> bool {
+        let is_latest = Ticket { id: self.id.wrapping_add(1), ..self }.is_over(links);
+        is_latest && links[self.socket].connection.is_writing()
+    }
+
+    /// Passes the response to `read` whenever some of it has arrived, until that has a result. Then the request has ended.
+    ///
+    /// # Errors
+    ///
+    /// The request is lost, or `read` cannot read the response, which fails the connection. An error code is a value.
+    #[inline]
+    pub fn poll<'m, T>(
+        self,
+        brokers: &mut Brokers<'m>,
+        read: impl FnOnce(&mut Brokers<'m>, Arriving) -> Poll<Result<T, Error>>,
+    ) -> Poll<Result<T, Error>> {
+        let result = match brokers.links[self.socket].connection.status(self.id) {
+            Status::Pending => return Poll::Pending,
+            Status::Lost => Err(brokers.context.cause()),
+            Status::Arriving { version, len } => ready!(read(brokers, Arriving { version, len })),
+        };
+        self.end(&mut brokers.links, result.as_ref().err());
+        Poll::Ready(result)
+    }
+
+    /// Like `poll`, for a response that fits into the window. It obeys the throttle time.
+    #[inline]
+    pub fn poll_whole<R: Throttled, T>(
+        self,
+        brokers: &mut Brokers<'_>,
+        read: impl FnOnce(&R::Response<'_>, Known<'_, '_>) -> T,
+    ) -> Poll<Result<T, Error>> {
+        self.poll(brokers, |brokers, _| {
+            let response = brokers.links[self.socket].connection.response::<R>(self.id)?;
+            let Some(response) = &response else { return Poll::Pending };
+            let value = read(response, Known { topics: &mut brokers.topics, nodes: &mut brokers.nodes });
+            self.throttle(brokers, R::throttle_time_ms(response));
+            Poll::Ready(Ok(value))
+        })
+    }
+
+    fn end(self, links: &mut Links<'_>, error: Option<&Error>) {
+        // The connection of a lost request may be in use again.
+        if !self.is_over(links) {
+            let connection = &mut links[self.socket].connection;
+            match error {
+                Some(error) => connection.fail(*error),
+                None => connection.finish(self.id),
+            }
+        }
+    }
+
+    /// Holds back the socket's next requests for the `throttle_time_ms` of the response (KIP-219).
+    pub fn throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
+        if throttle_time_ms > 0 {
+            warn!("{}: a quota holds back requests for {} ms", brokers.describe(self.socket), throttle_time_ms);
+        }
+        brokers.links[self.socket].connection.throttle(throttle_time_ms);
+    }
+
+    /// Skips what is unread of the response, whenever it arrives.
+    pub fn abandon(self, links: &mut Links<'_>) {
+        self.end(links, None);
+    }
+}
+
+/// A request that is repeated: one attempt at a time, with pauses between them.
+#[derive(Debug)]
+pub(crate) struct Call {
+    ticket: Option<Ticket>,
+    backoff: Backoff,
+}
+
+impl Call {
+    pub const NEW: Self = Call { ticket: None, backoff: Backoff::NONE };
+
+    /// The attempt in flight. Its response blocks the socket until it is polled.
+    pub fn ticket(&self) -> Option<Ticket> {
+        self.ticket
+    }
+
+    /// Ready when no attempt is in flight, and the pause is over.
+    pub fn poll_due(&self, context: &mut Context<'_>) -> Poll<()> {
+        if self.ticket.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.until()) }
+    }
+
+    /// Takes the result of [`Channel::send`]. Returns whether an attempt has started.
+    pub fn start(&mut self, ticket: Option<Ticket>) -> bool {
+        debug_assert!(self.ticket.is_none(), "the previous attempt should have ended");
+        self.ticket = ticket;
+        ticket.is_some()
+    }
+
+    /// Polls the attempt in flight with `poll`, and forgets it once it has ended. It is pending if there is none.
+    #[inline]
+    pub fn poll<T>(&mut self, poll: impl FnOnce(Ticket) -> Poll<T>) -> Poll<(SocketSlot, T)> {
+        let Some(ticket) = self.ticket else { return Poll::Pending };
+        let result = ready!(poll(ticket));
+        self.ticket = None;
+        Poll::Ready((ticket.socket, result))
+    }
+
+    /// Lets the next attempt start at once.
+    pub fn succeed(&mut self) {
+        self.backoff = Backoff::NONE;
+    }
+
+    /// Starts a pause that is longer than the previous one.
+    pub fn back_off(&mut self, context: &mut Context<'_>) {
+        context.back_off(&mut self.backoff);
+    }
+
+    /// Like `back_off`, for a request that any broker can answer. After a few failures, another broker gets it.
+    pub fn retry_anywhere(&mut self, brokers: &mut Brokers<'_>) {
+        brokers.retry_anywhere(&mut self.backoff);
+    }
+
+    /// The pause, for a request with a schedule of its own.
+    pub fn backoff(&mut self) -> &mut Backoff {
+        &mut self.backoff
+    }
+
+    pub fn abandon(&mut self, links: &mut Links<'_>) {
+        if let Some(ticket) = self.ticket.take() {
+            ticket.abandon(links);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::memory::with_brokers;
+    use super::super::nodes::Peer;
+    use super::*;
+    use crate::error::{NetworkError, ProtocolError};
+    use kafka_view::messages::init_producer_id::InitProducerIdRequest;
+
+    const SOCKET: SocketSlot = SocketSlot::FIRST;
+    const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
+
+    /// Writes the pending request, and receives `body` as its response.
+    fn answer(brokers: &mut Brokers<'_>, id: u8, body: &[u8]) {
+        let mut socket = brokers.socket(SOCKET);
+        socket.written(usize::MAX);
+        let frame = [&[0, 0, 0, 4 + body.len() as u8, 0, 0, 0, id], body].concat();
+        socket.input()[..frame.len()].copy_from_slice(&frame);
+        socket.received(frame.len());
+        brokers.links[SOCKET].connection.update(0);
+    }
+
+    /// Connects to a broker that has only version 0 of the API. Its ApiVersions request has the correlation ID `id`.
+    fn connect(brokers: &mut Brokers<'_>, id: u8) {
+        brokers.links[SOCKET].open(Peer::Bootstrap(0), false);
+        brokers.socket(SOCKET).connected();
+        brokers.links[SOCKET].connection.update(0);
+        answer(brokers, id, &[0, 0, 0, 0, 0, 1, 0, API.0 as u8, 0, 0, 0, 0]);
+    }
+
+    fn send(brokers: &mut Brokers<'_>) -> Call {
+        let (mut call, channel) = (Call::NEW, Channel::open(&mut brokers.links, SOCKET, API, 0..=4).unwrap());
+        assert!(call.start(channel.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)));
+        call
+    }
+
+    fn poll(call: &mut Call, brokers: &mut Brokers<'_>) -> Poll<Result<i64, Error>> {
+        let poll = |ticket: Ticket| ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |id, _| id.producer_id);
+        call.poll(poll).map(|(_, result)| result)
+    }
+
+    #[test]
+    fn a_response_is_read_once_and_throttles_its_socket() {
+        with_brokers(|brokers| {
+            connect(brokers, 0);
+            let mut call = send(brokers);
+            assert!(poll(&mut call, brokers).is_pending() && call.poll_due(&mut brokers.context).is_pending());
+            answer(brokers, 1, &[0, 0, 0, 50, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0]);
+            assert_eq!([(); 2].map(|()| poll(&mut call, brokers)), [Poll::Ready(Ok(7)), Poll::Pending]);
+            let connection = &mut brokers.links[SOCKET].connection;
+            let is_ready = [49, 50].map(|now| {
+                connection.update(now);
+                connection.is_ready()
+            });
+            assert_eq!(is_ready, [false, true]);
+        });
+    }
+
+    #[test]
+    fn a_malformed_response_or_a_missing_version_fails_the_connection() {
+        with_brokers(|brokers| {
+            connect(brokers, 0);
+            let (mut call, malformed) = (send(brokers), Error::from(ProtocolError::Malformed(API)));
+            answer(brokers, 1, &[0]);
+            assert_eq!(poll(&mut call, brokers), Poll::Ready(Err(malformed)));
+            assert_eq!(brokers.links[SOCKET].connection.error(), Some(malformed));
+        });
+        with_brokers(|brokers| {
+            connect(brokers, 0);
+            assert!(Channel::open(&mut brokers.links, SOCKET, API, 1..=4).is_none());
+            assert_eq!(brokers.links[SOCKET].connection.error(), Some(Error::Unsupported(API)));
+        });
+    }
+
+    #[test]
+    fn a_lost_request_has_its_cause_and_leaves_the_next_connection_alone() {
+        with_brokers(|brokers| {
+            connect(brokers, 0);
+            let mut call = send(brokers);
+            brokers.socket(SOCKET).closed();
+            brokers.take_news(SOCKET);
+            connect(brokers, 2);
+            assert_eq!(poll(&mut call, brokers), Poll::Ready(Err(NetworkError::Closed.into())));
+            assert!(brokers.links[SOCKET].connection.is_ready());
+        });
+    }
+}

@@ -1,0 +1,273 @@
+//! Hands over the records of each partition in order, and the errors that follow them.
+
+use super::config::{ConsumerConfig, Reset, Start};
+use super::partition::{Listing, Partition, Place};
+use crate::cluster::{Brokers, Context, Refusal, Topics};
+use crate::error::Error;
+use crate::fetched::{ConsumeError, Cursor, Fetcher, Position, Problem};
+use crate::group::Committed;
+use crate::slot::{PartitionSlot, Table};
+use core::ops::Deref;
+use core::task::Poll;
+use kafka_view::records::Record;
+use kafka_view::{ApiKey, ErrorCode};
+
+/// After this many refreshes, which include the bootstrap list, a committed leader epoch is reported as unknown.
+const REFRESHES_PER_REPORT: u32 = 32;
+
+/// A record with its origin. It dereferences to the [`Record`], and borrows from the consumer.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Fetched<'a> {
+    /// The name of the topic.
+    pub topic: &'a str,
+    /// The index of the partition.
+    pub partition: i32,
+    /// The offset, timestamp, key, value and headers.
+    pub record: Record<'a>,
+}
+
+impl<'a> Deref for Fetched<'a> {
+    type Target = Record<'a>;
+
+    #[inline]
+    fn deref(&self) -> &Record<'a> {
+        &self.record
+    }
+}
+
+pub(super) struct Positions<'m> {
+    config: &'m ConsumerConfig<'m>,
+    pub partitions: Table<'m, PartitionSlot, Partition>,
+    /// The result so far of the query that the application has started.
+    query: Option<Result<(), Error>>,
+    pub fetcher: Fetcher<'m>,
+}
+
+impl<'m> Positions<'m> {
+    pub fn new(
+        config: &'m ConsumerConfig<'m>,
+        partitions: Table<'m, PartitionSlot, Partition>,
+        fetcher: Fetcher<'m>,
+    ) -> Self {
+        Positions { config, partitions, query: None, fetcher }
+    }
+
+    pub fn config(&self) -> &'m ConsumerConfig<'m> {
+        self.config
+    }
+
+    // Moving
+
+    /// Continues a partition at a known position.
+    pub fn move_to(&mut self, slot: PartitionSlot, position: Position) {
+        self.partitions[slot].move_to(position);
+        self.fetcher.seek(slot, position);
+    }
+
+    pub fn restart(&mut self, slot: PartitionSlot, start: Start) {
+        let position = self.partitions[slot].restart(start);
+        self.fetcher.seek(slot, position);
+    }
+
+    pub fn remove(&mut self, slot: PartitionSlot) {
+        (self.partitions[slot], self.fetcher.cursors[slot]) = (Partition::VACANT, Cursor::NEW);
+        self.fetcher.field.buffer.discard(slot);
+    }
+
+    pub fn pause(&mut self, slot: PartitionSlot) {
+        self.partitions[slot].set_paused(true);
+        if let Some(position) = self.partitions[slot].position() {
+            self.move_to(slot, position);
+        }
+    }
+
+    /// Continues after unreadable records, unless the position has moved since.
+    pub fn skip(&mut self, slot: PartitionSlot, first_offset: i64, last_offset: i64) {
+        if self.partitions[slot].position().is_some_and(|position| position.offset == first_offset) {
+            self.fetcher.cursors[slot].backoff.pause_until(0);
+            self.move_to(slot, Position::at(last_offset.saturating_add(1)));
+        }
+    }
+
+    /// Moves the positions past markers, aborted records and compacted offsets, unless records are waiting.
+    pub fn settle(&mut self, topics: &Topics<'_>) {
+        if !self.has_records() {
+            for slot in topics.partition_slots() {
+                let partition = &mut self.partitions[slot];
+                if partition.position().is_some() {
+                    partition.move_to(self.fetcher.cursors[slot].position());
+                }
+            }
+        }
+    }
+
+    /// Drops the requests for a partition whose topic is another one now, and treats its position as out of range.
+    pub fn topic_recreated(&mut self, slot: PartitionSlot) {
+        self.partitions[slot].orphan();
+        self.fetcher.cursors[slot].stop_waiting();
+    }
+
+    pub fn check_orphan(&mut self, slot: PartitionSlot, now: u64) {
+        let (partition, cursor) = (&self.partitions[slot], &mut self.fetcher.cursors[slot]);
+        if matches!(partition.place(), Place::Orphaned(_)) && !partition.is_paused() && cursor.is_free(now) {
+            cursor.raise(Problem::OutOfRange);
+        }
+    }
+
+    /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
+    pub fn check_leader_epoch(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
+        const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
+        if self.partitions[slot].compare_leader_epoch(brokers.topics[slot].leader_epoch) {
+            warn!("{}: the metadata is older than the committed offset", brokers.topics.describe(slot));
+            let cursor = &mut self.fetcher.cursors[slot];
+            cursor.refused(brokers, Refusal { api: ApiKey::FETCH, code: CODE });
+            // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
+            if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
+                cursor.raise(Problem::Refused(CODE));
+            }
+        }
+    }
+
+    // Looking up offsets
+
+    /// Starts to look up the end of each partition, and its committed offset if there is a group.
+    pub fn start_query(&mut self) {
+        self.query = Some(Ok(()));
+        self.partitions.for_each(|partition| partition.query(self.config.group.is_some()));
+    }
+
+    pub fn has_query(&self) -> bool {
+        self.query.is_some()
+    }
+
+    pub fn fail_query(&mut self, error: Error) {
+        self.query = self.query.map(|_| Err(error));
+    }
+
+    /// Takes the result of the query if it has failed, or if it is complete and no partitions `are_expected`.
+    pub fn take_query_result(&mut self, are_expected: bool) -> Option<Result<(), Error>> {
+        let is_pending = are_expected || self.partitions.iter().any(Partition::is_queried);
+        self.query.take_if(|result| !is_pending || result.is_err())
+    }
+
+    pub fn needs_committed(&self, slot: PartitionSlot, now: u64) -> bool {
+        let partition = &self.partitions[slot];
+        partition.needs_committed()
+            || matches!(partition.place(), Place::Seeking(Start::Committed)) && self.fetcher.cursors[slot].is_free(now)
+    }
+
+    /// Takes the group's offset of a partition.
+    pub fn looked_up(&mut self, context: &mut Context<'_>, slot: PartitionSlot, result: Result<Committed, Error>) {
+        let partition = &mut self.partitions[slot];
+        match (result, partition.got_committed()) {
+            (Err(error), true) => self.fail_query(error),
+            (Err(error), false) => context.report(error),
+            (Ok(Committed { position, is_stale: false }), _)
+                if matches!(partition.place(), Place::Seeking(Start::Committed)) =>
+            {
+                partition.require_leader_epoch(position.leader_epoch);
+                match self.config.reset.start() {
+                    _ if position.offset >= 0 => self.move_to(slot, position),
+                    Some(start) => self.restart(slot, start),
+                    None => self.fetcher.cursors[slot].raise(Problem::NoOffset),
+                }
+            }
+            (Ok(_), _) => {}
+        }
+    }
+
+    /// Takes the offset that ListOffsets has found. It is negative if no record is that late.
+    pub fn listed(&mut self, slot: PartitionSlot, offset: i64) {
+        let partition = &mut self.partitions[slot];
+        if offset < 0 {
+            if let Place::Seeking(Start::Timestamp(_)) = partition.place() {
+                self.restart(slot, Start::Latest);
+            }
+        } else if partition.listing() == Listing::Start {
+            self.move_to(slot, Position::at(offset));
+        } else {
+            partition.got_end();
+            let cursor = &mut self.fetcher.cursors[slot];
+            cursor.stop_waiting();
+            cursor.set_end(offset);
+        }
+    }
+
+    /// Takes an error of ListOffsets that will not pass.
+    pub fn listing_failed(&mut self, slot: PartitionSlot, error: Error) {
+        if self.partitions[slot].got_end() {
+            self.fail_query(error);
+        }
+    }
+
+    // Handing over
+
+    #[inline]
+    pub fn has_records(&mut self) -> bool {
+        self.fetcher.field.buffer.front().is_some()
+    }
+
+    /// Takes the next record or error. One of them has to be there.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub fn take<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
+        let fetcher = &mut self.fetcher;
+        let Some(slot) = fetcher.field.buffer.front().filter(|_| fetcher.next_error.is_none()) else {
+            return Err(fetcher.next_error.take(&brokers.context));
+        };
+        let (partition, found) = (&mut self.partitions[slot], &brokers.topics[slot]);
+        debug_assert!(partition.position().is_some(), "a seek should have discarded the records");
+        let position = partition.position().unwrap_or(Position::at(0));
+        match fetcher.field.buffer.pop(position.offset) {
+            Ok((record, leader_epoch)) => {
+                partition.move_to(Position { offset: record.offset + 1, leader_epoch });
+                Ok(Fetched { topic: brokers.topics.name(found.topic), partition: found.index, record })
+            }
+            Err((cause, last_offset)) => {
+                let cursor = &mut fetcher.cursors[slot];
+                cursor.restart(position);
+                brokers.context.back_off(&mut cursor.backoff);
+                Err(Problem::Unreadable(cause, last_offset).at(&brokers.topics, slot, position.offset))
+            }
+        }
+    }
+
+    /// Deals with the problems of partitions while no record is waiting. Ready once one has to be reported.
+    #[inline(never)] // keeps the path of a record short
+    pub fn poll_error(&mut self, brokers: &mut Brokers<'_>) -> Poll<()> {
+        self.settle(&brokers.topics);
+        for slot in brokers.topics.partition_slots() {
+            if self.fetcher.next_error.is_none() {
+                self.resolve_problem(brokers, slot);
+            }
+        }
+        self.fetcher.next_error.poll(&mut brokers.context)
+    }
+
+    fn resolve_problem(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
+        let cursor = &mut self.fetcher.cursors[slot];
+        let (Some(problem), offset) = (cursor.take_any_problem(), cursor.position().offset) else { return };
+        cursor.stop_waiting();
+        brokers.context.back_off(&mut cursor.backoff);
+        let is_reported = match (problem, self.config.reset.start()) {
+            // The leader never had our epoch. The next Fetch compares an earlier one.
+            (Problem::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
+                return self.move_to(slot, Position { offset, leader_epoch });
+            }
+            (Problem::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {
+                self.move_to(slot, Position { offset: end_offset, leader_epoch });
+                self.config.report_resets
+            }
+            (Problem::OutOfRange, Some(start)) => {
+                self.restart(slot, start);
+                self.config.report_resets
+            }
+            _ => true,
+        };
+        warn!("{}", problem.at(&brokers.topics, slot, offset));
+        if is_reported {
+            self.fetcher.next_error.set(problem.at(&brokers.topics, slot, offset));
+        }
+    }
+}

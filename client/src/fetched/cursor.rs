@@ -1,0 +1,172 @@
+//! How far one partition has been fetched, and what is in the way.
+
+use super::consume_error::Problem;
+use super::progress::{Position, Progress};
+use super::unreadable::Unreadable;
+use crate::cluster::{Backoff, Brokers, Refusal};
+use crate::slot::SocketSlot;
+use kafka_view::{ApiKey, ErrorCode};
+
+#[derive(Clone, Copy)]
+pub(crate) struct Cursor {
+    /// The socket that owes an answer for the partition. Without it, an answer is ignored.
+    socket: Option<SocketSlot>,
+    progress: Progress,
+    /// What to report after the buffered records.
+    problem: Option<Problem>,
+    pub backoff: Backoff,
+    /// The high watermark or last stable offset, or -1.
+    end: i64,
+    /// See [`Aborted`](super::Aborted).
+    focus: i64,
+}
+
+impl Cursor {
+    pub const NEW: Self = Cursor {
+        socket: None,
+        progress: Progress::new(0, -1),
+        problem: None,
+        backoff: Backoff::NONE,
+        end: -1,
+        focus: -1,
+    };
+
+    /// Every wanted record below this position has entered the buffer.
+    pub fn position(&self) -> Position {
+        Position { offset: self.progress.offset, leader_epoch: self.progress.leader_epoch }
+    }
+
+    /// Continues at another position. The caller discards the buffered records.
+    pub fn restart(&mut self, position: Position) {
+        (self.socket, self.problem, self.progress) =
+            (None, None, Progress::new(position.offset, position.leader_epoch));
+    }
+
+    /// The high watermark or last stable offset.
+    pub fn end(&self) -> Option<i64> {
+        (self.end >= 0).then_some(self.end)
+    }
+
+    pub fn set_end(&mut self, end: i64) {
+        self.end = end;
+    }
+
+    /// Whether no further record is known to exist.
+    pub fn is_at_end(&self) -> bool {
+        self.progress.offset >= self.end
+    }
+
+    /// The progress and the focus, for the reader of a records field.
+    pub(super) fn reading(&mut self) -> (&mut Progress, &mut i64) {
+        (&mut self.progress, &mut self.focus)
+    }
+
+    pub(super) fn focus(&self) -> i64 {
+        self.focus
+    }
+
+    /// Whether no answer is due, and the partition is not backing off.
+    pub fn is_resting(&self, now: u64) -> bool {
+        self.socket.is_none() && self.backoff.until() <= now
+    }
+
+    /// Whether a Fetch for the partition may be sent.
+    pub fn is_free(&self, now: u64) -> bool {
+        self.is_resting(now) && self.is_healthy()
+    }
+
+    fn is_healthy(&self) -> bool {
+        self.problem.is_none() && self.progress.failure.is_none()
+    }
+
+    pub fn is_waiting(&self) -> bool {
+        self.socket.is_some()
+    }
+
+    pub fn waits_for(&self, socket: SocketSlot) -> bool {
+        self.socket == Some(socket)
+    }
+
+    pub fn wait_for(&mut self, socket: SocketSlot) {
+        self.socket = Some(socket);
+    }
+
+    /// Ignores whatever else the socket answers.
+    pub fn stop_waiting(&mut self) {
+        self.socket = None;
+    }
+
+    /// Takes the end of an answer without an error code.
+    pub(super) fn answered(&mut self) {
+        self.stop_waiting();
+        if self.is_healthy() {
+            self.backoff = Backoff::NONE;
+        }
+    }
+
+    /// Takes the error of the partition. The position stays. Returns whether the error will be reported.
+    pub fn refused(&mut self, brokers: &mut Brokers<'_>, refusal: Refusal) -> bool {
+        brokers.doubt_leader(self.socket.take(), refusal.code, &self.backoff);
+        if refusal == (Refusal { api: ApiKey::FETCH, code: ErrorCode::OFFSET_OUT_OF_RANGE }) {
+            self.raise(Problem::OutOfRange);
+            return true;
+        }
+        let is_reported = !refusal.may_pass();
+        if is_reported {
+            self.raise(Problem::Refused(refusal.code));
+        }
+        brokers.context.note(refusal.error());
+        brokers.context.back_off(&mut self.backoff);
+        is_reported
+    }
+
+    /// Stops fetching until the problem has been taken.
+    pub fn raise(&mut self, problem: Problem) {
+        self.problem = Some(problem);
+    }
+
+    pub fn take_problem(&mut self) -> Option<Problem> {
+        self.problem.take()
+    }
+
+    pub fn take_refusal(&mut self) -> Option<Problem> {
+        self.problem.take_if(|problem| matches!(problem, Problem::Refused(_)))
+    }
+
+    /// Why nothing can be read at the position, and the last offset that is affected.
+    pub fn failure(&self) -> Option<(Unreadable, i64)> {
+        self.progress.failure
+    }
+
+    /// Takes the problem, or else the failure as one. It clears both.
+    pub fn take_any_problem(&mut self) -> Option<Problem> {
+        let unreadable =
+            self.progress.failure.take().map(|(cause, last_offset)| Problem::Unreadable(cause, last_offset));
+        self.problem.take().or(unreadable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::with_brokers;
+
+    fn refused(api: ApiKey, code: ErrorCode) -> (Option<Problem>, bool) {
+        with_brokers(|brokers| {
+            let mut cursor = Cursor::NEW;
+            cursor.wait_for(SocketSlot::FIRST);
+            let is_reported = cursor.refused(brokers, Refusal { api, code });
+            assert!(brokers.is_refreshing() && !cursor.is_waiting() && !cursor.is_free(0));
+            assert_eq!(is_reported, cursor.problem.is_some());
+            (cursor.take_problem(), cursor.is_resting(0))
+        })
+    }
+
+    #[test]
+    fn only_an_error_that_will_not_pass_is_a_problem() {
+        const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+        assert_eq!(refused(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
+        assert_eq!(refused(ApiKey::FETCH, DENIED), (Some(Problem::Refused(DENIED)), false));
+        assert_eq!(refused(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE), (Some(Problem::OutOfRange), true));
+    }
+}

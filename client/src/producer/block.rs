@@ -1,0 +1,210 @@
+//! A batch on its way from the application to its outcome.
+
+use super::batch::{Batch, Numbers};
+use super::outcome::Outcome;
+use crate::cluster::Ticket;
+use crate::error::Error;
+
+#[derive(Clone, Copy)]
+pub(super) struct Block {
+    state: State,
+    pub batch: Batch,
+    /// The partition, unless it depends on metadata that has not arrived.
+    pub partition: Option<i32>,
+    /// The first sequence number in the partition's current epoch.
+    sequence: Option<i32>,
+    /// Whether an attempt may have stored the batch.
+    is_in_doubt: bool,
+    /// Whether it has just been queued again, so that a pause has to come first.
+    needs_pause: bool,
+    /// Whether its delivery timeout was restarted because the application was away.
+    had_grace: bool,
+    /// The uptime from which lingering and the delivery timeout count.
+    since: u64,
+    /// The time by which a broker that stores the numbered batch expires the producer. See `Clock`.
+    stamp: i64,
+}
+
+#[derive(Clone, Copy)]
+enum State {
+    /// The batch takes more records, and waits for them.
+    Lingering,
+    /// It takes more records until it is sent.
+    Flushed,
+    Closed,
+    InFlight(Ticket),
+    Done(Outcome),
+}
+
+impl Block {
+    pub const fn new(batch: Batch, partition: Option<i32>, since: u64) -> Self {
+        Block {
+            state: State::Lingering,
+            batch,
+            partition,
+            sequence: None,
+            is_in_doubt: false,
+            needs_pause: false,
+            had_grace: false,
+            since,
+            stamp: 0,
+        }
+    }
+
+    /// A block for some of this one's records. It does not linger, because the others may need its memory.
+    pub fn split_off(&self, batch: Batch) -> Self {
+        Block { state: State::Flushed, had_grace: self.had_grace, ..Block::new(batch, None, self.since) }
+    }
+
+    // Queued
+
+    #[inline]
+    pub fn is_open(&self) -> bool {
+        matches!(self.state, State::Lingering | State::Flushed)
+    }
+
+    pub fn is_lingering(&self) -> bool {
+        matches!(self.state, State::Lingering)
+    }
+
+    pub fn is_queued(&self) -> bool {
+        matches!(self.state, State::Lingering | State::Flushed | State::Closed)
+    }
+
+    pub fn flush(&mut self) {
+        if self.is_lingering() {
+            self.state = State::Flushed;
+        }
+    }
+
+    #[inline]
+    pub fn close(&mut self) {
+        debug_assert!(self.is_queued());
+        self.state = State::Closed;
+    }
+
+    /// The uptime from which lingering and the delivery timeout count.
+    pub fn since(&self) -> u64 {
+        self.since
+    }
+
+    /// Restarts the delivery timeout, once.
+    pub fn excuse(&mut self, now: u64) {
+        if !core::mem::replace(&mut self.had_grace, true) {
+            self.since = now;
+            self.flush();
+        }
+    }
+
+    pub fn require_pause(&mut self) {
+        self.needs_pause = true;
+    }
+
+    /// Returns whether a pause has to come before the next attempt.
+    pub fn take_pause(&mut self) -> bool {
+        core::mem::take(&mut self.needs_pause)
+    }
+
+    // Numbers
+
+    /// The first sequence number in the partition's current epoch.
+    pub fn sequence(&self) -> Option<i32> {
+        self.sequence
+    }
+
+    /// The time by which a broker that stores the batch expires the producer, once the batch has numbers.
+    pub fn stamp(&self) -> Option<i64> {
+        self.sequence.map(|_| self.stamp)
+    }
+
+    pub fn number(&mut self, sequence: i32, stamp: i64) {
+        debug_assert!(self.sequence.is_none() && !self.is_in_doubt, "renumbering could duplicate the batch");
+        (self.sequence, self.stamp) = (Some(sequence), stamp);
+    }
+
+    pub fn forget_sequence(&mut self) {
+        self.sequence = None;
+    }
+
+    /// Whether an attempt may have stored the batch.
+    pub fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt
+    }
+
+    // In flight
+
+    pub fn ticket(&self) -> Option<Ticket> {
+        if let State::InFlight(ticket) = self.state { Some(ticket) } else { None }
+    }
+
+    pub fn send(&mut self, ticket: Ticket) {
+        debug_assert!(matches!(self.state, State::Closed) && self.sequence.is_some(), "the batch should be sealed");
+        self.state = State::InFlight(ticket);
+    }
+
+    pub fn stored(&mut self, base_offset: Option<i64>) {
+        debug_assert!(self.ticket().is_some());
+        self.state = State::Done(Outcome::Stored { base_offset });
+    }
+
+    /// Queues the batch again after an attempt.
+    pub fn failed(&mut self, may_be_stored: bool) {
+        debug_assert!(self.ticket().is_some());
+        (self.state, self.is_in_doubt) = (State::Closed, self.is_in_doubt || may_be_stored);
+    }
+
+    // Done
+
+    /// Ends the batch as refused, or as unknown if it is in flight or in doubt.
+    pub fn give_up(&mut self, memory: &mut [u8], error: Error) {
+        debug_assert!(self.outcome().is_none(), "a batch has one outcome");
+        self.is_in_doubt |= self.ticket().is_some();
+        self.state = State::Done(if self.is_in_doubt { Outcome::Unknown(error) } else { Outcome::Refused(error) });
+        self.batch.seal(memory, &Numbers::NONE);
+    }
+
+    pub fn outcome(&self) -> Option<Outcome> {
+        if let State::Done(outcome) = self.state { Some(outcome) } else { None }
+    }
+
+    /// Whether all of its records are stored.
+    pub fn is_stored(&self) -> bool {
+        matches!(self.state, State::Done(Outcome::Stored { .. })) && self.batch.held_back == 0
+    }
+
+    /// Queues the batch as one that was never sent.
+    pub fn requeue(&mut self) {
+        (self.state, self.sequence, self.is_in_doubt) = (State::Closed, None, false);
+    }
+
+    /// Gives a requeued batch a new delivery timeout, which starts with a pause.
+    pub fn restart(&mut self, now: u64) {
+        (self.since, self.needs_pause) = (now, true);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::slot::SocketSlot;
+
+    /// The outcome of a batch that is given up after these attempts, of which `None` is still in flight.
+    fn outcome(attempts: &[Option<bool>]) -> Option<Outcome> {
+        let mut block = Block::new(Batch::new(0), None, 0);
+        block.close();
+        block.number(0, 0);
+        for may_be_stored in attempts {
+            block.send(Ticket::new(SocketSlot::FIRST, 0));
+            may_be_stored.iter().for_each(|may_be_stored| block.failed(*may_be_stored));
+        }
+        block.give_up(&mut [0; 100], Error::TimedOut);
+        block.outcome()
+    }
+
+    #[test]
+    fn a_batch_is_refused_only_if_no_attempt_can_have_stored_it() {
+        let (refused, unknown) = (Some(Outcome::Refused(Error::TimedOut)), Some(Outcome::Unknown(Error::TimedOut)));
+        assert_eq!([outcome(&[]), outcome(&[Some(false), Some(false)])], [refused; 2]);
+        assert_eq!([outcome(&[None]), outcome(&[Some(true), Some(false)])], [unknown; 2]);
+    }
+}

@@ -1,0 +1,214 @@
+//! Typed positions in the client's tables, and the tables that they index.
+
+use crate::error::{Error, Resource};
+use core::fmt;
+use core::marker::PhantomData;
+use core::num::NonZeroUsize;
+use core::ops::{Index, IndexMut};
+
+/// A position in the tables of one kind of thing.
+pub(crate) trait Slot: Copy + 'static {
+    fn at(index: usize) -> Self;
+
+    fn index(self) -> usize;
+}
+
+macro_rules! slots {
+    ($($(#[$doc:meta])* $name:ident;)+) => { $(
+        $(#[$doc])*
+        // It counts from 1, so that an `Option` of it is one word.
+        #[derive(Clone, Copy, PartialEq, Eq)]
+        pub(crate) struct $name(NonZeroUsize);
+
+        impl $name {
+            #[allow(dead_code, reason = "not every kind of slot needs it")]
+            pub const FIRST: Self = $name(NonZeroUsize::MIN);
+        }
+
+        impl Slot for $name {
+            #[inline]
+            fn at(index: usize) -> Self {
+                $name(NonZeroUsize::MIN.saturating_add(index))
+            }
+
+            #[inline]
+            fn index(self) -> usize {
+                self.0.get() - 1
+            }
+        }
+
+        impl fmt::Debug for $name {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.index().fmt(f)
+            }
+        }
+
+        #[cfg(feature = "defmt")]
+        impl defmt::Format for $name {
+            fn format(&self, f: defmt::Formatter<'_>) {
+                self.index().format(f);
+            }
+        }
+    )+ };
+}
+
+slots! {
+    /// A socket, whichever broker it is connected to.
+    SocketSlot;
+    /// A topic that the client uses.
+    TopicSlot;
+    /// A partition of any of those topics. It is not the partition's index in its topic.
+    PartitionSlot;
+    /// A block of the producer's pool.
+    BlockSlot;
+}
+
+/// The first `len` slots. The iterator borrows nothing, so a loop can change the table.
+#[inline]
+pub(crate) fn slots<S: Slot>(len: usize) -> impl Iterator<Item = S> {
+    (0..len).map(S::at)
+}
+
+/// All `len` slots, starting at the index `first` and wrapping around.
+#[inline]
+pub(crate) fn slots_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Item = S> {
+    (first..first + len).map(move |index| S::at(if index < len { index } else { index - len }))
+}
+
+/// One row for each slot.
+///
+/// A slot beyond the end is a bug, and fails a debug assertion. A release build must not panic, and so uses the first row.
+/// Check a slot that has passed through the application with [`get`](Self::get).
+pub(crate) struct Table<'m, S, T> {
+    first: &'m mut T,
+    rest: &'m mut [T],
+    slot: PhantomData<S>,
+}
+
+impl<'m, S: Slot, T> Table<'m, S, T> {
+    /// # Errors
+    ///
+    /// There is no row.
+    #[inline]
+    pub fn new(rows: &'m mut [T]) -> Result<Self, Error> {
+        let (first, rest) = rows.split_first_mut().ok_or(Resource::Memory.needs(1))?;
+        Ok(Table { first, rest, slot: PhantomData })
+    }
+
+    #[inline]
+    pub fn len(&self) -> usize {
+        self.rest.len() + 1
+    }
+
+    #[inline]
+    pub fn slots(&self) -> impl Iterator<Item = S> + use<S, T> {
+        slots(self.len())
+    }
+
+    /// The slot with this index, if the table has it.
+    #[inline]
+    pub fn slot(&self, index: usize) -> Option<S> {
+        (index < self.len()).then(|| S::at(index))
+    }
+
+    #[inline]
+    pub fn get(&self, slot: S) -> Option<&T> {
+        (slot.index() < self.len()).then(|| &self[slot])
+    }
+
+    #[inline]
+    pub fn iter(&self) -> impl Iterator<Item = &T> {
+        self.slots().map(|slot| &self[slot])
+    }
+
+    #[inline]
+    pub fn for_each(&mut self, mut change: impl FnMut(&mut T)) {
+        self.slots().for_each(|slot| change(&mut self[slot]));
+    }
+
+    /// The slot of the first row that matches.
+    #[inline]
+    pub fn find(&self, mut matches: impl FnMut(&T) -> bool) -> Option<S> {
+        self.slots().find(|slot| matches(&self[*slot]))
+    }
+}
+
+impl<S: Slot, T> Index<S> for Table<'_, S, T> {
+    type Output = T;
+
+    #[inline]
+    fn index(&self, slot: S) -> &T {
+        debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
+        self.rest.get(slot.index().wrapping_sub(1)).unwrap_or(self.first)
+    }
+}
+
+impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
+    #[inline]
+    fn index_mut(&mut self, slot: S) -> &mut T {
+        debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
+        self.rest.get_mut(slot.index().wrapping_sub(1)).unwrap_or(self.first)
+    }
+}
+
+/// The rows of a [`Table`] in a `Memory` whose size parameter `N` may be 0.
+pub(crate) enum Rows<T, const N: usize> {
+    Array([T; N]),
+    /// A table needs a row, even if no slot leads to it.
+    Spare(T),
+}
+
+impl<T: Copy, const N: usize> Rows<T, N> {
+    #[inline]
+    pub const fn filled(row: T) -> Self {
+        if N > 0 { Rows::Array([row; N]) } else { Rows::Spare(row) }
+    }
+}
+
+impl<T, const N: usize> Rows<T, N> {
+    #[inline]
+    pub fn from_fn(row: impl Fn() -> T) -> Self {
+        if N > 0 { Rows::Array(core::array::from_fn(|_| row())) } else { Rows::Spare(row()) }
+    }
+
+    #[inline]
+    pub fn table<S: Slot>(&mut self) -> Result<Table<'_, S, T>, Error> {
+        Table::new(match self {
+            Rows::Array(rows) => rows,
+            Rows::Spare(row) => core::slice::from_mut(row),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::vec::Vec;
+
+    #[test]
+    fn each_slot_has_its_own_row() {
+        let mut rows = [10, 11, 12];
+        let mut table = Table::<TopicSlot, _>::new(&mut rows).unwrap();
+        table.slots().for_each(|slot| table[slot] += 10 * slot.index());
+        assert_eq!(table.iter().copied().collect::<Vec<_>>(), [10, 21, 32]);
+        assert_eq!((table.slot(3), table.get(TopicSlot::at(3))), (None, None));
+    }
+
+    #[test]
+    #[cfg(debug_assertions)]
+    #[should_panic = "beyond its table"]
+    fn a_foreign_slot_is_loud() {
+        Table::new(&mut [0]).unwrap()[TopicSlot::at(1)] = 1;
+    }
+
+    #[test]
+    fn a_table_for_no_slots_can_be_built() {
+        assert!(Rows::<u8, 0>::filled(0).table::<TopicSlot>().is_ok());
+    }
+
+    #[test]
+    fn a_rotation_visits_each_slot_once() {
+        let rotation = |first| slots_from::<SocketSlot>(first, 3).map(Slot::index).collect::<Vec<_>>();
+        assert_eq!([rotation(0), rotation(2), rotation(3)], [[0, 1, 2], [2, 0, 1], [0, 1, 2]]);
+    }
+}

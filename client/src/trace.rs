@@ -1,0 +1,44 @@
+//! Log statements for the features `log` and `defmt`. Without them, no argument is evaluated.
+//!
+//! A format string has to suit both: `{}` needs `Display` and `{:?}` needs `Debug`, besides `defmt::Format`.
+//!
+//! | level | for |
+//! |---|---|
+//! | `warn` | whatever keeps records from moving, with the broker at fault |
+//! | `info` | changes of the cluster, the group or the producer ID |
+//! | `debug` | connections and retries |
+//! | `trace` | each request |
+//!
+//! Never pass credentials or the contents of records. Pass text from a broker as a `Str` with `{:?}`, which escapes it.
+
+macro_rules! emit {
+    ($level:ident, $format:literal $(, $argument:expr)* $(,)?) => {{
+        #[cfg(feature = "log")]
+        ::log::$level!($format $(, $argument)*);
+        #[cfg(feature = "defmt")]
+        ::defmt::$level!($format $(, $argument)*);
+        #[cfg(not(any(feature = "log", feature = "defmt")))]
+        if false {
+            let _ = ($(&$argument,)*);
+        }
+    }};
+}
+
+macro_rules! warn {
+    ($($statement:tt)+) => { emit!(warn, $($statement)+) };
+}
+
+macro_rules! info {
+    ($($statement:tt)+) => { emit!(info, $($statement)+) };
+}
+
+macro_rules! debug {
+    ($($statement:tt)+) => { emit!(debug, $($statement)+) };
+}
+
+macro_rules! trace {
+    ($($statement:tt)+) => { emit!(trace, $($statement)+) };
+}
+
+/// Whether log statements exist. It guards the work that only they need.
+pub(crate) const IS_TRACING: bool = cfg!(any(feature = "log", feature = "defmt"));
