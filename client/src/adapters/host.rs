@@ -3,8 +3,10 @@
 use super::driver::MAX_PIECES;
 use crate::error::NetworkError;
 use crate::time::Time;
+use core::fmt;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
+use std::string::String;
 use std::time::{Duration, Instant, SystemTime};
 use std::vec::Vec;
 
@@ -110,19 +112,48 @@ impl Host {
     }
 
     /// Classifies an error, and keeps it with the peer's address.
-    pub fn failure(&mut self, peer: &str, error: &io::Error) -> NetworkError {
-        self.last_error = Some(io::Error::new(error.kind(), std::format!("{peer}: {error}")));
-        match error.kind() {
-            ErrorKind::NotFound => NetworkError::Resolve,
-            ErrorKind::ConnectionRefused => NetworkError::Refused,
-            ErrorKind::UnexpectedEof
-            | ErrorKind::ConnectionReset
-            | ErrorKind::ConnectionAborted
-            | ErrorKind::BrokenPipe => NetworkError::Closed,
-            ErrorKind::TimedOut => NetworkError::TimedOut,
-            ErrorKind::InvalidData => NetworkError::Tls,
-            _ => NetworkError::Other,
+    pub fn failure(&mut self, peer: &str, error: io::Error) -> NetworkError {
+        let (kind, error) = (error.kind(), PeerError { peer: peer.into(), source: error });
+        // The client's own warning has only the kind.
+        #[cfg(feature = "log")]
+        if matches!(classify(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
+            log::warn!("{:?}", kafka_view::Str::from(std::format!("{error}").as_str()));
         }
+        self.last_error = Some(io::Error::new(kind, error));
+        classify(kind)
+    }
+}
+
+fn classify(kind: ErrorKind) -> NetworkError {
+    match kind {
+        ErrorKind::NotFound => NetworkError::Resolve,
+        ErrorKind::ConnectionRefused => NetworkError::Refused,
+        ErrorKind::UnexpectedEof
+        | ErrorKind::ConnectionReset
+        | ErrorKind::ConnectionAborted
+        | ErrorKind::BrokenPipe => NetworkError::Closed,
+        ErrorKind::TimedOut => NetworkError::TimedOut,
+        ErrorKind::InvalidData => NetworkError::Tls,
+        _ => NetworkError::Other,
+    }
+}
+
+/// The error of a socket, with the address that it was for.
+#[derive(Debug)]
+struct PeerError {
+    peer: String,
+    source: io::Error,
+}
+
+impl fmt::Display for PeerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.peer, self.source)
+    }
+}
+
+impl core::error::Error for PeerError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        Some(&self.source)
     }
 }
 

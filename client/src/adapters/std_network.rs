@@ -70,7 +70,8 @@ impl<S: Read + Write> StdNetwork<S> {
         })
     }
 
-    /// The details of the latest [`NetworkError`], with the broker's address.
+    /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
+    /// [`io::Error`].
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
@@ -115,7 +116,7 @@ impl<S: Read + Write> StdNetwork<S> {
                 Ok(Some(len)) => return Ok(len),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(0),
                 Err(error) if error.kind() != ErrorKind::Interrupted => {
-                    return Err(self.host.failure(&link.peer, &error));
+                    return Err(self.host.failure(&link.peer, error));
                 }
                 _ => {}
             }
@@ -164,7 +165,7 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let resolved = (address.host, address.port).to_socket_addrs().map_err(unresolved);
         let link = resolved.and_then(|resolved| self.start(address, resolved, deadline_ms));
-        let link = link.map_err(|error| self.host.failure(&address.to_string(), &error))?;
+        let link = link.map_err(|error| self.host.failure(&address.to_string(), error))?;
         put(&mut self.links, socket, link);
         Ok(())
     }

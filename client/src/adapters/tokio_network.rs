@@ -98,7 +98,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: 0, has_yielded: false })
     }
 
-    /// The details of the latest [`NetworkError`], with the broker's address.
+    /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
+    /// [`io::Error`].
     #[must_use]
     pub fn last_error(&self) -> Option<&io::Error> {
         self.host.last_error.as_ref()
@@ -133,7 +134,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
             }
         };
         let Poll::Ready(result) = poll_fn(|context| Poll::Ready(poll(context))).await else { return Ok(0) };
-        let result = result.and_then(nonzero).map_err(|error| self.host.failure(&link.peer, &error));
+        let result = result.and_then(nonzero).map_err(|error| self.host.failure(&link.peer, error));
         result.inspect_err(|_| self.close(socket))
     }
 }

@@ -9,6 +9,7 @@ use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::adapters::{self, TokioNetwork};
 use kafka_view_client::{Config, Error, NetworkError, ProtocolError};
 use std::collections::BTreeMap;
+use std::error::Error as _;
 use std::io;
 
 /// The room for a request without credentials, and for a response during the login.
@@ -77,16 +78,14 @@ pub fn new<'m>(connection: Connection, config: &'m Config<'m>, memory: &'m mut [
 
 /// Translates an error of the client.
 pub fn cause(client: &Client<'_>, error: Error) -> Cause {
-    match (error, client.network().last_error()) {
+    // The client's own error starts with the unused address.
+    let details = client.network().last_error().and_then(|error| error.source()?.downcast_ref::<io::Error>());
+    match (error, details) {
         (Error::Protocol(ProtocolError::Tls), _) => Cause::ExpectsTls,
         (Error::Protocol(ProtocolError::NotKafka), _) => Cause::NotKafka,
         (Error::Network(NetworkError::Closed), _) => Cause::Closed,
-        (Error::Network(NetworkError::Tls | NetworkError::Other), Some(details)) => {
-            // The details start with the unused address.
-            let text = details.to_string();
-            let reason = text.split_once(": ").map_or(&*text, |(_, reason)| reason);
-            tls::late_alert(reason).map_or_else(|| io::Error::new(details.kind(), reason).into(), Cause::Tls)
-        }
+        (Error::Network(NetworkError::Tls | NetworkError::Other), Some(details)) => tls::late_alert(details)
+            .map_or_else(|| io::Error::new(details.kind(), details.to_string()).into(), Cause::Tls),
         _ => error.into(),
     }
 }

@@ -7,7 +7,7 @@ use crate::sync::{heavy_future, lock};
 use crate::transport::connection::Connection;
 use kafka_view::ApiKey;
 use kafka_view_client::adapters::Network;
-use kafka_view_client::{AuthError, Error, Sasl, TokenSource};
+use kafka_view_client::{AuthError, Error, LoginFailure, Sasl, TokenSource};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -99,13 +99,16 @@ impl Login {
     }
 
     fn cause(&self, client: &Client<'_>, sasl: &Sasl<'_>, error: Error) -> Cause {
-        match error {
-            Error::Authentication(AuthError::Mechanism) => {
-                let offered = client.machine().offered_mechanisms().take(MAX_LISTED);
-                Cause::Mechanism { wanted: sasl.mechanism(), offered: offered.map(|name| name.to_string()).collect() }
+        match (error, client.machine().login_failure()) {
+            (_, Some(LoginFailure::Mechanisms(offered))) => {
+                let offered = offered.iter().take(MAX_LISTED).map(|name| name.to_string()).collect();
+                Cause::Mechanism { wanted: sasl.mechanism(), offered }
             }
-            Error::Authentication(AuthError::Rejected) | Error::Broker(ApiKey::SASL_AUTHENTICATE, _) => {
-                let message = client.machine().rejection_message().map_or(error.to_string(), |text| text.to_string());
+            (Error::Authentication(AuthError::Rejected) | Error::Broker(ApiKey::SASL_AUTHENTICATE, _), failure) => {
+                let message = match failure {
+                    Some(LoginFailure::Rejected(Some(message))) => message.to_string(),
+                    _ => error.to_string(),
+                };
                 match self.config.mechanism {
                     Mechanism::OAuthBearer => Cause::TokenRejected { message },
                     _ => Cause::PasswordRejected { user: self.config.user.clone().unwrap_or_default(), message },

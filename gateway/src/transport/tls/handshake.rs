@@ -48,11 +48,13 @@ pub fn explain(error: &io::Error, peer: Peer) -> String {
     }
 }
 
-/// Recovers an alert from the text of a failed read. In TLS 1.3, a server refuses a client's certificate only after the
-/// client has finished its handshake.
-pub fn late_alert(text: &str) -> Option<io::Error> {
-    let mut alerts = (0..=u8::MAX).map(|code| Error::AlertReceived(code.into()));
-    alerts.find(|alert| alert.to_string() == text).map(io::Error::other)
+/// The alert that has failed a read. In TLS 1.3, a server refuses a client's certificate only after the client has
+/// finished its handshake.
+pub fn late_alert(error: &io::Error) -> Option<io::Error> {
+    match error.get_ref()?.downcast_ref()? {
+        alert @ Error::AlertReceived(_) => Some(io::Error::other(alert.clone())),
+        _ => None,
+    }
 }
 
 fn advice(defect: &Defect, peer: Peer) -> String {
