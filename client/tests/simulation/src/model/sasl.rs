@@ -12,6 +12,9 @@ pub const USER: &str = "device";
 pub const PASSWORD: &str = "device-secret";
 pub const TOKEN: &str = "header.claims.signature";
 
+/// What the model offers.
+const MECHANISMS: [&str; 3] = ["PLAIN", "SCRAM-SHA-256", "OAUTHBEARER"];
+
 const MIN_REAUTHENTICATION_INTERVAL_MS: u64 = 1000;
 
 #[derive(Default)]
@@ -54,8 +57,9 @@ impl Login {
             event!("re-authentication", "{result:?}");
             self.next_handshake_at = cluster.now + MIN_REAUTHENTICATION_INTERVAL_MS;
         }
+        let mechanisms = MECHANISMS.map(Into::into);
+        let result = result.and(require(mechanisms.contains(&view.mechanism), ErrorCode::UNSUPPORTED_SASL_MECHANISM));
         self.state = result.map_or(State::Failed, |()| State::Exchanging(view.mechanism.to_string()));
-        let mechanisms = [view.mechanism];
         request.reply(&SaslHandshakeResponse {
             error_code: code(&result),
             mechanisms: (&mechanisms).into(),
@@ -84,6 +88,7 @@ impl Login {
         self.state = result.map_or(State::Failed, |()| State::ValidUntil(end));
         request.reply(&SaslAuthenticateResponse {
             error_code: code(&result),
+            error_message: result.err().map(|_| "Wrong\npassword".into()),
             session_lifetime_ms: lifetime as i64,
             ..Default::default()
         })

@@ -2,6 +2,7 @@
 
 mod connection;
 mod consumer;
+mod diagnosis;
 mod limits;
 mod producer;
 mod routing;
