@@ -36,6 +36,13 @@ fn the_folders_of_the_gateway_import_only_lower_ones() {
     assert_layers("gateway/src", &[&["vectors"][..], &base, &relay, &["install", "args", "hostile"]].concat());
 }
 
+#[test]
+fn the_folders_of_the_client_import_only_lower_ones() {
+    let base = ["trace", "bytes", "time", "error", "slot", "address", "sasl", "config", "connection", "machine"];
+    let clients = ["cluster", "fetched", "group", "producer", "consumer", "share", "adapters", "blocking"];
+    assert_layers("client/src", &[&base[..], &clients].concat());
+}
+
 /// Two folders can import each other although no two of their files do.
 fn assert_layers(root: &str, layers: &[&str]) {
     let level = |module: &str| {
