@@ -29,6 +29,9 @@
 //! | `gzip` | without a heap | only with the feature `alloc` |
 //! | `zstd`, `zstd-native` | with a heap | with a heap |
 //!
+//! The feature `native`, for hosts, turns on all of them. It decompresses gzip with `zlib-rs`, which needs a heap, and snappy with
+//! `snap`. They accept the same payloads under the same limits, but the error for invalid gzip data may differ.
+//!
 //! A program contains only what it calls, so one that never compresses does not get larger.
 //!
 //! # Compressing
@@ -77,7 +80,7 @@
 //! | codec | memory | heap |
 //! |---|---|---|
 //! | none | R | |
-//! | gzip | max(32 KiB, R) + 1 KiB | none |
+//! | gzip | max(32 KiB, R) + 1 KiB | none; 48 KB with `native` |
 //! | snappy, raw | all of the output | none |
 //! | snappy, framed | R + a chunk, 32 KiB by default | none |
 //! | lz4, independent blocks | R + a block, which has 64 KiB from Kafka and librdkafka and at most 4 MiB | none |

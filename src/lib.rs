@@ -80,10 +80,11 @@
 //! | `embedded-io`, `embedded-io-async` | `io`, adapters for sockets with these traits |
 //! | `defmt` | `defmt::Format` for messages, records, events and errors |
 //! | `crc-fast` | checksums with the processor's CRC instructions; needs `std` |
+//! | `native` | for hosts: all codecs with their [fastest decompressors](compression#features), and `crc-fast`; needs `std`, a C compiler and Rust 1.87 |
 //!
 //! # Guarantees
 //!
-//! The library does not allocate (except with `alloc` and `zstd`), panic, use `unsafe` code, or recurse on its input.
+//! The library does not allocate (except with `alloc`, `zstd` and `native`), panic, use `unsafe` code, or recurse on its input.
 //! The codecs' libraries are fuzzed, because they are not proven to be free of panics. The fields and iterators of a
 //! decoded view cannot fail. `Debug` output is bounded for every type.
 //!

@@ -22,9 +22,10 @@ use core::sync::atomic::{AtomicUsize, Ordering};
 
 /// Decompresses payloads, one at a time, through memory that may be smaller than their output.
 ///
-/// Create it once and reuse it: its state takes 10.6 KB with the feature `gzip`, and 0.3 KB otherwise. Pass it to a
-/// [`RecordReader`](crate::records::RecordReader) or a [`ChunkedEvents`](crate::ChunkedEvents) to read the records of
-/// compressed batches. To read other payloads, [`start`](Self::start) one, decompress pieces with [`fill`](Self::fill), and get
+/// Create it once and reuse it: its state takes 10.6 KB with the feature `gzip`, and 0.3 KB otherwise. With `native`, the state
+/// of gzip is on the heap. Pass the decompressor to a [`RecordReader`](crate::records::RecordReader) or a
+/// [`ChunkedEvents`](crate::ChunkedEvents) to read the records of compressed batches.
+/// To read other payloads, [`start`](Self::start) one, decompress pieces with [`fill`](Self::fill), and get
 /// the output with [`take`](Self::take).
 ///
 /// The memory must hold the history that the format refers to, and the bytes that are taken at once: see this

@@ -1,9 +1,22 @@
-//! gzip (RFC 1952): any number of members. `miniz_oxide` inflates their content.
+//! gzip (RFC 1952): any number of members. A back end inflates their content: `miniz_oxide`, or `zlib-rs` with the feature
+//! `native`.
+//!
+//! This module reads the headers, checks the trailers and manages the output, so both back ends have the same limits.
+//!
+//! `--cfg kafka_view_portable` overrides the feature `native`, for tests whose other packages turn it on.
 
 #![expect(
     clippy::arithmetic_side_effects,
     reason = "positions stay inside the payload, or at most 64 KiB after it; sizes of content have 64 bits"
 )]
+
+mod inflater;
+#[cfg(all(feature = "native", any(test, not(kafka_view_portable))))]
+mod native;
+#[cfg(any(test, kafka_view_portable, not(feature = "native")))]
+mod portable;
+#[cfg(all(test, feature = "native"))]
+mod tests;
 
 use super::decompress_error::DecompressErrorKind as Kind;
 use super::output::Output;
@@ -12,9 +25,11 @@ use super::payload::Halt;
 use super::sink::Sink;
 use crate::checksum::{append_crc32, crc32};
 use crate::window::Input;
-use miniz_oxide::inflate::TINFLStatus as Status;
-use miniz_oxide::inflate::core::inflate_flags::{TINFL_FLAG_HAS_MORE_INPUT, TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF};
-use miniz_oxide::inflate::core::{DecompressorOxide, decompress};
+use inflater::{Inflater, Stop};
+#[cfg(all(feature = "native", not(kafka_view_portable)))]
+use native as back_end;
+#[cfg(any(kafka_view_portable, not(feature = "native")))]
+use portable as back_end;
 
 /// The maximum distance of a reference in deflate (RFC 1951).
 const HISTORY: usize = 32 << 10;
@@ -33,8 +48,11 @@ const RESERVED: u8 = 0b1110_0000;
 const HEADER: usize = 10;
 const TRAILER: usize = 8;
 
-pub(super) struct Gzip {
-    inflate: DecompressorOxide,
+pub(super) type Gzip = Members<back_end::Decoder>;
+
+/// Decompresses the members of a payload.
+pub(super) struct Members<I> {
+    inflater: I,
     crc: u32,
     /// The size of the member's content so far.
     size: u64,
@@ -49,11 +67,10 @@ enum Next {
     Trailer,
 }
 
-impl Gzip {
+impl<I: Inflater> Members<I> {
     #[inline(always)]
     pub(super) fn new() -> Self {
-        // `default` would be inlined and build the state on the stack twice.
-        Gzip { inflate: DecompressorOxide::new(), crc: 0, size: 0, next: Next::Member }
+        Members { inflater: I::new(), crc: 0, size: 0, next: Next::Member }
     }
 
     /// Same as `new`, as a part of a `Decompressor`.
@@ -63,10 +80,10 @@ impl Gzip {
     #[inline(always)]
     pub(super) fn in_place() -> Self {
         #[inline(never)]
-        fn inflate() -> DecompressorOxide {
-            DecompressorOxide::new()
+        fn inflater<I: Inflater>() -> I {
+            I::new()
         }
-        Gzip { inflate: inflate(), crc: 0, size: 0, next: Next::Member }
+        Members { inflater: inflater(), crc: 0, size: 0, next: Next::Member }
     }
 
     #[inline(never)]
@@ -82,7 +99,7 @@ impl Gzip {
                 Next::Member => {
                     let size = header(input)?;
                     input.advance(size);
-                    self.inflate.init();
+                    self.inflater.start();
                     self.crc = 0;
                     self.size = 0;
                     self.next = Next::Content;
@@ -105,25 +122,23 @@ impl Gzip {
         // A member never refers to the previous one.
         let history = usize::try_from(self.size).map_or(HISTORY, |size| size.min(HISTORY));
         let (tail, at) = output.tail(history);
-        let more = if input.has_more() { TINFL_FLAG_HAS_MORE_INPUT } else { 0 };
-        let flags = TINFL_FLAG_USING_NON_WRAPPING_OUTPUT_BUF | more;
-        let (status, used, written) = decompress(&mut self.inflate, input.bytes(), tail, at, flags);
+        let (stop, used, written) = self.inflater.inflate(input.bytes(), input.has_more(), tail, at);
         let new = tail.get(at..).and_then(|new| new.get(..written)).unwrap_or_default();
         self.crc = append_crc32(self.crc, new);
         self.size += written as u64;
         output.written(written);
         input.advance(used);
-        match status {
-            Status::Done => self.next = Next::Trailer,
+        match stop {
+            Stop::End => self.next = Next::Trailer,
             // An error is returned with the next piece, so that the valid bytes before it are not lost.
             _ if written > 0 => {}
-            Status::HasMoreOutput => {
+            Stop::NeedsRoom => {
                 if let Err(kind) = output.make_room(HISTORY, 1, STEP) {
                     return Err(input.error(with_size(kind, input, output)));
                 }
             }
-            Status::FailedCannotMakeProgress | Status::NeedsMoreInput => return Err(input.missing_more()),
-            _ => return Err(input.error(Kind::InvalidData)),
+            Stop::NeedsInput => return Err(input.missing_more()),
+            Stop::Invalid => return Err(input.error(Kind::InvalidData)),
         }
         Ok(written > 0)
     }

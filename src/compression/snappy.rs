@@ -3,11 +3,17 @@
 //! A frame is a header of 16 bytes (a magic of 8 bytes and two version numbers) and any number of chunks. A chunk is an int32
 //! length and a raw block. A raw block is the size of its output as a varint, and a sequence of elements. The lowest two bits
 //! of an element's tag distinguish a literal and three kinds of copies.
+//!
+//! With the feature `native`, `snap` decompresses the blocks, and the code here only locates the fault in an invalid one.
+//! `--cfg kafka_view_portable` overrides the feature, for tests whose other packages turn it on.
 
 #![expect(
     clippy::arithmetic_side_effects,
     reason = "positions stay inside the payload and the output, and the length of a chunk has 31 bits"
 )]
+
+#[cfg(all(test, feature = "native"))]
+mod tests;
 
 use super::decompress_error::DecompressErrorKind as Kind;
 use super::matches::{Match, find_matches};
@@ -90,6 +96,8 @@ fn all_sizes(mut input: Input<'_>) -> u64 {
 struct Block<'x> {
     /// The size of the output.
     size: u64,
+    #[cfg(all(feature = "native", not(kafka_view_portable)))]
+    bytes: &'x [u8],
     elements: &'x [u8],
     /// The start of the block and of its elements, counted from the next byte of the input.
     start: usize,
@@ -113,7 +121,14 @@ impl<'x> Block<'x> {
         if (size * 3).div_ceil(64) > elements.len() as u64 {
             return Err(error(Kind::SizeMismatch));
         }
-        Ok(Block { size, elements, start, elements_at: start + used })
+        Ok(Block {
+            size,
+            #[cfg(all(feature = "native", not(kafka_view_portable)))]
+            bytes,
+            elements,
+            start,
+            elements_at: start + used,
+        })
     }
 
     /// Decompresses the block. If its output exceeds the limit, `all` returns the size of the whole remaining output.
@@ -126,7 +141,7 @@ impl<'x> Block<'x> {
             output.make_room(0, len, len).map_err(|kind| input.error_at(kind, self.start))?;
         }
         let (_, room) = output.split(0);
-        elements(self.elements, room.get_mut(..len).unwrap_or_default()).map_err(|at| {
+        self.decode(room.get_mut(..len).unwrap_or_default()).map_err(|at| {
             // The element is truncated by the end of the payload, rather than by the end of the chunk.
             let position = self.elements_at + at;
             match at >= self.elements.len() && position >= input.left() {
@@ -137,6 +152,21 @@ impl<'x> Block<'x> {
         output.written(len);
         Ok(len)
     }
+
+    /// Same as [`elements`], with the selected back end.
+    fn decode(&self, out: &mut [u8]) -> Result<(), usize> {
+        #[cfg(all(feature = "native", not(kafka_view_portable)))]
+        if by_snap(self.bytes, out) {
+            return Ok(());
+        }
+        elements(self.elements, out)
+    }
+}
+
+/// Writes the output of a block, which must fill `out`. Returns whether the block is valid.
+#[cfg(all(feature = "native", any(test, not(kafka_view_portable))))]
+fn by_snap(block: &[u8], out: &mut [u8]) -> bool {
+    snap::raw::Decoder::new().decompress(block, out) == Ok(out.len())
 }
 
 /// Writes the output of a block's elements, which must fill `out`. The error is the position of the invalid element, or the end

@@ -463,6 +463,11 @@ fn stored_records_do_not_allocate() {
     assert!(stored > 1000 && refused > 1000, "{stored} stored, {refused} refused");
 }
 
+/// With the feature `native`, gzip allocates. The wrapper `.ci/small` overrides that feature.
+fn is_heap_free(codec: Codec) -> bool {
+    codec != Codec::Gzip || cfg!(any(kafka_view_portable, not(feature = "native")))
+}
+
 /// gzip, snappy and lz4 work in memory that the caller owns, for any input.
 #[test]
 fn codecs_do_not_allocate() {
@@ -493,7 +498,7 @@ fn codecs_do_not_allocate() {
             write!(Nowhere, "{error} {error:?}").unwrap();
         });
     }
-    for (codec, input, window) in inputs {
+    for (codec, input, window) in inputs.into_iter().filter(|(codec, ..)| is_heap_free(*codec)) {
         armed(|| {
             assert_eq!(decompress(codec, &input, &mut buf), Ok(&content[..]));
             let (mut sum, mut wrong) = (0, 0);
@@ -563,12 +568,13 @@ fn a_record_reader_does_not_allocate() {
         xerial.extend(block);
     }
     let (mut out, mut window) = (vec![0; 1 << 20], vec![0; 200 << 10]);
-    for (codec, payload) in [
+    let payloads = [
         (Codec::None, plain.payload().to_vec()),
         (Codec::Gzip, gzip.finish().unwrap()),
         (Codec::Lz4, lz4.finish().0),
         (Codec::Snappy, xerial),
-    ] {
+    ];
+    for (codec, payload) in payloads.into_iter().filter(|(codec, _)| is_heap_free(*codec)) {
         let (mut cuts, mut refused, mut some) = (0, 0, 0);
         let (whole, narrow) = armed(|| {
             let mut whole = ((0, Ok(())), (0, Ok(())));
