@@ -5,7 +5,7 @@ use super::{floor, records};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::share_fetch::*;
 use kafka_view::records::{BatchEvent, RecordBatch};
-use kafka_view::{Decode, Encode, Events, Uuid, Window};
+use kafka_view::{Decode, Encode, Events, Records, Uuid, Window};
 
 pub fn workloads() -> Vec<Workload> {
     let mut all = Vec::new();
@@ -32,12 +32,15 @@ pub fn workloads() -> Vec<Workload> {
 
 /// The responses to read, with the names of their workloads.
 pub fn responses() -> [(&'static str, Vec<u8>); 2] {
-    [("read ShareFetch, 1 partition", response(1, 1, 1)), ("read ShareFetch, 100 partitions", response(10, 10, 3))]
+    let batch = records::batch(100, 0).leak();
+    [
+        ("read ShareFetch, 1 partition", response(batch, 1, 1, 1)),
+        ("read ShareFetch, 100 partitions", response(batch, 10, 10, 3)),
+    ]
 }
 
-/// A response in which each partition has a batch of 100 records and this many ranges of acquired records.
-fn response(topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
-    let batch = records::batch(100, 0).leak();
+/// A response in which each partition has the batch and this many ranges of acquired records.
+pub fn response(batch: &'static [u8], topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
     let acquired = leak((0..ranges).map(|i| AcquiredRecords {
         first_offset: i,
         last_offset: 99,
@@ -46,7 +49,7 @@ fn response(topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
     }));
     let partitions = leak((0..partitions).map(|partition_index| PartitionData {
         partition_index,
-        records: Some((&*batch).into()),
+        records: Some(batch.into()),
         acquired_records: acquired.into(),
         ..Default::default()
     }));
@@ -59,12 +62,18 @@ fn response(topics: u8, partitions: i32, ranges: i64) -> Vec<u8> {
 }
 
 pub fn by_view(bytes: &[u8], check: impl Fn(&RecordBatch<'_>) + Copy) -> u64 {
+    by_view_with(bytes, |all| records::every_record(all, check))
+}
+
+/// Same as [`by_view`], with a function that reads the records of a partition.
+#[inline(always)]
+pub fn by_view_with(bytes: &[u8], read: impl Fn(Records<'_>) -> u64) -> u64 {
     let response = ShareFetchResponseView::decode(bytes, 1).unwrap();
     let mut sum = of_response(&response);
     for topic in response.responses {
         sum += u64::from(topic.topic_id.0[0]);
         for partition in topic.partitions {
-            sum += of_partition(&partition, check);
+            sum += of_partition(&partition) + read(partition.records.unwrap_or_default());
             for range in partition.acquired_records {
                 sum += of_range(&range);
             }
@@ -122,11 +131,10 @@ fn of_response(r: &ShareFetchResponseView<'_>) -> u64 {
 }
 
 #[inline(always)]
-fn of_partition(p: &PartitionDataView<'_>, check: impl Fn(&RecordBatch<'_>)) -> u64 {
+fn of_partition(p: &PartitionDataView<'_>) -> u64 {
     let mut sum = p.partition_index as u64 + p.error_code.0 as u64 + p.acknowledge_error_code.0 as u64;
     sum += (p.error_message.map_or(0, |m| m.len()) + p.acknowledge_error_message.map_or(0, |m| m.len())) as u64;
-    sum += p.current_leader.leader_id as u64 + p.current_leader.leader_epoch as u64;
-    sum + records::every_record(p.records.unwrap_or_default(), check)
+    sum + p.current_leader.leader_id as u64 + p.current_leader.leader_epoch as u64
 }
 
 #[inline(always)]

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -25,9 +26,15 @@ const (
 	// Positions in a record batch.
 	lengthEnd = 12
 	crcEnd    = 21
+
+	// The bits of a batch's attributes that name its codec.
+	codecBits = 7
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+var (
+	castagnoli   = crc32.MakeTable(crc32.Castagnoli)
+	decompressor = kgo.DefaultDecompressor()
+)
 
 func main() {
 	for _, path := range os.Args[1:] {
@@ -103,7 +110,8 @@ func everyRecord(batches []byte) (sum int64) {
 		if crc32.Checksum(batches[crcEnd:end], castagnoli) != uint32(batch.CRC) {
 			log.Fatal("a batch has a wrong CRC")
 		}
-		records := batch.Records
+		records, err := decompressor.Decompress(batch.Records, kgo.CompressionCodecType(batch.Attributes&codecBits))
+		check(err)
 		for range batch.NumRecords {
 			size, prefix := binary.Varint(records)
 			next := prefix + int(size)

@@ -8,6 +8,7 @@ import org.apache.kafka.common.message.OffsetFetchResponseData;
 import org.apache.kafka.common.message.ShareFetchResponseData;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.utils.internals.BufferSupplier;
 
 /**
  * Times Kafka's own readers on the files in its arguments, which are named after their workloads.
@@ -19,6 +20,7 @@ final class Readers {
     private static final int ROUNDS = 160;
     private static final long MIN_ROUND_NANOS = 1_000_000;
     private static final long WARM_UP_NANOS = 4_000_000_000L;
+    private static final BufferSupplier BUFFERS = BufferSupplier.create();
 
     /** Keeps the JIT compiler from removing the work. */
     private static volatile long sink;
@@ -95,9 +97,13 @@ final class Readers {
         long sum = 0;
         for (var batch : records.batches()) {
             batch.ensureValid(); // checks the CRC
-            for (var record : batch) {
-                sum += record.offset() + record.timestamp();
-                sum += ends(record.key()) + ends(record.value()) + record.headers().length;
+            // As in Kafka's consumer.
+            try (var iterator = batch.streamingIterator(BUFFERS)) {
+                while (iterator.hasNext()) {
+                    var record = iterator.next();
+                    sum += record.offset() + record.timestamp();
+                    sum += ends(record.key()) + ends(record.value()) + record.headers().length;
+                }
             }
         }
         return sum;

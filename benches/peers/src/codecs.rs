@@ -51,9 +51,7 @@ fn libraries(way: &'static str) -> impl Iterator<Item = Library> {
         compress: Box::new(move |bytes, out| compress(codec, bytes, out).unwrap()),
         decompress: Box::new(move |bytes, out| decompress(codec, bytes, out).unwrap().len()),
     });
-    let is_measured =
-        |library: &Library| !cfg!(feature = "native") || matches!(library.codec, Codec::Gzip | Codec::Zstd);
-    ours.into_iter().chain([zlib_rs(), libdeflate(), snap(), liblz4(), libzstd()]).filter(is_measured)
+    ours.into_iter().chain([zlib_rs(), libdeflate(), snap(), liblz4(), libzstd()])
 }
 
 fn zlib_rs() -> Library {

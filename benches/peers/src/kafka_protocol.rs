@@ -16,6 +16,9 @@ pub fn workloads() -> Vec<Workload> {
     for (name, bytes) in share_fetch::responses() {
         all.push(read(name, &bytes, share_fetch_response));
     }
+    for (name, bytes) in crate::compressed::responses() {
+        all.push(read(name, &bytes, share_fetch_response));
+    }
     let offsets = encoded(&offset_fetch::response(), 9);
     all.push(read("read OffsetFetch", &offsets, |mut bytes| {
         let mut sum = 0;

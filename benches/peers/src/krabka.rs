@@ -76,6 +76,12 @@ pub fn workloads() -> Vec<Workload> {
     all
 }
 
+#[cfg(feature = "native")]
+pub fn compressed_workloads() -> Vec<Workload> {
+    let responses = crate::compressed::responses().into_iter();
+    responses.map(|(name, bytes)| Workload::read(name, WAY, &bytes, share_fetch_response)).collect()
+}
+
 fn write(message: &impl Encode, buf: &mut [u8], version: i16) -> usize {
     let size = buf.len();
     let mut rest = buf;

@@ -7,12 +7,13 @@
 //! | `sizes` | prints the output size of each compressor |
 //! | `inputs DIR` | writes the messages that the Go and Java programs read, named after their workloads |
 //!
-//! The feature `native` builds the library with `crc-fast` and `zstd-native`, and keeps only the workloads that they affect.
+//! The feature `native` builds the library with its own `native`, and keeps only the workloads that this affects.
 
 mod codecs;
+mod compressed;
 #[cfg(not(feature = "native"))]
 mod kafka_protocol;
-#[cfg(not(feature = "native"))]
+#[cfg_attr(feature = "native", expect(dead_code, reason = "this build reads only compressed batches with it"))]
 mod krabka;
 
 use std::path::Path;
@@ -44,6 +45,7 @@ fn all() -> Vec<Workload> {
     let mut more = kafka_protocol::workloads();
     more.extend(krabka::workloads());
     more.extend(codecs::workloads(OURS));
+    more.extend(compressed::workloads(OURS, compressed::by_buffer));
     for (name, bytes) in share_fetch::responses() {
         more.push(Workload::read(name, "view, 16 tables", &bytes, |bytes| {
             share_fetch::by_view(bytes, |batch| {
@@ -58,6 +60,10 @@ fn all() -> Vec<Workload> {
 fn all() -> Vec<Workload> {
     use workloads::records;
     let mut all = codecs::workloads(OURS);
+    // In one program, so that their rounds alternate.
+    all.extend(compressed::workloads(OURS, compressed::by_buffer));
+    all.extend(compressed::workloads("RecordReader", compressed::by_reader));
+    all.extend(krabka::compressed_workloads());
     all.extend(checksum::of_each_size(OURS, kafka_view::records::crc32c));
     all.extend(checksum::of_each_size("crc32c", crc32c::crc32c));
     for (name, bytes) in share_fetch::responses() {
@@ -72,7 +78,8 @@ fn all() -> Vec<Workload> {
 
 fn write_inputs(folder: &Path) {
     let offsets = ("read OffsetFetch", encoded(&offset_fetch::response(), 9));
-    for (name, bytes) in share_fetch::responses().into_iter().chain([offsets]) {
+    let plain = share_fetch::responses().into_iter().chain([offsets]).map(|(name, bytes)| (name.to_owned(), bytes));
+    for (name, bytes) in plain.chain(compressed::responses()) {
         std::fs::write(folder.join(name), bytes).expect("the folder is writable");
     }
 }

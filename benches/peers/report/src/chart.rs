@@ -1,6 +1,6 @@
 //! A bar chart of the time that each library takes to read ShareFetch and OffsetFetch.
 
-use crate::results::{LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_SHARE_FETCH};
+use crate::results::{CODECS, LARGE_SHARE_FETCH, OFFSET_FETCH, Results, SMALL_SHARE_FETCH, compressed_share_fetch};
 use anyhow::Result;
 use plotters::coord::Shift;
 use plotters::prelude::*;
@@ -20,19 +20,13 @@ const IN_EVERY_PANEL: [Bar; 5] = [
     ("franz-go", "franz-go (Go)", GRAY),
     ("Java", "Apache Kafka (Java)", GRAY),
 ];
-const CRC_FAST: Bar = ("native", "kafka-view, crc-fast", LIGHT_BLUE);
+const NATIVE: Bar = ("native", "kafka-view, native", LIGHT_BLUE);
 const EVENTS: Bar = ("Events", "kafka-view, Events", LIGHT_BLUE);
 
-const PANELS: [(&str, &str, Bar); 3] = [
-    ("Time to read a ShareFetch response of 11 kB, CRC checked", SMALL_SHARE_FETCH, CRC_FAST),
-    ("Time to read a ShareFetch response of 1.1 MB, CRC checked", LARGE_SHARE_FETCH, CRC_FAST),
-    ("Time to read an OffsetFetch response of 21 kB", OFFSET_FETCH, EVENTS),
-];
-
 // In pixels.
-const SIZE: (u32, u32) = (720, 570);
+const SIZE: (u32, u32) = (960, 760);
 const LABELS: i32 = 170;
-const LONGEST_BAR: f64 = 460.0;
+const LONGEST_BAR: f64 = 220.0;
 const LINE: i32 = 23;
 
 pub fn svg(results: &Results) -> Result<String> {
@@ -40,14 +34,29 @@ pub fn svg(results: &Results) -> Result<String> {
     {
         let page = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
         page.fill(&WHITE)?;
-        for (area, (title, workload, variant)) in page.split_evenly((PANELS.len(), 1)).iter().zip(PANELS) {
+        let columns = page.split_evenly((1, 2));
+        let areas = columns.iter().flat_map(|column| column.split_evenly((CODECS.len(), 1)));
+        for (area, (title, workload, variant)) in areas.zip(panels()) {
             let bars =
-                IN_EVERY_PANEL.into_iter().chain([variant]).map(|bar| Ok((results.micros(workload, bar.0)?, bar)));
-            panel(area, title, bars.collect::<Result<_>>()?)?;
+                IN_EVERY_PANEL.into_iter().chain([variant]).map(|bar| Ok((results.micros(&workload, bar.0)?, bar)));
+            panel(&area, &title, bars.collect::<Result<_>>()?)?;
         }
         page.present()?;
     }
     Ok(svg)
+}
+
+/// The title, the workload and the additional bar of each panel. The compressed batches fill the first column.
+fn panels() -> impl Iterator<Item = (String, String, Bar)> {
+    let compressed = CODECS.map(|codec| {
+        (format!("Read ShareFetch: 2,000 JSON records, {codec}"), compressed_share_fetch(codec, 2000), NATIVE)
+    });
+    let plain = [
+        ("Read ShareFetch: 11 kB, uncompressed", SMALL_SHARE_FETCH, NATIVE),
+        ("Read ShareFetch: 1.1 MB, uncompressed", LARGE_SHARE_FETCH, NATIVE),
+        ("Read OffsetFetch: 21 kB", OFFSET_FETCH, EVENTS),
+    ];
+    compressed.into_iter().chain(plain.map(|(title, workload, bar)| (title.into(), workload.into(), bar)))
 }
 
 fn panel(area: &DrawingArea<SVGBackend<'_>, Shift>, title: &str, mut bars: Vec<(f64, Bar)>) -> Result<()> {

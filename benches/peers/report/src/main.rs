@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 fn main() -> Result<()> {
     let mut args = std::env::args_os().skip(1).map(PathBuf::from);
     let results = Results::load(&args.next().context("usage: report RESULTS [REPOSITORY]")?)?;
-    let (all, codecs) = (tables::all(&results), tables::codecs(&results)?);
+    let (all, codecs) = (tables::all(&results)?, tables::codecs(&results)?);
     print!("{all}\n{codecs}");
     if let Some(root) = args.next() {
         let setup = &results.setup;

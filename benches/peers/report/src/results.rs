@@ -7,6 +7,11 @@ use std::path::Path;
 pub const SMALL_SHARE_FETCH: &str = "read ShareFetch, 1 partition";
 pub const LARGE_SHARE_FETCH: &str = "read ShareFetch, 100 partitions";
 pub const OFFSET_FETCH: &str = "read OffsetFetch";
+pub const CODECS: [&str; 4] = ["gzip", "snappy", "lz4", "zstd"];
+
+pub fn compressed_share_fetch(codec: &str, records: u32) -> String {
+    format!("read ShareFetch, {codec}, {records} records")
+}
 
 pub struct Results {
     /// Sorted by workload.
