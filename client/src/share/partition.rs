@@ -98,6 +98,11 @@ impl SharePartition {
         self.tie.is_some_and(|tie| tie.is_listed)
     }
 
+    /// Whether the broker may acquire records for it, although it cannot take any before its unread ones.
+    pub fn is_listed_with_unread(&self) -> bool {
+        self.is_listed() && !self.unread.is_empty()
+    }
+
     pub fn set_listed(&mut self, is_listed: bool) {
         debug_assert!(self.tie.is_some());
         self.tie = self.tie.map(|tie| Tie { is_listed, ..tie });

@@ -57,7 +57,7 @@ impl NextRequest<'_, '_> {
         let is_buffer_empty = self.sessions.fetcher.field.buffer.front().is_none();
         let (brokers, sessions, demand) = (&*self.brokers, &*self.sessions, &*self.demand);
         let (mut has_acks, mut is_urgent, mut needs_fetch) = (false, false, false);
-        let (mut has_unread, mut needs_reread) = (false, false);
+        let (mut has_unread, mut needs_reread, mut has_stranded) = (false, false, false);
         for slot in sessions.slots() {
             let partition = &sessions.partitions[slot];
             // Records that wait for their leader do not hold up the other partitions.
@@ -71,6 +71,7 @@ impl NextRequest<'_, '_> {
                 is_urgent |= acks.renews() || partition.locks.state() == State::Short || !acks.queued().has_room();
                 needs_fetch |= partition.is_listed() || is_wanted(brokers, sessions, slot);
                 needs_reread |= sessions.needs_reread(brokers, slot);
+                has_stranded |= partition.is_listed_with_unread() && !sessions.is_at_leader(&brokers.topics, slot);
             }
         }
         let is_hungry = demand.wants_records() && is_buffer_empty && !has_unread;
@@ -86,6 +87,9 @@ impl NextRequest<'_, '_> {
             && (is_hungry || is_between_jobs || self.brokers.context.poll_timer(lingers_until).is_ready())
         {
             Some(Purpose::Acknowledge)
+        } else if is_hungry && has_stranded && sessions.room(self.socket).is_empty() {
+            // Only a ShareFetch could make the broker forget the partition, and that needs room.
+            Some(Purpose::Close)
         } else {
             (needs_reread && is_buffer_empty && !sessions.has_request(Purpose::Reread)).then_some(Purpose::Reread)
         }
@@ -103,12 +107,9 @@ impl NextRequest<'_, '_> {
 
     fn send(&mut self, mut purpose: Purpose) {
         let mut selection = select(self.brokers, self.sessions, self.socket, purpose);
-        // Acknowledgements that find no room in a ShareFetch would have to wait for its long poll.
         if purpose == Purpose::Acquire && selection.is_partial() {
-            let acknowledging = select(self.brokers, self.sessions, self.socket, Purpose::Acknowledge);
-            if !acknowledging.slots().is_empty() {
-                (purpose, selection) = (Purpose::Acknowledge, acknowledging);
-            }
+            purpose = self.in_place_of_partial(&selection);
+            selection = select(self.brokers, self.sessions, self.socket, purpose);
         }
         let ticket = match purpose {
             Purpose::Acquire => self.share_fetch(&selection),
@@ -127,6 +128,25 @@ impl NextRequest<'_, '_> {
         if let Some(ticket) = ticket {
             self.sessions.sockets[self.socket].start_request(ticket, purpose);
         }
+    }
+
+    /// What to send if a ShareFetch could name only `selection` of the partitions that it has to.
+    fn in_place_of_partial(&self, selection: &Selection) -> Purpose {
+        let mut purpose = Purpose::Acquire;
+        for slot in self.sessions.slots() {
+            let partition = &self.sessions.partitions[slot];
+            if partition.is_at(self.socket) {
+                // They might find no room, and would then have to wait for its long poll.
+                if !partition.acks.queued().is_empty() {
+                    return Purpose::Acknowledge;
+                }
+                // The broker would acquire records that the partition cannot take. A new session starts without it.
+                if partition.is_listed_with_unread() && !selection.slots().contains(&slot) {
+                    purpose = Purpose::Close;
+                }
+            }
+        }
+        purpose
     }
 
     fn max_bytes(&self) -> u32 {

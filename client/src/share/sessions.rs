@@ -121,6 +121,13 @@ impl<'m> Sessions<'m> {
     pub fn place(&mut self, brokers: &mut Brokers<'_>, demand: &Demand, slot: PartitionSlot) {
         let is_at_leader = self.is_at_leader(&brokers.topics, slot);
         let (partition, context) = (&mut self.partitions[slot], &mut brokers.context);
+        // One broker's metadata may lag, so the coordinator has to agree that the topic is gone.
+        if !partition.is_assigned()
+            && partition.locks.are_given_up()
+            && brokers.topics.is_missing(brokers.topics[slot].topic)
+        {
+            partition.unread = Span::EMPTY;
+        }
         if let Some(socket) = partition.socket() {
             let session = &self.sockets[socket];
             if partition.is_held() && context.poll_timer(session.held_until()).is_ready() {

@@ -1,8 +1,8 @@
 //! Membership, sessions and acknowledgements.
 
 use super::{ROOMY, every_error, requests, world};
-use client_simulation::app::ShareApp;
-use client_simulation::model::{Fault, LOCK_MS, Profile, RIVAL};
+use client_simulation::app::{ShareApp, Size};
+use client_simulation::model::{Fault, LOCK_MS, Profile, RIVAL, Topic};
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -301,5 +301,68 @@ fn records_that_wait_for_their_leader_hold_up_no_other_partition() {
         app.writer.write(app.world, 1, 1);
         app.run_for(5000);
         assert!(count < 60 && app.received[count..] == [(1, 0, 1)], "{:?}", app.received);
+    });
+}
+
+/// Another member has finished every second record of a batch, so that the others fill the session's 16 ranges.
+/// The session also has the partition of a second topic.
+fn fill_the_ranges(case: impl FnOnce(&mut ShareApp<'_, '_>)) {
+    let (mut config, mut world) = (ShareConfig::new(BOOTSTRAP, "group", &["t", "u"]), world(1));
+    (config.window_len, config.max_records) = (256, 16);
+    world.cluster.create(Topic::new("u", 1));
+    world.cause(Incident::MoveLeader { partition: 1, node: 0, lag_ms: 0 });
+    ShareApp::with(&mut world, &config, Size { buffer_len: 300, ..ROOMY }, Codec::None, |app| {
+        app.writer.write(app.world, 0, 40);
+        app.catch_up(); // the consumer has learned its pace
+        app.writer.write(app.world, 0, 32);
+        let (now, share) = (app.world.now(), &mut app.world.cluster.partitions[0].share);
+        (40..72).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, now), Some(1)));
+        let accepts = Vec::from_iter((40..72).step_by(2).map(|offset| (offset, AcknowledgeType::ACCEPT)));
+        share.acknowledge(RIVAL, &accepts, now).unwrap();
+        share.release(RIVAL);
+        app.run_until("the first of them arrive", |app| app.received.len() > 40);
+        assert!(app.world.cluster.partitions[0].share.acquired.contains(&(71, 2)) && app.received.len() < 56);
+        case(app);
+    });
+}
+
+#[test]
+fn a_session_without_room_lets_a_partition_follow_its_leader() {
+    fill_the_ranges(|app| {
+        app.world.cause(Incident::MoveLeader { partition: 0, node: 1, lag_ms: 0 });
+        app.writer.write(app.world, 1, 1);
+        assert!(app.run(10_000, |app| app.received.contains(&(1, 0, 1))));
+        app.catch_up();
+    });
+}
+
+#[test]
+fn a_deleted_topic_gives_back_its_room() {
+    fill_the_ranges(|app| {
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Throttle(200); 2]);
+        app.run_until("the first are acknowledged", |app| app.consumer.is_flushed());
+        assert!(app.received.len() < 56);
+        app.world.cluster.partitions[0].topic.name = "deleted";
+        app.world.cluster.partitions[0].topic_id.0[0] ^= 0xff;
+        app.writer.write(app.world, 1, 1);
+        assert!(app.run(20_000, |app| app.received.contains(&(1, 0, 1))));
+    });
+}
+
+#[test]
+fn a_partition_that_a_request_cannot_forget_costs_no_delivery() {
+    join(&mut world(6), |app| {
+        (0..6).for_each(|partition| app.world.cause(Incident::MoveLeader { partition, node: 0, lag_ms: 0 }));
+        app.world.cluster.profile = Profile::EarlyShareGroups;
+        app.run_for(2000);
+        app.writer.write(app.world, 5, 60);
+        app.run_until("the records that fit arrive", |app| !app.received.is_empty());
+        // While the rest cannot be read, more partitions leave the session than one request can name.
+        app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Throttle(200); 3]);
+        (0..5).for_each(|partition| app.world.cause(Incident::Rebalance(partition)));
+        app.writer.write(app.world, 5, 1);
+        app.world.sleep(6000);
+        app.catch_up();
+        assert!(app.received.contains(&(5, 60, 1)), "{:?}", app.received.last());
     });
 }
