@@ -21,10 +21,11 @@ mod refusal;
 mod routing;
 mod state;
 mod topics;
+mod warnings;
 
 pub(crate) use backoff::Backoff;
 pub(crate) use brokers::Brokers;
-pub(crate) use call::{Arriving, Call, Channel, Throttled, Ticket};
+pub(crate) use call::{Arriving, Call, Channel, Ticket, WholeResponse};
 pub(crate) use context::Context;
 pub(crate) use coordinator::Coordinator;
 pub(crate) use links::Links;

@@ -3,5 +3,5 @@
 mod membership;
 mod offsets;
 
-pub(crate) use membership::{Answer, Assignment, Intent, Membership, Standing};
+pub(crate) use membership::{Answer, Assignment, Intent, MemberChange, Membership};
 pub(crate) use offsets::{Committed, GroupOffset, Offsets, TOPIC_RECREATED};

@@ -28,6 +28,13 @@ macro_rules! warn {
     ($($statement:tt)+) => { emit!(warn, $($statement)+) };
 }
 
+/// For a trouble that repeats: a warning if `$is_news`, and otherwise a statement at the level `debug`.
+macro_rules! warn_if {
+    ($is_news:expr, $($statement:tt)+) => {
+        if $crate::trace::IS_TRACING && $is_news { warn!($($statement)+) } else { debug!($($statement)+) }
+    };
+}
+
 macro_rules! info {
     ($($statement:tt)+) => { emit!(info, $($statement)+) };
 }

@@ -1,4 +1,4 @@
-//! Gives the parts of a client a socket to the broker that they need, and gets their retries out of a rut.
+//! Gives the parts of a client a socket to the broker that they need, and recovers from retries that are stuck.
 //!
 //! After a few rounds, each retry loop changes the connection, the broker or the metadata:
 //!
@@ -19,9 +19,11 @@ use super::probes::Probes;
 use super::queue::{Lane, Queue};
 use super::refresh::{Refresh, Verdict};
 use super::topics::Topics;
-use crate::error::Error;
+use super::warnings::{Subject, Warnings};
+use crate::connection::LoginFailure;
+use crate::error::{Error, NetworkError};
 use crate::machine::Socket;
-use crate::slot::SocketSlot;
+use crate::slot::{SocketSlot, TopicSlot};
 use crate::trace::IS_TRACING;
 use kafka_view::ErrorCode;
 
@@ -38,6 +40,7 @@ pub(crate) struct Brokers<'m> {
     routed: Option<i32>,
     queue: Queue,
     probes: Probes,
+    warnings: Warnings,
 }
 
 /// Which cluster the known brokers belong to. The numbers are hashes of a cluster ID.
@@ -60,7 +63,19 @@ impl<'m> Brokers<'m> {
     ) -> Self {
         let probes = Probes::new(bootstrap_len, context.random());
         let (refresh, binding, queue) = (Refresh::NEW, Binding::New, Queue::NEW);
-        Brokers { context, links, topics, nodes, refresh, binding, is_replaced: false, routed: None, queue, probes }
+        Brokers {
+            context,
+            links,
+            topics,
+            nodes,
+            refresh,
+            binding,
+            is_replaced: false,
+            routed: None,
+            queue,
+            probes,
+            warnings: Warnings::NONE,
+        }
     }
 
     // Sockets. Ask in every round until there is one.
@@ -110,7 +125,19 @@ impl<'m> Brokers<'m> {
         self.backoff_until(node).is_some_and(|until| until <= since)
     }
 
-    /// The name of a socket's broker, for logs.
+    // Logs
+
+    /// Returns whether to warn of a trouble with a socket's broker. The same warning then pauses.
+    pub fn take_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
+        self.warnings.add(Subject::Peer(self.links[socket].peer()), error, self.context.now())
+    }
+
+    /// Like `take_warning`, for a trouble with a topic.
+    pub fn take_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
+        self.warnings.add(Subject::Topic(topic), error, self.context.now())
+    }
+
+    /// The name of a socket's broker.
     pub fn describe(&self, socket: SocketSlot) -> PeerName<'_> {
         self.nodes.describe(self.links[socket].peer(), self.context.config())
     }
@@ -203,7 +230,7 @@ impl<'m> Brokers<'m> {
         });
     }
 
-    // Ways out of a rut
+    // Recovery
 
     /// Takes a partition's error from the broker at `socket`. `backoff` has counted the partition's earlier failures.
     pub fn doubt_leader(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
@@ -282,28 +309,52 @@ impl<'m> Brokers<'m> {
     pub(super) fn take_news(&mut self, socket: SocketSlot) {
         let link = &mut self.links[socket];
         let Some(news) = link.connection.take_news() else { return };
+        let (peer, mut has_recovered) = (link.peer(), false);
         if link.is_probe() {
-            self.probes.update(&news, &mut self.context);
+            has_recovered = self.probes.update(&news, &mut self.context);
         }
-        if let Peer::Node(id, _) = link.peer() {
+        if let Peer::Node(id, _) = peer {
             if let Some(candidate) = self.nodes.candidate_mut(id) {
-                candidate.update(&news, &mut self.context);
+                has_recovered |= candidate.update(&news, &mut self.context);
             }
         }
+        if has_recovered {
+            info!("{} answers again", self.describe(socket));
+            self.warnings.forget(Subject::Peer(peer));
+        }
         if let Err(error) = news {
-            self.trace_failure(socket, error);
+            if IS_TRACING {
+                self.trace_failure(socket, error);
+            }
             self.refresh.connection_failed();
             self.context.report(error);
         }
     }
 
-    fn trace_failure(&self, socket: SocketSlot, error: Error) {
-        warn!("{}: {}", self.describe(socket), error);
-        if IS_TRACING {
-            if let Some(failure) = self.links[socket].connection.login_failure() {
-                warn!("{}: {}", self.describe(socket), failure);
+    fn trace_failure(&mut self, socket: SocketSlot, error: Error) {
+        let (is_news, peer) = (self.take_warning(socket, error), self.describe(socket));
+        match (self.login_failure_of(socket), error) {
+            (Some(failure), Error::Authentication(_)) => warn_if!(is_news, "{}: {}; {}", peer, error, failure),
+            (Some(hint), _) => warn_if!(is_news, "{}: {}", peer, hint),
+            // The error's own text has a hint, which does not apply here.
+            (None, Error::Network(NetworkError::Closed)) => {
+                warn_if!(is_news, "{}: the broker closed the connection", peer)
             }
+            (None, _) => warn_if!(is_news, "{}: {}", peer, error),
         }
+    }
+
+    /// The details of the latest error, if it is a failed login.
+    pub(super) fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        let error = self.context.last_error()?;
+        self.links.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
+    }
+
+    /// It leaves out the hints while another socket works with the same settings.
+    fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
+        let is_hint = |failure: &LoginFailure<'_>| failure.explains(NetworkError::Closed.into());
+        let has_working = self.links.iter().any(|link| link.is_established() && link.has_named_brokers());
+        self.links[socket].connection.login_failure().filter(|failure| !(is_hint(failure) && has_working))
     }
 
     /// Opens the connections that were asked for, and returns when to start the next round.

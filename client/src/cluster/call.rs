@@ -19,7 +19,7 @@ use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::ops::RangeInclusive;
 use core::task::{Poll, ready};
-use kafka_view::{ApiKey, Request};
+use kafka_view::{ApiKey, ErrorCode, Request};
 
 /// A socket that is ready for a request, with the version to use.
 #[derive(Clone, Copy)]
@@ -81,13 +81,13 @@ pub(crate) struct Known<'a, 'm> {
 }
 
 /// A request whose response is read as a whole.
-pub(crate) trait Throttled: Request {
+pub(crate) trait WholeResponse: Request {
     fn throttle_time_ms(response: &Self::Response<'_>) -> i32;
 }
 
-macro_rules! throttled {
+macro_rules! whole_responses {
     ($($module:ident::$request:ident,)+) => { $(
-        impl Throttled for kafka_view::messages::$module::$request<'_> {
+        impl WholeResponse for kafka_view::messages::$module::$request<'_> {
             fn throttle_time_ms(response: &Self::Response<'_>) -> i32 {
                 response.throttle_time_ms
             }
@@ -95,7 +95,7 @@ macro_rules! throttled {
     )+ };
 }
 
-throttled! {
+whole_responses! {
     find_coordinator::FindCoordinatorRequest,
     init_producer_id::InitProducerIdRequest,
     list_offsets::ListOffsetsRequest,
@@ -153,7 +153,7 @@ impl Ticket {
 
     /// Like `poll`, for a response that fits into the window. It obeys the throttle time.
     #[inline]
-    pub fn poll_whole<R: Throttled, T>(
+    pub fn poll_whole<R: WholeResponse, T>(
         self,
         brokers: &mut Brokers<'_>,
         read: impl FnOnce(&R::Response<'_>, Known<'_, '_>) -> T,
@@ -181,7 +181,13 @@ impl Ticket {
     /// Holds back the socket's next requests for the `throttle_time_ms` of the response (KIP-219).
     pub fn throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
         if throttle_time_ms > 0 {
-            warn!("{}: a quota holds back requests for {} ms", brokers.describe(self.socket), throttle_time_ms);
+            let key = Error::Broker(ApiKey::API_VERSIONS, ErrorCode::THROTTLING_QUOTA_EXCEEDED); // for any API
+            warn_if!(
+                brokers.take_warning(self.socket, key),
+                "{}: a quota holds back requests for {} ms",
+                brokers.describe(self.socket),
+                throttle_time_ms
+            );
         }
         brokers.links[self.socket].connection.throttle(throttle_time_ms);
     }

@@ -75,7 +75,7 @@ impl Coordinator {
                 brokers.node_stored(id, stored);
                 (self.node, self.node_backoff_until) = (Some(id), brokers.backoff_until(id).unwrap_or(0));
             }
-            Ok(Err(code)) => Refusal::of_request(brokers, socket, API, code).report(brokers),
+            Ok(Err(code)) => Refusal::new(API, code).report(brokers, socket),
             Err(_) => {}
         }
         // Even a success counts, because the coordinator that it names may deny being that.

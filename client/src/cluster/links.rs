@@ -22,7 +22,7 @@ impl Links<'_> {
     /// Replaces a connection that may lead to the wrong broker, unless that would release records.
     pub fn reconnect(&mut self, socket: Option<SocketSlot>) {
         if let Some(socket) = socket.filter(|socket| !self[*socket].is_pinned()) {
-            debug!("socket {:?} does not help, and will be replaced", socket);
+            debug!("reconnecting socket {:?}, which may lead to the wrong broker", socket);
             self[socket].retire();
         }
     }

@@ -128,7 +128,12 @@ impl Listing {
             let result = ready!(self.read(brokers, ticket, purpose));
             brokers.links[socket].end_metadata();
             if let Some(error) = result.err().filter(|error| calls_for_bootstrap(brokers, socket, purpose, error)) {
-                warn!("{}: {}; starting again from the bootstrap list", brokers.describe(socket), error);
+                warn_if!(
+                    brokers.take_warning(socket, error),
+                    "{}: {}; starting again from the bootstrap list",
+                    brokers.describe(socket),
+                    error
+                );
                 brokers.rebootstrap(error);
             }
             Poll::Ready(result)
@@ -174,6 +179,14 @@ impl Listing {
                         (self.topic, part.error_code(), part.topic_id(), part.partitions())
                     {
                         brokers.topics.update(topic, code, id, count);
+                        if let Some(error) = brokers.topics.error(topic) {
+                            warn_if!(
+                                brokers.take_topic_warning(topic, error),
+                                "topic {}: {}",
+                                brokers.topics.name(topic),
+                                error
+                            );
+                        }
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponsePartition(part)), _)) => {
@@ -197,10 +210,14 @@ impl Listing {
         let Some(slot) = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index)) else { return };
         let known = &brokers.topics[slot];
         if !(0..known.leader_epoch).contains(&epoch) || self.earlier_epochs >= REFRESHES_PER_EPOCH {
+            if leader < 0 {
+                let (topic, error) = (known.topic, Error::Broker(API, ErrorCode::LEADER_NOT_AVAILABLE));
+                warn_if!(brokers.take_topic_warning(topic, error), "{} has no leader", brokers.topics.describe(slot));
+            }
             brokers.topics.set_leader(slot, leader, epoch);
         } else if brokers.nodes.candidate(known.leader).is_none_or(|later| later.backoff().failures() == 0) {
             debug!(
-                "ignoring epoch {} of {}, which has had {}",
+                "ignoring leader epoch {} of {}, which is older than {}",
                 epoch,
                 brokers.topics.describe(slot),
                 known.leader_epoch
@@ -234,7 +251,7 @@ fn calls_for_bootstrap(brokers: &Brokers<'_>, socket: SocketSlot, purpose: Purpo
     }
 }
 
-/// FNV-1a. It stands in for a cluster ID, which can have any length.
+/// The FNV-1a hash of a cluster ID, which can have any length.
 fn hash(id: Str<'_>) -> u32 {
     id.as_bytes().iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

@@ -10,52 +10,55 @@ use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 pub(crate) struct Refusal {
     pub api: ApiKey,
     pub code: ErrorCode,
+    pub action: ErrorAction,
 }
 
 impl Refusal {
-    /// Takes and traces the error of a whole response.
-    pub fn of_request(brokers: &Brokers<'_>, socket: SocketSlot, api: ApiKey, code: ErrorCode) -> Self {
+    /// Takes the library's action for the code, with two exceptions.
+    #[inline(always)] // The API is a constant, so a program links only the rules for its own requests.
+    pub fn new(api: ApiKey, code: ErrorCode) -> Self {
         debug_assert!(!code.is_ok());
-        let refusal = Refusal { api, code };
-        warn!("{}: {}", brokers.describe(socket), refusal.error());
-        refusal
-    }
-
-    /// Takes and traces the error of a partition.
-    pub fn of_partition(
-        brokers: &Brokers<'_>,
-        socket: SocketSlot,
-        api: ApiKey,
-        slot: PartitionSlot,
-        code: ErrorCode,
-    ) -> Self {
-        debug_assert!(!code.is_ok());
-        let refusal = Refusal { api, code };
-        warn!("{}: {} for {}", brokers.describe(socket), refusal.error(), brokers.topics.describe(slot));
-        refusal
+        let action = match (api, code) {
+            // A worker must not stop for a fault of its coordinator.
+            (ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => ErrorAction::Retry,
+            // As with Fetch, asking again does not repair a damaged log.
+            (ApiKey::LIST_OFFSETS | ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::CORRUPT_MESSAGE) => ErrorAction::GiveUp,
+            _ => code.action_for(api),
+        };
+        Refusal { api, code, action }
     }
 
     pub fn error(self) -> Error {
         Error::Broker(self.api, self.code)
     }
 
-    /// What Kafka's Java client does about it, except that a member does not give up its group for an unknown error.
-    pub fn action(self) -> ErrorAction {
-        match (self.api, self.code) {
-            (ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => ErrorAction::Retry,
-            (api, code) => code.action_for(api),
-        }
-    }
-
     /// Whether the client retries without telling the application.
-    pub fn may_pass(self) -> bool {
+    pub fn is_transient(self) -> bool {
         use ErrorAction::{FindCoordinator, RefreshMetadata, ReopenSession, Retry};
-        matches!(self.action(), Retry | RefreshMetadata | FindCoordinator | ReopenSession)
+        matches!(self.action, Retry | RefreshMetadata | FindCoordinator | ReopenSession)
     }
 
-    /// Remembers it as the latest error, and keeps it for the application unless it may pass.
-    pub fn report(self, brokers: &mut Brokers<'_>) {
-        if self.may_pass() { brokers.context.note(self.error()) } else { brokers.context.report(self.error()) }
+    /// Traces the error of a whole response.
+    pub fn trace(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
+        warn_if!(brokers.take_warning(socket, self.error()), "{}: {}", brokers.describe(socket), self.error());
+    }
+
+    /// Traces the error of a partition.
+    pub fn trace_for(self, brokers: &mut Brokers<'_>, socket: SocketSlot, slot: PartitionSlot) {
+        let error = self.error();
+        warn_if!(
+            brokers.take_warning(socket, error),
+            "{}: {} for {}",
+            brokers.describe(socket),
+            error,
+            brokers.topics.describe(slot)
+        );
+    }
+
+    /// Traces the error of a whole response, and remembers it. The application gets it if retrying is unlikely to help.
+    pub fn report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
+        self.trace(brokers, socket);
+        if self.is_transient() { brokers.context.note(self.error()) } else { brokers.context.report(self.error()) }
     }
 }
 
@@ -64,11 +67,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whether_a_code_may_pass_depends_on_the_api() {
-        let apis = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::SHARE_FETCH, ApiKey::SHARE_GROUP_HEARTBEAT];
-        let may_pass = |code| apis.map(|api| Refusal { api, code }.may_pass());
-        assert_eq!(may_pass(ErrorCode::UNKNOWN_SERVER_ERROR), [false, true, true, true]);
-        assert_eq!(may_pass(ErrorCode::CORRUPT_MESSAGE), [true, false, false, true]);
-        assert_eq!(may_pass(ErrorCode::TOPIC_AUTHORIZATION_FAILED), [false; 4]);
+    fn whether_a_code_is_transient_depends_on_the_api() {
+        let apis = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::LIST_OFFSETS, ApiKey::SHARE_GROUP_HEARTBEAT];
+        let is_transient = |code| apis.map(|api| Refusal::new(api, code).is_transient());
+        assert_eq!(is_transient(ErrorCode::UNKNOWN_SERVER_ERROR), [false, true, true, true]);
+        assert_eq!(is_transient(ErrorCode::CORRUPT_MESSAGE), [true, false, false, false]);
+        assert_eq!(is_transient(ErrorCode::TOPIC_AUTHORIZATION_FAILED), [false; 4]);
     }
 }

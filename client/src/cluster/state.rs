@@ -69,7 +69,7 @@ impl<'m> Cluster<'m> {
     /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
-        self.brokers.links.iter().find_map(|link| link.connection.login_failure())
+        self.brokers.login_failure()
     }
 
     /// Starts a round: updates the connections and the metadata.

@@ -100,6 +100,12 @@ impl<'m> Topics<'m> {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }
 
+    /// The name in a slot that has passed through the application. It is empty if the slot is another client's.
+    #[inline]
+    pub fn checked_name(&self, slot: TopicSlot) -> &str {
+        if self.contains(slot) { self.name(slot) } else { "" }
+    }
+
     /// Zero while unknown, and on services without topic IDs.
     pub fn id(&self, slot: TopicSlot) -> Uuid {
         self.topic(slot).map_or(Uuid::ZERO, |topic| topic.id)
@@ -307,12 +313,8 @@ impl<'m> Topics<'m> {
             }
         }
         self.change(slot, |topic| {
-            match result {
-                Err(error) => warn!("topic {}: {}", topic.name.as_str(), error),
-                Ok(()) if topic.partition_count != count => {
-                    info!("topic {} has {} partitions", topic.name.as_str(), count)
-                }
-                Ok(()) => {}
+            if result.is_ok() && topic.partition_count != count {
+                info!("topic {} has {} partitions", topic.name.as_str(), count);
             }
             topic.error = result.err();
             if code.is_ok() {
@@ -337,9 +339,7 @@ impl<'m> Topics<'m> {
     }
 
     pub(super) fn set_leader(&mut self, slot: PartitionSlot, leader: i32, epoch: i32) {
-        if leader < 0 {
-            warn!("{} has no leader", self.describe(slot));
-        } else if self[slot].leader != leader {
+        if leader >= 0 && self[slot].leader != leader {
             info!("broker {} leads {} in epoch {}", leader, self.describe(slot), epoch);
         }
         if let Some(Some(partition)) = self.partitions.get_mut(slot.index()) {

@@ -1,6 +1,6 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
 
-use super::login_failure::{History, LoginFailure};
+use super::login_failure::{LoginFailure, LoginProgress};
 use super::outgoing::encode_error;
 use super::pipeline::{Phase, Pipeline, decode};
 use super::versions::{ROW_LEN, Versions};
@@ -67,19 +67,19 @@ impl Login {
     /// Reads the response that has failed the connection. It is still in the window.
     pub fn failure<'a>(&self, pipeline: &'a Pipeline<'_>) -> Option<LoginFailure<'a>> {
         let body = pipeline.incoming.body().ok().flatten().unwrap_or_default();
-        match pipeline.history() {
-            History::Silent | History::Greeted | History::Unremarkable => None,
-            History::Rejected => {
+        match pipeline.login_progress() {
+            LoginProgress::Silent | LoginProgress::Greeted | LoginProgress::Unremarkable => None,
+            LoginProgress::Rejected => {
                 let version = self.versions.choose(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
                 let response = decode::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
                 Some(LoginFailure::Rejected(response.error_message))
             }
-            History::Mechanisms => {
+            LoginProgress::Mechanisms => {
                 let response = decode::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default();
                 Some(LoginFailure::Mechanisms(response.mechanisms))
             }
-            History::MayExpectTls => Some(LoginFailure::MayExpectTls),
-            History::MayExpectSasl => Some(LoginFailure::MayExpectSasl),
+            LoginProgress::MayExpectTls => Some(LoginFailure::MayExpectTls),
+            LoginProgress::MayExpectSasl => Some(LoginFailure::MayExpectSasl),
         }
     }
 

@@ -25,6 +25,18 @@ pub enum LoginFailure<'a> {
     MayExpectSasl,
 }
 
+impl LoginFailure<'_> {
+    /// Whether it goes with an error of this kind.
+    pub(crate) fn explains(&self, error: Error) -> bool {
+        error
+            == match self {
+                LoginFailure::Rejected(_) => AuthError::Rejected.into(),
+                LoginFailure::Mechanisms(_) => AuthError::Mechanism.into(),
+                LoginFailure::MayExpectTls | LoginFailure::MayExpectSasl => NetworkError::Closed.into(),
+            }
+    }
+}
+
 impl fmt::Display for LoginFailure<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -34,15 +46,19 @@ impl fmt::Display for LoginFailure<'_> {
                 f.write_str("the broker offers ")?;
                 f.debug_list().entries(offered.iter().take(MAX_SHOWN)).finish()
             }
-            LoginFailure::MayExpectTls => f.write_str("the peer answered nothing, so it may expect TLS"),
-            LoginFailure::MayExpectSasl => f.write_str("the broker answered only ApiVersions, so it may expect SASL"),
+            LoginFailure::MayExpectTls => {
+                f.write_str("the peer closed the connection without answering, so it may expect TLS")
+            }
+            LoginFailure::MayExpectSasl => {
+                f.write_str("the broker closed the connection after ApiVersions, so it may expect SASL")
+            }
         }
     }
 }
 
 /// How far a connection has come, and which [`LoginFailure`] has ended it.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum History {
+pub(super) enum LoginProgress {
     /// Nothing has been answered.
     Silent,
     /// Only ApiVersions has been answered.
@@ -55,18 +71,38 @@ pub(super) enum History {
     MayExpectSasl,
 }
 
-impl History {
+impl LoginProgress {
     pub fn answered(&mut self) {
-        *self = if *self == History::Silent { History::Greeted } else { History::Unremarkable };
+        *self = if *self == LoginProgress::Silent { LoginProgress::Greeted } else { LoginProgress::Unremarkable };
     }
 
-    pub fn failed(&mut self, error: Error, uses_sasl: bool) {
+    /// `lacks_login` says that a request was in flight, and the client has no SASL settings.
+    pub fn failed(&mut self, error: Error, lacks_login: bool) {
         *self = match (error, *self) {
-            (Error::Authentication(AuthError::Rejected), _) => History::Rejected,
-            (Error::Authentication(AuthError::Mechanism), _) => History::Mechanisms,
-            (Error::Network(NetworkError::Closed), History::Silent) => History::MayExpectTls,
-            (Error::Network(NetworkError::Closed), History::Greeted) if !uses_sasl => History::MayExpectSasl,
-            _ => History::Unremarkable,
+            (Error::Authentication(AuthError::Rejected), _) => LoginProgress::Rejected,
+            (Error::Authentication(AuthError::Mechanism), _) => LoginProgress::Mechanisms,
+            (Error::Network(NetworkError::Closed), LoginProgress::Silent) => LoginProgress::MayExpectTls,
+            (Error::Network(NetworkError::Closed), LoginProgress::Greeted) if lacks_login => {
+                LoginProgress::MayExpectSasl
+            }
+            _ => LoginProgress::Unremarkable,
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_early_close_gives_a_hint() {
+        let closed = |answers, lacks_login| {
+            let mut progress = LoginProgress::Silent;
+            (0..answers).for_each(|_| progress.answered());
+            progress.failed(NetworkError::Closed.into(), lacks_login);
+            progress
+        };
+        assert_eq!([closed(0, false), closed(1, true)], [LoginProgress::MayExpectTls, LoginProgress::MayExpectSasl]);
+        assert_eq!([closed(1, false), closed(2, true)], [LoginProgress::Unremarkable; 2]);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::in_flight::{InFlight, MAX_IN_FLIGHT, Sent};
 use super::incoming::Incoming;
-use super::login_failure::History;
+use super::login_failure::LoginProgress;
 use super::outgoing::{Outgoing, Payload, Splice, encode_error};
 use super::timers::Timers;
 use crate::bytes::take;
@@ -17,7 +17,7 @@ const TLS_ALERT: u8 = 0x15;
 pub(super) struct Pipeline<'m> {
     config: &'m Config<'m>,
     phase: Phase,
-    history: History,
+    login_progress: LoginProgress,
     /// Whether a request has ended since the timers were checked, so that other work may be possible.
     has_changed: bool,
     /// Whether the broker has answered a request after the login, since the owner last asked.
@@ -66,7 +66,7 @@ impl<'m> Pipeline<'m> {
         Pipeline {
             config: const { &Config::new("") },
             phase: Phase::Closed,
-            history: History::Silent,
+            login_progress: LoginProgress::Silent,
             has_changed: false,
             has_answered: false,
             error: None,
@@ -109,10 +109,16 @@ impl<'m> Pipeline<'m> {
 
     pub fn open(&mut self) {
         debug_assert_eq!(self.phase, Phase::Closed);
-        (self.phase, self.history, self.error, self.has_answered) = (Phase::Connecting, History::Silent, None, false);
+        (self.phase, self.login_progress, self.error, self.has_answered) =
+            (Phase::Connecting, LoginProgress::Silent, None, false);
         self.incoming.clear();
         self.timers.open();
         self.restart_timeout();
+    }
+
+    /// Takes over a socket that has been in use.
+    pub fn resume(&mut self) {
+        self.login_progress = LoginProgress::Unremarkable;
     }
 
     pub fn close(&mut self) {
@@ -126,7 +132,7 @@ impl<'m> Pipeline<'m> {
     pub fn fail(&mut self, error: Error) {
         if self.is_open() {
             self.error = Some(error);
-            self.history.failed(error, self.config.sasl.is_some());
+            self.login_progress.failed(error, self.config.sasl.is_none() && !self.in_flight.is_empty());
             self.close();
         }
     }
@@ -146,8 +152,8 @@ impl<'m> Pipeline<'m> {
         self.error.unwrap_or(NetworkError::Closed.into())
     }
 
-    pub fn history(&self) -> History {
-        self.history
+    pub fn login_progress(&self) -> LoginProgress {
+        self.login_progress
     }
 
     /// Takes the error, or else `Ok` if the broker has answered a request since the last call.
@@ -310,7 +316,7 @@ impl<'m> Pipeline<'m> {
             }
             self.incoming.end();
             self.in_flight.pop();
-            self.history.answered();
+            self.login_progress.answered();
             self.has_answered |= self.phase == Phase::Ready;
             self.has_changed = true;
             self.restart_timeout();

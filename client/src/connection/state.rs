@@ -56,6 +56,7 @@ impl<'m> Connection<'m> {
     pub fn resume(&mut self) {
         if self.phase() == Phase::Connecting && self.config().sasl.is_some() {
             self.login.skip_versions();
+            self.pipeline.resume();
         }
     }
 

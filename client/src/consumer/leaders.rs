@@ -46,7 +46,8 @@ impl<'m> Leaders<'m> {
     /// Sends `request` for a partition, and for the others of its leader that are ready for it.
     fn ask(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, slot: PartitionSlot, request: Request) {
         // Fetching ahead at the end of the log would put a long poll in the way of the next commit.
-        if request == Request::Fetch && positions.fetcher.cursors[slot].is_at_end() && positions.has_records() {
+        if request == Request::Fetch && positions.fetcher.cursors[slot].is_at_end() && positions.find_record().is_some()
+        {
             return;
         }
         let (leader, now) = (brokers.topics[slot].leader, brokers.context.now());
@@ -99,7 +100,7 @@ impl<'m> Leaders<'m> {
     }
 
     /// Reads what has arrived on a socket. A Fetch response that finds the buffer full waits there if it `can_wait`.
-    /// `failed` gets each error of ListOffsets that will not pass.
+    /// `failed` gets each error of ListOffsets that is not transient.
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -182,7 +183,8 @@ fn poll_offsets(
             positions.listed(answer.slot, answer.position.offset);
             continue;
         }
-        let refusal = Refusal::of_partition(brokers, socket, ApiKey::LIST_OFFSETS, answer.slot, answer.code);
+        let refusal = Refusal::new(ApiKey::LIST_OFFSETS, answer.code);
+        refusal.trace_for(brokers, socket, answer.slot);
         if cursor.refused(brokers, refusal) {
             positions.listing_failed(answer.slot, refusal.error());
             failed(answer.slot, refusal.error());

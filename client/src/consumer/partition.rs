@@ -1,4 +1,4 @@
-//! Where the application stands in one partition, and what the consumer has to find out for it.
+//! The application's position in one partition, and what the consumer has to look up for it.
 
 use super::config::Start;
 use crate::fetched::Position;
@@ -120,8 +120,8 @@ impl Partition {
         self.min_leader_epoch = leader_epoch;
     }
 
-    /// Takes the leader epoch in the metadata. Returns whether it is older than that of the committed start.
-    pub fn compare_leader_epoch(&mut self, known: i32) -> bool {
+    /// Takes the leader epoch in the metadata. Returns whether it is older than the committed offset's epoch.
+    pub fn take_leader_epoch(&mut self, known: i32) -> bool {
         if known >= self.min_leader_epoch {
             self.min_leader_epoch = -1;
         }
@@ -142,20 +142,20 @@ impl Partition {
     }
 
     /// Returns whether the query lacked the committed offset.
-    pub fn got_committed(&mut self) -> bool {
+    pub fn committed_found(&mut self) -> bool {
         let before = self.query;
         self.query = if matches!(before, Query::Both | Query::End) { Query::End } else { Query::Nothing };
         self.query != before
     }
 
     /// Returns whether the query lacked the end.
-    pub fn got_end(&mut self) -> bool {
+    pub fn end_found(&mut self) -> bool {
         let before = self.query;
         self.query = if matches!(before, Query::Both | Query::Committed) { Query::Committed } else { Query::Nothing };
         self.query != before
     }
 
-    /// What to ask ListOffsets for, and the timestamp that stands for it.
+    /// What to ask ListOffsets for, and the timestamp that encodes it.
     pub fn next_listing(&self) -> Option<(Listing, i64)> {
         match self.place {
             Place::Seeking(Start::Earliest) => Some((Listing::Start, EARLIEST)),
@@ -206,9 +206,9 @@ mod tests {
         assert_eq!(partition.next_listing(), Some((Listing::Start, 7)));
         partition.move_to(Position::at(1));
         assert_eq!(partition.next_listing(), None);
-        assert!(partition.got_committed() && !partition.got_committed());
+        assert!(partition.committed_found() && !partition.committed_found());
         assert_eq!(partition.next_listing(), Some((Listing::End, LATEST)));
-        assert!(partition.got_end() && !partition.is_queried());
+        assert!(partition.end_found() && !partition.is_queried());
     }
 
     #[test]
@@ -224,6 +224,6 @@ mod tests {
     fn metadata_has_to_reach_the_committed_epoch_once() {
         let mut partition = at(Start::Offset(3));
         partition.require_leader_epoch(5);
-        assert_eq!([-1, 4, 5, 4].map(|known| partition.compare_leader_epoch(known)), [false, true, false, false]);
+        assert_eq!([-1, 4, 5, 4].map(|known| partition.take_leader_epoch(known)), [false, true, false, false]);
     }
 }

@@ -6,9 +6,10 @@ use crate::cluster::{Brokers, Context, Refusal, Topics};
 use crate::error::Error;
 use crate::fetched::{ConsumeError, Cursor, Fetcher, Position, Problem};
 use crate::group::Committed;
-use crate::slot::{PartitionSlot, Table};
+use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;
+use kafka_view::compression::Decompressor;
 use kafka_view::records::Record;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -58,7 +59,16 @@ impl<'m> Positions<'m> {
         self.config
     }
 
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.fetcher.set_decompressor(decompressor);
+    }
+
     // Moving
+
+    /// Drops an unreported error about the position of a partition, or of any in the topic. Acting on it would undo a seek.
+    pub fn forget_error(&mut self, topics: &Topics<'_>, topic: TopicSlot, index: Option<i32>) {
+        self.fetcher.next_error.forget_position(topics, topic, index);
+    }
 
     /// Continues a partition at a known position.
     pub fn move_to(&mut self, slot: PartitionSlot, position: Position) {
@@ -93,7 +103,7 @@ impl<'m> Positions<'m> {
 
     /// Moves the positions past markers, aborted records and compacted offsets, unless records are waiting.
     pub fn settle(&mut self, topics: &Topics<'_>) {
-        if !self.has_records() {
+        if self.find_record().is_none() {
             for slot in topics.partition_slots() {
                 let partition = &mut self.partitions[slot];
                 if partition.position().is_some() {
@@ -119,10 +129,15 @@ impl<'m> Positions<'m> {
     /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
     pub fn check_leader_epoch(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
         const CODE: ErrorCode = ErrorCode::UNKNOWN_LEADER_EPOCH;
-        if self.partitions[slot].compare_leader_epoch(brokers.topics[slot].leader_epoch) {
-            warn!("{}: the metadata is older than the committed offset", brokers.topics.describe(slot));
+        if self.partitions[slot].take_leader_epoch(brokers.topics[slot].leader_epoch) {
+            let (refusal, topic) = (Refusal::new(ApiKey::FETCH, CODE), brokers.topics[slot].topic);
+            warn_if!(
+                brokers.take_topic_warning(topic, refusal.error()),
+                "{}: the metadata is older than the committed offset",
+                brokers.topics.describe(slot)
+            );
             let cursor = &mut self.fetcher.cursors[slot];
-            cursor.refused(brokers, Refusal { api: ApiKey::FETCH, code: CODE });
+            cursor.refused(brokers, refusal);
             // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
             if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
                 cursor.raise(Problem::Refused(CODE));
@@ -161,7 +176,7 @@ impl<'m> Positions<'m> {
     /// Takes the group's offset of a partition.
     pub fn looked_up(&mut self, context: &mut Context<'_>, slot: PartitionSlot, result: Result<Committed, Error>) {
         let partition = &mut self.partitions[slot];
-        match (result, partition.got_committed()) {
+        match (result, partition.committed_found()) {
             (Err(error), true) => self.fail_query(error),
             (Err(error), false) => context.report(error),
             (Ok(Committed { position, is_stale: false }), _)
@@ -188,25 +203,26 @@ impl<'m> Positions<'m> {
         } else if partition.listing() == Listing::Start {
             self.move_to(slot, Position::at(offset));
         } else {
-            partition.got_end();
+            partition.end_found();
             let cursor = &mut self.fetcher.cursors[slot];
             cursor.stop_waiting();
             cursor.set_end(offset);
         }
     }
 
-    /// Takes an error of ListOffsets that will not pass.
+    /// Takes an error of ListOffsets that is not transient.
     pub fn listing_failed(&mut self, slot: PartitionSlot, error: Error) {
-        if self.partitions[slot].got_end() {
+        if self.partitions[slot].end_found() {
             self.fail_query(error);
         }
     }
 
     // Handing over
 
+    /// Moves the buffer to its next record, and returns the partition of that.
     #[inline]
-    pub fn has_records(&mut self) -> bool {
-        self.fetcher.field.buffer.front().is_some()
+    pub fn find_record(&mut self) -> Option<PartitionSlot> {
+        self.fetcher.field.buffer.front()
     }
 
     /// Takes the next record or error. One of them has to be there.
@@ -265,9 +281,68 @@ impl<'m> Positions<'m> {
             }
             _ => true,
         };
-        warn!("{}", problem.at(&brokers.topics, slot, offset));
         if is_reported {
             self.fetcher.next_error.set(problem.at(&brokers.topics, slot, offset));
+        } else {
+            warn!("{}", problem.at(&brokers.topics, slot, offset));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::memory::Memory;
+    use super::*;
+    use crate::cluster::Coverage;
+
+    /// Runs a test with one partition at offset 10.
+    fn with_positions(reset: Reset, test: impl FnOnce(&mut Positions<'_>, &mut Brokers<'_>, PartitionSlot)) {
+        let config = ConsumerConfig { reset, ..ConsumerConfig::new("bootstrap") };
+        let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 1000)]);
+        let (mut cluster, _, mut positions, ..) = memory.divide(&config, [0; 32]).unwrap();
+        let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
+        let slot = cluster.brokers.topics.add_partition(topic, 0).unwrap();
+        positions.restart(slot, Start::Offset(10));
+        test(&mut positions, &mut cluster.brokers, slot);
+    }
+
+    #[test]
+    fn a_problem_moves_the_position_as_the_reset_policy_says() {
+        let truncated = |end_offset| Problem::Truncated { end_offset, leader_epoch: 2 };
+        let at = |offset, leader_epoch| Place::At(Position { offset, leader_epoch });
+        for (reset, problem, place, is_reported) in [
+            (Reset::Latest, truncated(7), at(7, 2), true),
+            (Reset::Latest, truncated(10), at(10, 2), false),
+            (Reset::Latest, Problem::OutOfRange, Place::Seeking(Start::Latest), true),
+            (Reset::Fail, truncated(7), at(10, -1), true),
+            (Reset::Fail, Problem::OutOfRange, at(10, -1), true),
+        ] {
+            with_positions(reset, |positions, brokers, slot| {
+                positions.fetcher.cursors[slot].raise(problem);
+                assert_eq!(
+                    (positions.poll_error(brokers).is_ready(), *positions.partitions[slot].place()),
+                    (is_reported, place)
+                );
+            });
+        }
+    }
+
+    #[test]
+    fn only_a_current_committed_offset_becomes_the_position() {
+        for (offset, is_stale, place) in [
+            (4, false, Place::At(Position::at(4))),
+            (4, true, Place::Seeking(Start::Committed)),
+            (-1, false, Place::Seeking(Start::Earliest)),
+        ] {
+            with_positions(Reset::Earliest, |positions, brokers, slot| {
+                positions.restart(slot, Start::Committed);
+                positions.looked_up(
+                    &mut brokers.context,
+                    slot,
+                    Ok(Committed { position: Position::at(offset), is_stale }),
+                );
+                assert_eq!(*positions.partitions[slot].place(), place);
+            });
         }
     }
 }

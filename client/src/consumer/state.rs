@@ -55,7 +55,7 @@ impl<'m> Consumer<'m> {
 
     /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.positions.fetcher.field.codecs = Some(decompressor);
+        self.positions.set_decompressor(decompressor);
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out.
@@ -101,7 +101,7 @@ impl Consumer<'_> {
         let slot = slot?;
         self.positions.restart(slot, start);
         self.positions.partitions[slot].set_explicit(true);
-        self.positions.fetcher.next_error.forget_position(topics, topic, Some(partition));
+        self.positions.forget_error(topics, topic, Some(partition));
         self.offsets.await_start(slot, false);
         self.has_new_start = true;
         Ok(())
@@ -117,7 +117,7 @@ impl Consumer<'_> {
         self.check(start)?;
         let topics = &mut self.cluster.brokers.topics;
         let topic = topics.add(topic, Coverage::Whole)?;
-        self.positions.fetcher.next_error.forget_position(topics, topic, None);
+        self.positions.forget_error(topics, topic, None);
         for (slot, _) in topics.partitions().filter(|(_, found)| found.topic == topic) {
             self.positions.partitions[slot].set_explicit(false);
         }
@@ -186,7 +186,7 @@ impl Consumer<'_> {
         topics.remove_partition(slot);
         self.offsets.remove(slot);
         self.positions.remove(slot);
-        self.positions.fetcher.next_error.forget_position(topics, found.topic, Some(found.index));
+        self.positions.forget_error(topics, found.topic, Some(found.index));
         self.assignment.update_use(topics, found.topic);
     }
 
@@ -221,7 +221,7 @@ impl Consumer<'_> {
     #[inline]
     pub fn poll_ready(&mut self) -> Poll<()> {
         (self.wants_records, self.has_new_start) = (true, false);
-        if self.positions.has_records() {
+        if self.positions.find_record().is_some() {
             Poll::Ready(())
         } else {
             self.positions.poll_error(&mut self.cluster.brokers)
@@ -368,7 +368,7 @@ impl Consumer<'_> {
         let brokers = &self.cluster.brokers;
         for topic in brokers.topics.slots() {
             if self.assignment.update_id(topic, brokers.topics.id(topic)) || brokers.is_replaced() {
-                warn!("topic {} is not the one that was read so far", brokers.topics.name(topic));
+                warn!("topic {} was recreated, or is in another cluster", brokers.topics.name(topic));
                 for (slot, _) in brokers.topics.partitions().filter(|(_, found)| found.topic == topic) {
                     self.positions.topic_recreated(slot);
                     self.offsets.topic_recreated(slot);
@@ -422,7 +422,7 @@ impl Consumer<'_> {
                 brokers.context.wake();
             }
         }
-        if self.wants_records && !positions.has_records() {
+        if self.wants_records && positions.find_record().is_none() {
             let _ = positions.poll_error(brokers); // the next poll takes the error
         }
     }

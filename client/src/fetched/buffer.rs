@@ -81,7 +81,7 @@ impl<'m> RecordBuffer<'m> {
         self.memory.len()
     }
 
-    /// The partition of the next record.
+    /// Moves to the next record, past discarded ones, and returns its partition.
     #[inline]
     pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
         if self.next < self.entry_end { Some(self.slot) } else { self.next_entry() }
@@ -156,7 +156,7 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Whether the records should be taken before a batch of `size` bytes is added.
-    pub(super) fn is_full_for(&mut self, size: usize) -> bool {
+    pub(super) fn needs_draining_for(&mut self, size: usize) -> bool {
         self.front().is_some() && (self.end + PREFIX_LEN).saturating_add(size) > self.capacity().min(CACHED_LEN)
     }
 

@@ -86,7 +86,7 @@ impl TopicName {
 
     /// The whole name.
     pub(crate) fn resolve<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
-        self.slot(topics).map_or("", |slot| topics.name(slot))
+        topics.checked_name(self.slot)
     }
 
     fn ellipsis(&self) -> &'static str {
@@ -135,7 +135,7 @@ impl Problem {
     }
 
     pub fn of(&self, topics: &Topics<'_>, topic: TopicSlot, partition: i32, offset: i64) -> ConsumeError {
-        let name = topics.name(topic).as_bytes();
+        let name = topics.checked_name(topic).as_bytes();
         let mut topic = TopicName { slot: topic, len: name.len(), start: [0; 48] };
         copy(&mut topic.start, name);
         match *self {

@@ -107,11 +107,11 @@ impl Cursor {
     /// Takes the error of the partition. The position stays. Returns whether the error will be reported.
     pub fn refused(&mut self, brokers: &mut Brokers<'_>, refusal: Refusal) -> bool {
         brokers.doubt_leader(self.socket.take(), refusal.code, &self.backoff);
-        if refusal == (Refusal { api: ApiKey::FETCH, code: ErrorCode::OFFSET_OUT_OF_RANGE }) {
+        if (refusal.api, refusal.code) == (ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE) {
             self.raise(Problem::OutOfRange);
             return true;
         }
-        let is_reported = !refusal.may_pass();
+        let is_reported = !refusal.is_transient();
         if is_reported {
             self.raise(Problem::Refused(refusal.code));
         }
@@ -155,7 +155,7 @@ mod tests {
         with_brokers(|brokers| {
             let mut cursor = Cursor::NEW;
             cursor.wait_for(SocketSlot::FIRST);
-            let is_reported = cursor.refused(brokers, Refusal { api, code });
+            let is_reported = cursor.refused(brokers, Refusal::new(api, code));
             assert!(brokers.is_refreshing() && !cursor.is_waiting() && !cursor.is_free(0));
             assert_eq!(is_reported, cursor.problem.is_some());
             (cursor.take_problem(), cursor.is_resting(0))
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_error_that_will_not_pass_is_a_problem() {
+    fn only_an_error_that_is_not_transient_is_a_problem() {
         const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         assert_eq!(refused(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
         assert_eq!(refused(ApiKey::FETCH, DENIED), (Some(Problem::Refused(DENIED)), false));

@@ -114,7 +114,7 @@ impl Reading {
                 let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
                 ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
                 if !code.is_ok() {
-                    Refusal::of_request(brokers, socket, API, code).report(brokers);
+                    Refusal::new(API, code).report(brokers, socket);
                     brokers.refresh(); // the topic IDs may be out of date
                     return Poll::Ready(Ok(None));
                 }
@@ -138,7 +138,8 @@ impl Reading {
                 match (part.error_code(), aborted) {
                     (None, _) => {}
                     (Some(code), _) if !code.is_ok() => {
-                        let refusal = Refusal::of_partition(brokers, socket, API, slot, code);
+                        let refusal = Refusal::new(API, code);
+                        refusal.trace_for(brokers, socket, slot);
                         cursor.refused(brokers, refusal);
                         return Poll::Ready(Ok(Some(records_len)));
                     }

@@ -16,6 +16,7 @@ use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
 use core::task::{Poll, ready};
 use kafka_view::ChunkedEvents;
+use kafka_view::compression::Decompressor;
 use kafka_view::records::BatchHeader;
 
 pub(crate) const DEFAULT_WINDOW_LEN: usize = if IS_HOST { 256 << 10 } else { 512 };
@@ -83,6 +84,10 @@ impl<'m> Fetcher<'m> {
             next_error: NextError::NONE,
             events: None,
         }
+    }
+
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.field.codecs = Some(decompressor);
     }
 
     /// Starts a round.

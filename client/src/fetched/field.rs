@@ -112,7 +112,8 @@ impl<'m> FieldReader<'m> {
             return Ok(false);
         }
         let codec = if header.size() == HEADER_LEN { Codec::None } else { header.codec() };
-        if to.can_wait && self.buffer.is_full_for(if codec == Codec::None { header.size() } else { usize::MAX }) {
+        if to.can_wait && self.buffer.needs_draining_for(if codec == Codec::None { header.size() } else { usize::MAX })
+        {
             return Err(Halt::Full);
         }
         let draft = match (to.judge)(&header) {

@@ -34,7 +34,7 @@ impl NextError {
         self.error = Some(error);
     }
 
-    /// Ready if there is an error. Without one, it takes over that of the cluster.
+    /// Ready if there is an error. Without one, it takes the cluster's error.
     pub fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if self.error.is_none() {
             self.error = context.take_error().map(ConsumeError::Client);

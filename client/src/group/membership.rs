@@ -1,6 +1,6 @@
 //! Joins a group, keeps up the heartbeats, and leaves. The consumer supplies the heartbeat of its kind of group.
 
-use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Throttled, Ticket, Topics};
+use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket, Topics, WholeResponse};
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::task::Poll;
@@ -62,8 +62,8 @@ pub(crate) enum Assignment {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Standing {
-    Unchanged,
+pub(crate) enum MemberChange {
+    None,
     /// The member has lost its partitions, and joins again.
     Fenced,
 }
@@ -118,38 +118,45 @@ impl Membership {
     }
 
     /// Reads the response to a heartbeat of type `R`, if it has arrived.
-    pub fn receive<R: Throttled>(
+    pub fn receive<R: WholeResponse>(
         &mut self,
         brokers: &mut Brokers<'_>,
         read: impl FnOnce(&R::Response<'_>, &mut Topics<'_>) -> Answer,
-    ) -> Standing {
+    ) -> MemberChange {
         let poll = |ticket: Ticket| ticket.poll_whole::<R, _>(brokers, |response, known| read(response, known.topics));
-        let Poll::Ready((socket, answer)) = self.call.poll(poll) else { return Standing::Unchanged };
+        let Poll::Ready((socket, answer)) = self.call.poll(poll) else { return MemberChange::None };
         self.call.back_off(&mut brokers.context);
-        answer.map_or(Standing::Unchanged, |answer| self.answered(brokers, socket, R::API_KEY, &answer))
+        answer.map_or(MemberChange::None, |answer| self.answered(brokers, socket, R::API_KEY, &answer))
     }
 
-    fn answered(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot, api: ApiKey, answer: &Answer) -> Standing {
+    fn answered(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        socket: SocketSlot,
+        api: ApiKey,
+        answer: &Answer,
+    ) -> MemberChange {
         if self.phase == Phase::Leaving && !answer.code.is_retriable() {
             info!("member {:?} has left the group", self.id());
             self.phase = Phase::Left;
         }
         if answer.code.is_ok() {
             self.accepted(brokers, answer);
-            return Standing::Unchanged;
+            return MemberChange::None;
         }
-        let refusal = Refusal::of_request(brokers, socket, api, answer.code);
+        let refusal = Refusal::new(api, answer.code);
         if matches!(answer.code, ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH)
             || answer.code == ErrorCode::GROUP_ID_NOT_FOUND && self.epoch > 0
         {
+            refusal.trace(brokers, socket);
             info!("member {:?} is fenced, and loses its partitions", self.id());
             self.epoch = 0;
             brokers.context.note(refusal.error());
-            return Standing::Fenced;
+            return MemberChange::Fenced;
         }
-        refusal.report(brokers);
+        refusal.report(brokers, socket);
         self.coordinator.forget(brokers, answer.code);
-        Standing::Unchanged
+        MemberChange::None
     }
 
     /// Takes the epoch, and schedules the next heartbeat. It comes early while the assignment is not complete.
@@ -184,7 +191,12 @@ mod tests {
     use crate::cluster::with_brokers;
 
     /// Answers one heartbeat, as `receive` does.
-    fn answer(member: &mut Membership, brokers: &mut Brokers<'_>, code: ErrorCode, assignment: Assignment) -> Standing {
+    fn answer(
+        member: &mut Membership,
+        brokers: &mut Brokers<'_>,
+        code: ErrorCode,
+        assignment: Assignment,
+    ) -> MemberChange {
         member.call.back_off(&mut brokers.context);
         let answer = Answer { code, epoch: 3, interval_ms: 5000, assignment: Ok(assignment) };
         member.answered(brokers, SocketSlot::FIRST, ApiKey::SHARE_GROUP_HEARTBEAT, &answer)
@@ -213,15 +225,15 @@ mod tests {
         with_brokers(|brokers| {
             let (mut member, code) = (member(brokers, Phase::Inside), ErrorCode::GROUP_ID_NOT_FOUND);
             answer(&mut member, brokers, ErrorCode::NONE, Assignment::Complete);
-            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), Standing::Fenced);
+            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), MemberChange::Fenced);
             assert_eq!((member.epoch(), brokers.context.take_error()), (0, None));
-            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), Standing::Unchanged);
+            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), MemberChange::None);
             assert!(brokers.context.has_error());
         });
     }
 
     #[test]
-    fn leaving_is_repeated_only_after_an_error_that_may_pass() {
+    fn leaving_is_repeated_only_after_a_transient_error() {
         for (code, has_joined) in
             [(ErrorCode::NONE, false), (ErrorCode::UNKNOWN_MEMBER_ID, false), (ErrorCode::NOT_COORDINATOR, true)]
         {

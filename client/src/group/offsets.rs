@@ -206,7 +206,7 @@ impl<'m> Offsets<'m> {
         channel.send(&mut brokers.links, &request, 0)
     }
 
-    /// Reads the response, if it has arrived. `looked_up` gets each committed offset, or an error that will not pass.
+    /// Reads the response, if it has arrived. `looked_up` gets each committed offset, or an error that is not transient.
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -227,8 +227,12 @@ impl<'m> Offsets<'m> {
                 (Some(answer), ErrorCode::NONE) => self.partitions[slot].answered(asked, answer.position).map(Ok),
                 (_, code) => {
                     has_failed = true;
-                    let refusal = (!code.is_ok()).then(|| Refusal::of_partition(brokers, socket, api, slot, code));
-                    refusal.and_then(|refusal| self.refused(brokers, slot, refusal)).map(Err)
+                    // Without a code, the request is lost or the response has left out the partition.
+                    let refusal = (!code.is_ok()).then(|| Refusal::new(api, code));
+                    refusal
+                        .inspect(|refusal| refusal.trace_for(brokers, socket, slot))
+                        .and_then(|refusal| self.refused(brokers, slot, refusal))
+                        .map(Err)
                 }
             };
             if let Some(result) = result {
@@ -238,13 +242,13 @@ impl<'m> Offsets<'m> {
         if has_failed { self.call.back_off(&mut brokers.context) } else { self.call.succeed() }
     }
 
-    /// Returns the error of a lookup that will not pass. An error never means "no offset".
+    /// Returns the error of a lookup that is not transient. An error never means "no offset".
     fn refused(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: Refusal) -> Option<Error> {
         brokers.context.note(refusal.error());
         let is_commit = refusal.api == ApiKey::OFFSET_COMMIT;
         // Retrying for a deleted topic would hold up every later request.
         let is_deleted = matches!(refusal.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
-        if refusal.may_pass() && !(is_commit && is_deleted) {
+        if refusal.is_transient() && !(is_commit && is_deleted) {
             self.coordinator.forget(brokers, refusal.code);
         } else if is_commit {
             self.partitions[slot].wanted = None;
@@ -351,7 +355,7 @@ mod tests {
             [(ErrorCode::NOT_COORDINATOR, None), (ErrorCode::UNKNOWN_TOPIC_ID, Some(Err(TOPIC_RECREATED)))]
         {
             with_commit(|offsets| {
-                with_brokers(|brokers| offsets.refused(brokers, SLOT, Refusal { api: ApiKey::OFFSET_COMMIT, code }));
+                with_brokers(|brokers| offsets.refused(brokers, SLOT, Refusal::new(ApiKey::OFFSET_COMMIT, code)));
                 assert_eq!(offsets.take_result(), result);
             });
         }

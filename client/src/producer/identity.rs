@@ -77,10 +77,10 @@ impl Identity {
             }
             Ok((ErrorCode::NONE, _)) => {
                 let error = Error::from(ProtocolError::Malformed(API));
-                warn!("{}: {}", brokers.describe(socket), error);
+                warn_if!(brokers.take_warning(socket, error), "{}: {}", brokers.describe(socket), error);
                 brokers.context.report(error);
             }
-            Ok((code, _)) => Refusal::of_request(brokers, socket, API, code).report(brokers),
+            Ok((code, _)) => Refusal::new(API, code).report(brokers, socket),
             Err(_) => {}
         }
         self.call.retry_anywhere(brokers);

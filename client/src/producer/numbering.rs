@@ -36,7 +36,7 @@ impl Numbering {
 
     /// Drops the numbers, which in another cluster may be another producer's.
     pub fn forget(&mut self) {
-        self.require(Renewal::Epoch, "the cluster is another one");
+        self.require(Renewal::Epoch, "the cluster has changed");
         self.next = Numbers::NONE;
     }
 

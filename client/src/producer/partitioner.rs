@@ -224,7 +224,12 @@ fn wait_or_refuse(
 }
 
 fn refuse(brokers: &mut Brokers<'_>, pool: &mut Pool<'_>, topic: TopicSlot, block: BlockSlot, error: Error) {
-    warn!("giving up {} records for {}: {}", pool[block].batch.front.count, brokers.topics.name(topic), error);
+    warn_if!(
+        brokers.take_topic_warning(topic, error),
+        "giving up a batch for {}: {}",
+        brokers.topics.name(topic),
+        error
+    );
     pool.give_up(block, error);
     brokers.context.wake();
 }

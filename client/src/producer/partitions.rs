@@ -88,9 +88,10 @@ impl<'m> Partitions<'m> {
         if matches!(answer.code, ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER) {
             return sequencer.stored(&mut self.pool, sent, Some(answer.base_offset).filter(|offset| *offset >= 0));
         }
-        let refusal = Refusal::of_partition(brokers, ticket.socket(), ApiKey::PRODUCE, slot, answer.code);
+        let refusal = Refusal::new(ApiKey::PRODUCE, answer.code);
+        refusal.trace_for(brokers, ticket.socket(), slot);
         // Also after a timeout, the broker may be a former leader that is cut off from its cluster.
-        if refusal.may_pass() {
+        if refusal.is_transient() {
             brokers.doubt_leader(Some(ticket.socket()), answer.code, &sequencer.backoff);
         }
         sequencer.failed(&mut self.pool, sent, Ok(refusal));
@@ -123,7 +124,7 @@ impl<'m> Partitions<'m> {
 
     /// Ends a partition's head. If it is in flight, its request stays so for the sake of other batches.
     fn give_up(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BlockSlot) {
-        let (sequencer, found) = (&mut self.sequencers[slot], &brokers.topics[slot]);
+        let (sequencer, found) = (&mut self.sequencers[slot], brokers.topics[slot]);
         let ticket = self.pool[head].ticket();
         let cause = match (ticket, sequencer.error()) {
             (Some(_), _) => Error::TimedOut,
@@ -135,9 +136,9 @@ impl<'m> Partitions<'m> {
         if let Some(ticket) = ticket.filter(|ticket| ticket.is_being_written(&brokers.links)) {
             brokers.links[ticket.socket()].connection.fail(cause);
         }
-        warn!(
-            "giving up {} records for {}: {}",
-            self.pool[head].batch.front.count,
+        warn_if!(
+            brokers.take_topic_warning(found.topic, cause),
+            "giving up a batch for {}: {}",
             brokers.topics.describe(slot),
             cause
         );

@@ -199,8 +199,8 @@ impl Sequencer {
             return;
         }
         let error = *self.error.insert(answer.map_or_else(|cause| cause, Refusal::error));
-        if let Some(refusal) = answer.ok().filter(|refusal| !refusal.may_pass()) {
-            match refusal.action() {
+        if let Some(refusal) = answer.ok().filter(|refusal| !refusal.is_transient()) {
+            match refusal.action {
                 ErrorAction::SplitBatch if !block.is_in_doubt() && block.batch.can_split() => {
                     self.max_len = block.batch.front.len / 2;
                     return self.numbering.require(Renewal::Epoch, "a batch is split");
@@ -322,7 +322,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            let refusal = Refusal { api: ApiKey::PRODUCE, code: ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER };
+            let refusal = Refusal::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
             sequencer.failed(pool, first, Ok(refusal));
             assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
         });

@@ -4,14 +4,14 @@ use super::config::{MAX_TOPICS, ShareConfig};
 use super::partition::SharePartition;
 use super::sessions::Sessions;
 use crate::cluster::{Brokers, Channel, Ticket};
-use crate::group::{Answer, Assignment, Intent, Membership, Standing};
+use crate::group::{Answer, Assignment, Intent, MemberChange, Membership};
 use crate::slot::SocketSlot;
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, Str};
 
 /// Follows the assignment in the latest response, and sends the next heartbeat if it is due.
 pub(super) fn advance(member: &mut Membership, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, intent: Intent) {
-    let standing = member.receive::<ShareGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
+    let change = member.receive::<ShareGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
         let new = response.assignment.as_ref().filter(|_| response.error_code.is_ok());
         let assignment =
             new.map_or(Ok(true), |new| sessions.assign(topics, new)).map(|is_complete| match is_complete {
@@ -22,7 +22,7 @@ pub(super) fn advance(member: &mut Membership, brokers: &mut Brokers<'_>, sessio
         let (code, epoch, interval_ms) = (response.error_code, response.member_epoch, response.heartbeat_interval_ms);
         Answer { code, epoch, interval_ms, assignment }
     });
-    if standing == Standing::Fenced {
+    if change == MemberChange::Fenced {
         sessions.revoke_all();
     }
     let config = sessions.config();

@@ -3,7 +3,7 @@
 use crate::slot::{Slot, SocketSlot};
 
 pub(super) struct Pace {
-    /// The index after that of the socket that acquired last.
+    /// The index of the socket after the one that acquired last.
     next_socket: usize,
     /// How many records to acquire from a broker. It starts at 1 and grows with each record, like TCP's slow start.
     record_limit: u32,

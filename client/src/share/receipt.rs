@@ -56,13 +56,12 @@ impl Receipt {
 
     /// The name of its topic. It is empty if the receipt comes from another consumer, which has more topics.
     pub(super) fn topic<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
-        if topics.contains(self.topic) { topics.name(self.topic) } else { "" }
+        topics.checked_name(self.topic)
     }
 
     /// The error for a problem at its first offset.
     pub(super) fn error(&self, topics: &Topics<'_>, problem: Problem) -> ConsumeError {
-        let topic = if topics.contains(self.topic) { self.topic } else { TopicSlot::FIRST };
-        problem.of(topics, topic, self.partition, self.first_offset)
+        problem.of(topics, self.topic, self.partition, self.first_offset)
     }
 }
 

@@ -9,7 +9,6 @@ use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket, Topics};
 use crate::error::{Error, ProtocolError, Resource};
 use crate::fetched::Position;
 use crate::slot::{PartitionSlot, SocketSlot};
-use crate::trace::IS_TRACING;
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
 use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
@@ -64,7 +63,7 @@ impl Responses {
         };
         let Poll::Ready(code) = code else { return };
         if let Some(code) = code.ok().filter(|code| !code.is_ok()) {
-            Refusal::of_request(brokers, socket, API, code).report(brokers);
+            Refusal::new(API, code).report(brokers, socket);
             brokers.refresh(); // a topic may have been deleted
         }
         // A response may break off among the ranges of a partition.
@@ -165,7 +164,8 @@ impl Responses {
         let (partition, cursor) = (&mut sessions.partitions[slot], &mut sessions.fetcher.cursors[slot]);
         if !code.is_ok() {
             self.findings.refusal = Some((code, cursor.backoff));
-            let refusal = Refusal::of_partition(brokers, socket, API, slot, code);
+            let refusal = Refusal::new(API, code);
+            refusal.trace_for(brokers, socket, slot);
             cursor.refused(brokers, refusal);
         } else if partition.unread.is_empty() {
             (partition.unread, partition.locks) = (self.room.start(), Locks::held_until(self.locked_until));
@@ -191,7 +191,14 @@ impl Responses {
         // Only a broker that exceeds `max_records` fills the table. The locks of the other records are left to expire.
         if sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.room, run).is_err() {
             let error = Resource::MaxRecords.needs(sessions.config().ranges_per_session() + 1);
-            warn!("{}: offsets {} to {} are dropped: {}", brokers.topics.describe(slot), run.first, run.last, error);
+            warn_if!(
+                brokers.take_topic_warning(brokers.topics[slot].topic, error),
+                "{}: offsets {} to {} are dropped: {}",
+                brokers.topics.describe(slot),
+                run.first,
+                run.last,
+                error
+            );
             brokers.context.report(error);
         }
         Ok(())
@@ -262,14 +269,15 @@ fn receive_records(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticke
 }
 
 /// Ends a request after which the session goes on.
-fn end_request(brokers: &Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+fn end_request(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
     sessions.sockets[socket].end_request();
     for slot in sessions.slots() {
         let partition = &mut sessions.partitions[slot];
         if partition.is_at(socket) {
             partition.settle(Err(MALFORMED)); // unless the response had a result
-            if let (true, Some(Err(error))) = (IS_TRACING, partition.acks.result()) {
-                warn!(
+            if let Some(Err(error)) = partition.acks.result() {
+                warn_if!(
+                    brokers.take_warning(socket, error),
                     "{}: acknowledgements for {}: {}",
                     brokers.describe(socket),
                     brokers.topics.describe(slot),

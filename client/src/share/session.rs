@@ -20,7 +20,7 @@ pub(super) struct Session {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Peer {
     pub node: i32,
-    /// That of the connection.
+    /// The connection's generation.
     pub generation: u32,
 }
 

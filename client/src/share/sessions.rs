@@ -44,7 +44,7 @@ impl<'m> Sessions<'m> {
         self.lock_ms
     }
 
-    /// Takes the lock duration of a response. Without one, a request's timeout stands in.
+    /// Takes the lock duration of a response. Without one, it uses the request timeout.
     pub fn set_lock_ms(&mut self, lock_ms: i32) {
         self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { self.config.client.request_timeout_ms };
     }
@@ -234,5 +234,66 @@ impl<'m> Sessions<'m> {
         }
         link.pin(holds_records);
         renews || has_unsent && demand.pace.is_slow()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::locks::{Locks, State};
+    use super::super::memory::Memory;
+    use super::*;
+    use crate::cluster::Coverage;
+    use kafka_view::Uuid;
+    use kafka_view::share::AcknowledgeType;
+
+    const SOCKET: SocketSlot = SocketSlot::FIRST;
+
+    /// Runs a test with one partition that has an unread record, whose lock of 1,000 ms ends at 1000.
+    fn with_record(version: i16, test: impl FnOnce(&mut Sessions<'_>, PartitionSlot)) {
+        let config = ShareConfig::new("bootstrap", "group", &["t"]);
+        let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(2, 1000)]);
+        let (mut cluster, mut sessions) = memory.divide(&config, [0; 32]).unwrap();
+        let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
+        let slot = sessions.find_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
+        sessions.set_lock_ms(1000);
+        sessions.sockets[SOCKET].open(Peer { node: 1, generation: 1 });
+        sessions.sockets[SOCKET].set_version(version);
+        let (mut room, partition) = (sessions.room(SOCKET), &mut sessions.partitions[slot]);
+        partition.attach(SOCKET, Uuid::ZERO);
+        partition.locks = Locks::held_until(1000);
+        sessions.ranges.push(&mut partition.unread, &mut room, Run { first: 5, last: 5, delivery_count: 2 }).unwrap();
+        test(&mut sessions, slot);
+    }
+
+    #[test]
+    fn a_lock_is_renewed_shortly_before_its_end_if_the_broker_can_and_the_application_works() {
+        for (version, wants_records, now, state) in [
+            (2, true, 900, State::Held),
+            (2, true, 950, State::Short),
+            (2, true, 1000, State::Ending),
+            (1, true, 950, State::Ending),
+            (2, false, 950, State::Ending),
+        ] {
+            with_record(version, |sessions, slot| {
+                let mut demand = Demand::NONE;
+                demand.pace.hand_over(0);
+                demand.set_wants_records(wants_records);
+                sessions.check_locks(&mut Context::at(now), &demand, slot);
+                assert_eq!(sessions.partitions[slot].locks.state(), state, "at {now}");
+            });
+        }
+    }
+
+    #[test]
+    fn an_ended_session_fails_its_acknowledgements_and_leaves_the_unread_records() {
+        with_record(2, |sessions, slot| {
+            let acks = &mut sessions.partitions[slot].acks;
+            acks.queue(4..=4, AcknowledgeType::ACCEPT).unwrap();
+            acks.send();
+            assert!(sessions.holds_records(SOCKET, 0));
+            sessions.end(&mut Context::at(0), SOCKET, Error::TimedOut);
+            assert_eq!(sessions.partitions[slot].acks.result(), Some(Err(Error::TimedOut)));
+            assert!(sessions.count() == 0 && !sessions.holds_records(SOCKET, 0) && sessions.next_range(slot).is_some());
+        });
     }
 }

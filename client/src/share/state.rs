@@ -77,7 +77,7 @@ impl<'m> ShareConsumer<'m> {
 
     /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.sessions.fetcher.field.codecs = Some(decompressor);
+        self.sessions.fetcher.set_decompressor(decompressor);
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out.

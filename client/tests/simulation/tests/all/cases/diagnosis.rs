@@ -78,6 +78,36 @@ fn a_stuck_consumer_names_the_missing_topic_or_the_coordinator() {
     });
 }
 
+#[test]
+fn an_outage_gives_few_warnings_and_its_end_is_logged() {
+    ProducerApp::with(&mut world(1), &ProducerConfig::new("broker-0"), ROOMY, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.cause(Incident::Stop(0));
+        send(app, 0, 1);
+        app.run_for(50_000);
+        let warnings = take_client_log(Level::Warn);
+        assert!((1..=5).contains(&warnings.len()) && !warnings.concat().contains("SASL"), "{warnings:#?}");
+        app.world.cause(Incident::Start(0));
+        assert_eq!(outcomes(app), "SS");
+        app.run_for(100);
+        assert!(take_client_log(Level::Info).contains(&"broker 0 at broker-0:9092 answers again".into()));
+    });
+}
+
+#[test]
+fn a_hint_needs_a_cluster_that_has_not_answered() {
+    ProducerApp::with(&mut world(2), &ProducerConfig::new("broker-0"), ROOMY, |app| {
+        send(app, 0, 1);
+        app.settle();
+        app.world.cluster.faults.script(ApiKey::API_VERSIONS, [Fault::LoseRequest]);
+        send(app, 1, 1);
+        app.run_until("the connection closes", |app| app.producer.last_error().is_some());
+        assert_eq!(app.producer.login_failure(), None);
+        assert_warned("broker 1 at broker-1:9092: the broker closed the connection");
+    });
+}
+
 /// The schedules log in with each mechanism, and reach most statements.
 #[test]
 fn the_log_has_no_credentials_and_one_line_per_statement() {
@@ -151,7 +181,9 @@ fn every_client_has_the_reason_and_the_mechanisms_of_the_broker() {
         let mut world = world(1);
         world.cluster.sasl_lifetime_ms = Some(0);
         assert_eq!(login_failures(&mut world, Some(sasl)), [expected; 5]);
-        assert_warned(&format!("bootstrap server broker-0:9092: {expected}"));
+        assert!(
+            take_client_log(Level::Warn).iter().any(|line| line.contains("broker-0:9092") && line.ends_with(expected))
+        );
     }
 }
 
@@ -161,10 +193,13 @@ fn a_connection_that_closes_early_hints_at_sasl_or_tls() {
     world.cluster.sasl_lifetime_ms = Some(0);
     assert_eq!(
         login_failures(&mut world, None)[1..],
-        ["the broker answered only ApiVersions, so it may expect SASL"; 4]
+        ["the broker closed the connection after ApiVersions, so it may expect SASL"; 4]
     );
     world.cluster.faults.script(ApiKey::API_VERSIONS, [Fault::LoseRequest; 5]);
-    assert_eq!(login_failures(&mut world, None), ["the peer answered nothing, so it may expect TLS"; 5]);
+    assert_eq!(
+        login_failures(&mut world, None),
+        ["the peer closed the connection without answering, so it may expect TLS"; 5]
+    );
 }
 
 #[test]
