@@ -78,7 +78,7 @@ pub(crate) fn slots_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Ite
 /// One row for each slot.
 ///
 /// A slot beyond the end is a bug, and fails a debug assertion. A release build must not panic, and so uses the first row.
-/// Check a slot that has passed through the application with [`get`](Self::get).
+/// Check a slot that has passed through the application with [`checked`](Self::checked).
 pub(crate) struct Table<'m, S, T> {
     first: &'m mut T,
     rest: &'m mut [T],
@@ -112,7 +112,7 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
     }
 
     #[inline]
-    pub fn get(&self, slot: S) -> Option<&T> {
+    pub fn checked(&self, slot: S) -> Option<&T> {
         (slot.index() < self.len()).then(|| &self[slot])
     }
 
@@ -136,7 +136,8 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
 impl<S: Slot, T> Index<S> for Table<'_, S, T> {
     type Output = T;
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: S) -> &T {
         debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
         self.rest.get(slot.index().wrapping_sub(1)).unwrap_or(self.first)
@@ -144,7 +145,8 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
 }
 
 impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index_mut(&mut self, slot: S) -> &mut T {
         debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
         self.rest.get_mut(slot.index().wrapping_sub(1)).unwrap_or(self.first)
@@ -191,7 +193,7 @@ mod tests {
         let mut table = Table::<TopicSlot, _>::new(&mut rows).unwrap();
         table.slots().for_each(|slot| table[slot] += 10 * slot.index());
         assert_eq!(table.iter().copied().collect::<Vec<_>>(), [10, 21, 32]);
-        assert_eq!((table.slot(3), table.get(TopicSlot::at(3))), (None, None));
+        assert_eq!((table.slot(3), table.checked(TopicSlot::at(3))), (None, None));
     }
 
     #[test]

@@ -120,6 +120,7 @@ impl<'m> Brokers<'m> {
     }
 
     /// Whether a broker is known, and has not failed recently. Only another attempt shows that it is back.
+    #[inline(never)]
     pub fn is_reachable(&self, node: i32) -> bool {
         let since = self.context.now().saturating_sub(self.context.config().request_timeout_ms.into());
         self.backoff_until(node).is_some_and(|until| until <= since)
@@ -153,6 +154,7 @@ impl<'m> Brokers<'m> {
     }
 
     /// Asks for new metadata, without counting that against the broker that gave the old.
+    #[inline(never)]
     pub(super) fn start_refresh(&mut self) {
         if !self.is_refreshing() {
             self.refresh.start();

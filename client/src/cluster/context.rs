@@ -45,6 +45,7 @@ impl<'m> Context<'m> {
         self.now + u64::from(ms)
     }
 
+    #[inline(never)]
     pub fn wake_at(&mut self, time: u64) {
         self.wake_at = self.wake_at.min(time);
     }
@@ -55,6 +56,7 @@ impl<'m> Context<'m> {
     }
 
     /// Ready once `time` has come. Until then, it asks for a round at that time.
+    #[inline(never)]
     pub fn poll_timer(&mut self, time: u64) -> Poll<()> {
         if time <= self.now {
             return Poll::Ready(());
@@ -74,6 +76,7 @@ impl<'m> Context<'m> {
         backoff.extend(self.now, self.config, self.random.rand_u32());
     }
 
+    #[inline(never)]
     pub fn random(&mut self) -> u32 {
         self.random.rand_u32()
     }
@@ -108,6 +111,7 @@ impl<'m> Context<'m> {
     }
 
     /// The best explanation for a lost request or a missed deadline.
+    #[inline(never)]
     pub fn cause(&self) -> Error {
         self.last_error.unwrap_or(Error::TimedOut)
     }

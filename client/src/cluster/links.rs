@@ -11,6 +11,7 @@ pub(crate) type Links<'m> = Table<'m, SocketSlot, Link<'m>>;
 
 impl Links<'_> {
     /// The open socket to a broker, whether or not it takes requests.
+    #[inline(never)]
     pub fn to_node(&self, node: i32, lane: Lane) -> Option<SocketSlot> {
         self.find(|link| link.is_open_to(Peer::Node(node, lane)))
     }

@@ -95,7 +95,8 @@ impl<'m> Topics<'m> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn name(&self, slot: TopicSlot) -> &str {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }
@@ -107,6 +108,7 @@ impl<'m> Topics<'m> {
     }
 
     /// Zero while unknown, and on services without topic IDs.
+    #[inline(never)]
     pub fn id(&self, slot: TopicSlot) -> Uuid {
         self.topic(slot).map_or(Uuid::ZERO, |topic| topic.id)
     }
@@ -136,7 +138,8 @@ impl<'m> Topics<'m> {
         self.topic(slot).is_none_or(|topic| topic.is_retired)
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find(&self, name: &[u8]) -> Option<TopicSlot> {
         self.topics.iter().position(|topic| topic.name.as_bytes() == name).map(Slot::at)
     }
@@ -250,7 +253,8 @@ impl<'m> Topics<'m> {
         PartitionName(self.name(self[slot].topic), self[slot].index)
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         let matches = |partition: &Partition| partition.topic == topic && partition.index == index;
         let guess = Slot::at(self.topic(topic)?.first_slot.wrapping_add(index as usize));
@@ -363,7 +367,8 @@ impl<'m> Topics<'m> {
 impl Index<PartitionSlot> for Topics<'_> {
     type Output = Partition;
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: PartitionSlot) -> &Partition {
         debug_assert!(self.partition(slot).is_some(), "partition slot {slot:?} is not in use");
         self.partition(slot).unwrap_or(const { &Partition::new(TopicSlot::FIRST, -1) })

@@ -121,6 +121,7 @@ impl<'m> Pipeline<'m> {
         self.login_progress = LoginProgress::Unremarkable;
     }
 
+    #[inline(never)]
     pub fn close(&mut self) {
         if self.is_open() {
             (self.phase, self.has_changed) = (Phase::Closing, true);
@@ -265,6 +266,7 @@ impl<'m> Pipeline<'m> {
         }
     }
 
+    #[inline(never)]
     pub fn status(&self, id: i32) -> Status {
         let oldest = self.in_flight.oldest();
         match self.incoming.body_len() {

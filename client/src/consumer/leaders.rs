@@ -132,6 +132,7 @@ pub(super) fn next_request(positions: &Positions<'_>, slot: PartitionSlot, now: 
     }
 }
 
+#[inline(never)]
 fn list_offsets(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
@@ -158,6 +159,7 @@ fn list_offsets(
 }
 
 /// Reads a ListOffsets response. Ready once the request has ended.
+#[inline(never)]
 fn poll_offsets(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,

@@ -227,6 +227,7 @@ impl<'m> Positions<'m> {
 
     /// Takes the next record or error. One of them has to be there.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn take<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
         let fetcher = &mut self.fetcher;
         let Some(slot) = fetcher.field.buffer.front().filter(|_| fetcher.next_error.is_none()) else {

@@ -46,6 +46,7 @@ impl Aborted {
     }
 
     /// Takes every batch, in order.
+    #[inline(never)]
     pub(super) fn judge(&mut self, batch: &BatchHeader<'_>) -> Verdict {
         if !batch.is_transactional() {
             return Verdict::Keep;

@@ -37,6 +37,7 @@ impl Cursor {
     }
 
     /// Continues at another position. The caller discards the buffered records.
+    #[inline(never)]
     pub fn restart(&mut self, position: Position) {
         (self.socket, self.problem, self.progress) =
             (None, None, Progress::new(position.offset, position.leader_epoch));

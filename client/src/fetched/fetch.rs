@@ -34,6 +34,7 @@ pub(crate) struct Limits {
     pub read_committed: bool,
 }
 
+#[inline(never)]
 pub(super) fn send(
     brokers: &mut Brokers<'_>,
     socket: SocketSlot,

@@ -64,6 +64,7 @@ impl Selection {
     }
 
     /// Room for the partitions or the topics of a request.
+    #[inline(never)]
     pub fn room<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
         [T::default(); MAX_PARTITIONS]
     }

@@ -141,6 +141,7 @@ impl<'m> Offsets<'m> {
     }
 
     /// Sends the pending commits, or else looks up the partitions for which `needs_lookup` is true.
+    #[inline(never)]
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -207,6 +208,7 @@ impl<'m> Offsets<'m> {
     }
 
     /// Reads the response, if it has arrived. `looked_up` gets each committed offset, or an error that is not transient.
+    #[inline(never)]
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -274,6 +276,7 @@ impl GroupOffset {
     }
 }
 
+#[inline(never)]
 fn send_fetch(brokers: &mut Brokers<'_>, socket: SocketSlot, group: &str, selection: &Selection) -> Option<Ticket> {
     let (channel, names) = (Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_FETCH, 2..=7)?, &brokers.topics);
     let (mut partitions, mut topics) = (Selection::room::<i32>(), Selection::room::<OffsetFetchRequestTopic<'_>>());

@@ -90,6 +90,7 @@ fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32) -> 
 }
 
 /// Seals a ready batch of each of the leader's partitions, until the request is full.
+#[inline(never)]
 fn select(
     brokers: &mut Brokers<'_>,
     partitions: &mut Partitions<'_>,
@@ -160,6 +161,7 @@ fn compress(
 }
 
 /// Groups the batches by topic, and puts them into `splices` in that order.
+#[inline(never)]
 fn send(
     brokers: &mut Brokers<'_>,
     partitions: &Partitions<'_>,

@@ -102,6 +102,7 @@ impl<'m> Partitioner<'m> {
     }
 
     /// Moves unassigned batches to their partitions, or refuses them.
+    #[inline(never)]
     pub fn assign(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>) {
         let is_current = !brokers.is_refreshing();
         for topic in brokers.topics.slots() {

@@ -101,7 +101,8 @@ impl<'m> Pool<'m> {
         self.bytes.get(self.range(slot)).unwrap_or_default()
     }
 
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut Block, &mut [u8]) {
         let range = self.range(slot);
         (&mut self.rows[slot].block, self.bytes.get_mut(range).unwrap_or_default())

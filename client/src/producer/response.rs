@@ -49,6 +49,7 @@ impl<'m> Responses<'m> {
     }
 
     /// Reads what has arrived. A batch that a response leaves out is lost from here on.
+    #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, socket: SocketSlot) {
         while let Some((ticket, version)) = Ticket::oldest(&brokers.links, socket, API) {
             let result = match version {

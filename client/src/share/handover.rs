@@ -134,6 +134,7 @@ impl Handover {
     }
 
     /// Takes the record that `poll_record` has found, or the next error.
+    #[inline(never)]
     pub fn take<'a>(
         &mut self,
         brokers: &'a Brokers<'_>,
@@ -172,7 +173,7 @@ impl Handover {
         kind: AcknowledgeType,
     ) -> Result<(), Error> {
         let (slot, lease) = receipt.lease();
-        let Some(socket) = sessions.partitions.get(slot).and_then(|partition| partition.socket_for(lease)) else {
+        let Some(socket) = sessions.partitions.checked(slot).and_then(|partition| partition.socket_for(lease)) else {
             if self.unsent.is_some() {
                 return Err(Error::Full);
             }

@@ -10,6 +10,7 @@ use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, Str};
 
 /// Follows the assignment in the latest response, and sends the next heartbeat if it is due.
+#[inline(never)]
 pub(super) fn advance(member: &mut Membership, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, intent: Intent) {
     let change = member.receive::<ShareGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
         let new = response.assignment.as_ref().filter(|_| response.error_code.is_ok());

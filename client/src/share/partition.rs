@@ -109,6 +109,7 @@ impl SharePartition {
     }
 
     /// Takes the result of the acknowledgements in flight, if there are any.
+    #[inline(never)]
     pub fn settle(&mut self, result: Result<(), Error>) {
         if self.locks.state() == State::Renewing {
             self.locks.end_renewal(result.is_ok());

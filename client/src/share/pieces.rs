@@ -142,7 +142,7 @@ impl Progress {
 
 fn session_of(sessions: &Sessions<'_>, receipt: &Receipt) -> Option<SocketSlot> {
     let (slot, lease) = receipt.lease();
-    sessions.partitions.get(slot)?.socket_for(lease)
+    sessions.partitions.checked(slot)?.socket_for(lease)
 }
 
 impl<F: FnMut(Piece<'_>)> Search<F> {

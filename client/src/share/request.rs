@@ -155,6 +155,7 @@ impl NextRequest<'_, '_> {
     }
 
     /// Acquires records. It also acknowledges, and changes the partitions of the session.
+    #[inline(never)]
     fn share_fetch(&mut self, selection: &Selection) -> Option<Ticket> {
         let max_bytes = signed(self.max_bytes());
         let (brokers, sessions, socket) = (&mut *self.brokers, &mut *self.sessions, self.socket);
@@ -210,6 +211,7 @@ impl NextRequest<'_, '_> {
     }
 
     /// Acknowledges, renews the locks of unread records, or closes the session.
+    #[inline(never)]
     fn share_acknowledge(&mut self, selection: &Selection, purpose: Purpose) -> Option<Ticket> {
         let (brokers, sessions) = (&mut *self.brokers, &mut *self.sessions);
         let channel = Channel::open(&mut brokers.links, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;

@@ -52,6 +52,7 @@ impl Responses {
     }
 
     /// Reads what has arrived for a session. It never waits for the application, because heartbeats may follow.
+    #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
         let Some((ticket, purpose)) = sessions.sockets[socket].request() else { return };
         let code = match purpose {

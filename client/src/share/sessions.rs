@@ -180,6 +180,7 @@ impl<'m> Sessions<'m> {
 
     // Sessions
 
+    #[inline(never)]
     pub fn count(&self) -> u32 {
         self.sockets.iter().map(|session| u32::from(session.peer().is_some())).sum()
     }
@@ -189,6 +190,7 @@ impl<'m> Sessions<'m> {
     }
 
     /// Whether closing the socket would release records.
+    #[inline(never)]
     pub fn holds_records(&self, socket: SocketSlot, now: u64) -> bool {
         self.iter().any(|partition| partition.is_at(socket) && partition.holds_records(now))
     }
