@@ -27,6 +27,7 @@
 //! | `std` | `StdNetwork` |
 //! | `tokio` | `TokioNetwork` |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
+//! | `native` | for hosts: all codecs with their fastest decompressors, and the hardware CRC; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
 //! | `alloc` | `Memory::on_heap`, and compression with gzip |
 //! | `log` | tracing through the `log` crate |
