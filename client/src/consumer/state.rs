@@ -210,8 +210,8 @@ impl Consumer<'_> {
     ///
     /// # Errors
     ///
-    /// A partition's error follows its earlier records, and the other partitions go on. Unless [`Reset`] applies, the position
-    /// stays, and the consumer tries again after a backoff.
+    /// A partition's error follows its earlier records, and the other partitions go on. Unless [`Reset`](super::Reset)
+    /// applies, the position stays, and the consumer tries again after a backoff.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn poll(&mut self) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }

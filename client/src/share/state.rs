@@ -199,7 +199,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Takes the receipt for the latest [`ConsumeError::Unreadable`]. Reject it, or release it to a member that can read it.
-    /// A record that is [too large](Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
+    /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.handover.take_unreadable()
     }
