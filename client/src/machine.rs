@@ -89,7 +89,7 @@ impl<'a, 'm> Socket<'a, 'm> {
 
     /// The room for received bytes. Do not read while it is empty.
     pub fn input(&mut self) -> &mut [u8] {
-        if self.connection.phase() > Phase::Connecting { self.connection.window().space() } else { &mut [] }
+        self.connection.input()
     }
 
     /// Reports that `len` bytes were read into the input.

@@ -1,7 +1,12 @@
 //! Splits the received bytes into responses, which may be larger than the window.
 
+use crate::bytes::take;
+use crate::config::IS_HOST;
 use crate::error::{Error, ProtocolError, Resource};
 use kafka_view::{ApiKey, Window, frame};
+
+/// How far to read ahead of the reader. What it leaves in the window is moved to the front before the next read.
+const READ_AHEAD_LEN: usize = 256 << 10;
 
 pub(super) struct Incoming<'m> {
     window: Window<'m>,
@@ -34,6 +39,12 @@ impl<'m> Incoming<'m> {
     pub fn clear(&mut self) {
         self.window.consume(usize::MAX);
         (self.received, self.end, self.body_len) = (0, 0, None);
+    }
+
+    /// The room for the next read. A reader that needs more than is read ahead gets it in further steps.
+    pub fn space(&mut self) -> &mut [u8] {
+        let (limit, space) = (READ_AHEAD_LEN - self.available() % READ_AHEAD_LEN, self.window.space());
+        if IS_HOST { take(&mut { space }, limit) } else { space }
     }
 
     pub fn filled(&mut self, len: usize) {
@@ -110,6 +121,22 @@ mod tests {
         assert!(!incoming.skip() && !incoming.awaits_reader());
         receive(&mut incoming, &[0; 10]);
         assert!(incoming.awaits_reader() && incoming.skip());
+    }
+
+    #[test]
+    fn a_large_window_fills_in_steps() {
+        let mut memory = std::vec![0; 2 * READ_AHEAD_LEN + 10];
+        let mut incoming = Incoming::new(&mut memory);
+        incoming.filled(100);
+        let steps = [(); 4].map(|()| {
+            let len = incoming.space().len();
+            incoming.filled(len);
+            len
+        });
+        assert_eq!(
+            steps,
+            if IS_HOST { [READ_AHEAD_LEN - 100, READ_AHEAD_LEN, 10, 0] } else { [2 * READ_AHEAD_LEN - 90, 0, 0, 0] }
+        );
     }
 
     #[test]

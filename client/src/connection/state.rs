@@ -289,6 +289,10 @@ impl Connection<'_> {
         self.pipeline.written(len);
     }
 
+    pub(crate) fn input(&mut self) -> &mut [u8] {
+        if self.phase() > Phase::Connecting { self.pipeline.incoming.space() } else { &mut [] }
+    }
+
     pub(crate) fn received(&mut self, len: usize) {
         self.pipeline.received(len);
     }
