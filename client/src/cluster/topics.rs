@@ -266,12 +266,15 @@ impl<'m> Topics<'m> {
     }
 
     /// Finds or adds a partition.
+    #[inline]
     pub fn add_partition(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
+        self.find_partition(topic, index).map_or_else(|| self.push_partition(topic, index), Ok)
+    }
+
+    #[cold]
+    fn push_partition(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
         if index < 0 {
             return Err(Invalid::Partition.into());
-        }
-        if let Some(slot) = self.find_partition(topic, index) {
-            return Ok(slot);
         }
         let (slot, partition) =
             (self.partitions.iter().take_while(|old| old.is_some()).count(), Partition::new(topic, index));

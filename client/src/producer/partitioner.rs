@@ -48,7 +48,7 @@ impl<'m> Partitioner<'m> {
         &mut self.topics[topic].unassigned
     }
 
-    #[inline]
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn destination(
         &mut self,
         brokers: &mut Brokers<'_>,

@@ -318,6 +318,7 @@ fn pass(sessions: &mut Sessions<'_>, slot: PartitionSlot, last: i64, mut kind: A
 }
 
 /// Takes offsets that the application has to acknowledge.
+#[cfg_attr(target_pointer_width = "64", inline(always))]
 fn hand_over(
     brokers: &Brokers<'_>,
     sessions: &mut Sessions<'_>,
@@ -335,6 +336,7 @@ fn hand_over(
 }
 
 /// Takes the offsets of the next range, through `last` at most.
+#[cfg_attr(target_pointer_width = "64", inline(always))]
 fn take_offsets(topics: &Topics<'_>, sessions: &mut Sessions<'_>, slot: PartitionSlot, last: i64) -> Option<Receipt> {
     let partition = &mut sessions.partitions[slot];
     let run = sessions.ranges.take(&mut partition.unread, last)?;

@@ -59,6 +59,12 @@ impl<'m> Sessions<'m> {
         self.slots().map(|slot| &self.partitions[slot])
     }
 
+    /// The partitions of the session on a socket. Most sockets of a host have none, and cost no search.
+    fn at(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
+        let len = if self.sockets[socket].peer().is_some() { self.len } else { 0 };
+        slots(len).map(|slot| &self.partitions[slot]).filter(move |partition| partition.is_at(socket))
+    }
+
     /// The first range of a partition that has not been handed over.
     pub fn next_range(&self, slot: PartitionSlot) -> Option<Run> {
         self.ranges.first(&self.partitions[slot].unread)
@@ -192,7 +198,7 @@ impl<'m> Sessions<'m> {
     /// Whether closing the socket would release records.
     #[inline(never)]
     pub fn holds_records(&self, socket: SocketSlot, now: u64) -> bool {
-        self.iter().any(|partition| partition.is_at(socket) && partition.holds_records(now))
+        self.at(socket).any(|partition| partition.holds_records(now))
     }
 
     /// Ends a session whose connection has closed, or that has nothing to close.
@@ -227,7 +233,7 @@ impl<'m> Sessions<'m> {
         let (session, holds_records) = (&self.sockets[socket], self.holds_records(socket, brokers.context.now()));
         let link = &mut brokers.links[socket];
         let (mut has_unsent, mut renews) = (session.request().is_some() && link.connection.is_writing(), false);
-        for partition in self.iter().filter(|partition| partition.is_at(socket)) {
+        for partition in self.at(socket) {
             has_unsent |= !partition.acks.queued().is_empty();
             renews |= partition.locks.await_renewal();
             if holds_records {
