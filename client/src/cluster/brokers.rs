@@ -311,18 +311,17 @@ impl<'m> Brokers<'m> {
     pub(super) fn take_news(&mut self, socket: SocketSlot) {
         let link = &mut self.links[socket];
         let Some(news) = link.connection.take_news() else { return };
-        let (peer, mut has_recovered) = (link.peer(), false);
+        let peer = link.peer();
         if link.is_probe() {
-            has_recovered = self.probes.update(&news, &mut self.context);
+            self.probes.update(&news, &mut self.context);
         }
         if let Peer::Node(id, _) = peer {
             if let Some(candidate) = self.nodes.candidate_mut(id) {
-                has_recovered |= candidate.update(&news, &mut self.context);
+                candidate.update(&news, &mut self.context);
             }
         }
-        if has_recovered {
+        if IS_TRACING && news.is_ok() && self.warnings.end_outage(peer) {
             info!("{} answers again", self.describe(socket));
-            self.warnings.forget(Subject::Peer(peer));
         }
         if let Err(error) = news {
             if IS_TRACING {

@@ -132,10 +132,10 @@ impl Probes {
         (None, count)
     }
 
-    /// Takes the failure of a probe, or the news that it has answered a request. Returns whether that ends an outage.
-    pub fn update(&mut self, news: &Result<(), Error>, context: &mut Context<'_>) -> bool {
+    /// Takes the failure of a probe, or the news that it has answered a request.
+    pub fn update(&mut self, news: &Result<(), Error>, context: &mut Context<'_>) {
+        self.candidate.update(news, context);
         self.choice = Choice::Any;
-        self.candidate.update(news, context)
     }
 
     /// Leaves the next request to another broker than the latest.

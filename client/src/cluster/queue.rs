@@ -43,16 +43,13 @@ impl Candidate {
     }
 
     /// Takes the failure of its connection, or the news that the connection has answered a request.
-    /// Returns whether that ends an outage.
-    pub fn update(&mut self, news: &Result<(), Error>, context: &mut Context<'_>) -> bool {
-        let has_recovered = news.is_ok() && self.backoff.failures() > 0;
+    pub fn update(&mut self, news: &Result<(), Error>, context: &mut Context<'_>) {
         if news.is_err() {
             context.count_failure(&mut self.backoff);
-        } else if has_recovered {
+        } else if self.backoff.failures() > 0 {
             self.backoff = Backoff::NONE;
             context.clear_last_error();
         }
-        has_recovered
     }
 }
 

@@ -45,15 +45,18 @@ impl Warnings {
         true
     }
 
-    /// Lets the next trouble with a subject that has recovered count as new.
-    pub fn forget(&mut self, subject: Subject) {
-        self.0.iter_mut().for_each(|old| _ = old.take_if(|old| old.subject == subject));
+    /// Forgets the failed connections of a peer that has answered. Returns whether there were any.
+    pub fn end_outage(&mut self, peer: Peer) -> bool {
+        let is_outage =
+            |old: &mut Warning| old.subject == Subject::Peer(peer) && !matches!(old.error, Error::Broker(..));
+        self.0.iter_mut().filter_map(|old| old.take_if(is_outage)).count() > 0
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use kafka_view::{ApiKey, ErrorCode};
 
     const SUBJECT: Subject = Subject::Peer(Peer::Bootstrap(0));
 
@@ -64,8 +67,9 @@ mod tests {
             [0, 59_999, 60_000, 60_001].map(|now| warnings.add(SUBJECT, Error::TimedOut, now)),
             [true, false, true, false]
         );
-        assert!(warnings.add(SUBJECT, Error::Full, 60_001));
-        warnings.forget(SUBJECT);
-        assert!(warnings.add(SUBJECT, Error::TimedOut, 60_001));
+        let refusal = Error::Broker(ApiKey::PRODUCE, ErrorCode::NOT_ENOUGH_REPLICAS);
+        assert!(warnings.add(SUBJECT, refusal, 60_001));
+        assert_eq!([(); 2].map(|()| warnings.end_outage(Peer::Bootstrap(0))), [true, false]);
+        assert_eq!([Error::TimedOut, refusal].map(|error| warnings.add(SUBJECT, error, 60_001)), [true, false]);
     }
 }
