@@ -1,7 +1,7 @@
 //! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
-use crate::armed;
-use kafka_view::compression::{Codec, Decompressor};
+use crate::{armed, is_heap_free};
+use kafka_view::compression::Decompressor;
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
@@ -30,7 +30,7 @@ fn acquired_records_do_not_allocate() {
         total += armed(|| {
             let (_, partition) =
                 ShareFetchResponseView::decode(&body, version).unwrap().partitions().unwrap().next().unwrap();
-            if partition.records.unwrap().batches().flatten().any(|batch| batch.codec() == Codec::Zstd) {
+            if partition.records.unwrap().batches().flatten().any(|batch| !is_heap_free(batch.codec())) {
                 return 0;
             }
             let (mut decompressor, mut acks) = (Decompressor::new(&mut memory, 1 << 20), Acknowledgements::<16>::new());

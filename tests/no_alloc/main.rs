@@ -463,9 +463,12 @@ fn stored_records_do_not_allocate() {
     assert!(stored > 1000 && refused > 1000, "{stored} stored, {refused} refused");
 }
 
-/// With the feature `native`, gzip allocates. The wrapper `.ci/small` overrides that feature.
+/// zstd allocates, and with the feature `native` gzip does too. The wrapper `.ci/small` overrides that feature.
 fn is_heap_free(codec: Codec) -> bool {
-    codec != Codec::Gzip || cfg!(any(kafka_view_portable, not(feature = "native")))
+    match codec {
+        Codec::Gzip => cfg!(any(kafka_view_portable, not(feature = "native"))),
+        codec => codec != Codec::Zstd,
+    }
 }
 
 /// gzip, snappy and lz4 work in memory that the caller owns, for any input.
