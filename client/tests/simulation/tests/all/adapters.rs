@@ -2,10 +2,12 @@
 
 mod embassy;
 mod embedded;
+mod group;
 mod host;
 mod large_blocks;
 mod large_records;
 mod retries;
+mod service;
 mod slow_worker;
 mod wire;
 

@@ -3,10 +3,14 @@
 mod connection;
 mod consumer;
 mod diagnosis;
+mod group;
 mod limits;
+mod memory;
 mod producer;
 mod routing;
+mod scale;
 mod share;
+mod streaming;
 
 use client_simulation::World;
 use client_simulation::app::Size;

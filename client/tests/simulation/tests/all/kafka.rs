@@ -1,8 +1,11 @@
 //! The client against the three nodes that `tests/kafka/run client` starts.
 
+mod group;
 mod records;
 mod restart;
+mod scale;
 mod security;
+mod service;
 mod setup;
 mod share;
 
