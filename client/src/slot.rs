@@ -1,10 +1,17 @@
 //! Typed positions in the client's tables, and the tables that they index.
 
+mod heap;
+
+#[cfg(feature = "alloc")]
+pub(crate) use heap::limits;
+pub(crate) use heap::{List, OnHeap, Reserved};
+
 use crate::error::{Error, Resource};
 use core::fmt;
 use core::marker::PhantomData;
 use core::num::NonZeroUsize;
 use core::ops::{Index, IndexMut};
+use heap::MoreRows;
 
 /// A position in the tables of one kind of thing.
 pub(crate) trait Slot: Copy + 'static {
@@ -79,9 +86,13 @@ pub(crate) fn slots_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Ite
 ///
 /// A slot beyond the end is a bug, and fails a debug assertion. A release build must not panic, and so uses the first row.
 /// Check a slot that has passed through the application with [`checked`](Self::checked).
+///
+/// After [`Rows::reserve`], it can be indexed up to its [`capacity`](Self::capacity). A row beyond its [`len`](Self::len) reads
+/// as blank, and writing to it extends the table. Loops and searches leave those rows out.
 pub(crate) struct Table<'m, S, T> {
     first: &'m mut T,
     rest: &'m mut [T],
+    more: OnHeap<&'m mut MoreRows<T>>,
     slot: PhantomData<S>,
 }
 
@@ -92,12 +103,17 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
     #[inline]
     pub fn new(rows: &'m mut [T]) -> Result<Self, Error> {
         let (first, rest) = rows.split_first_mut().ok_or(Resource::Memory.needs(1))?;
-        Ok(Table { first, rest, slot: PhantomData })
+        Ok(Table { first, rest, more: OnHeap::NONE, slot: PhantomData })
     }
 
     #[inline]
     pub fn len(&self) -> usize {
-        self.rest.len() + 1
+        self.rest.len() + 1 + self.more.get().map_or(0, |more| more.rows.len())
+    }
+
+    #[inline]
+    pub fn capacity(&self) -> usize {
+        self.rest.len() + 1 + self.more.get().map_or(0, |more| more.rows.capacity())
     }
 
     #[inline]
@@ -139,8 +155,9 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
     #[cfg_attr(target_os = "none", inline(never))]
     #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: S) -> &T {
-        debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
-        self.rest.get(slot.index().wrapping_sub(1)).unwrap_or(self.first)
+        debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
+        let more = || Some(self.more.get()?.row(slot.index().checked_sub(self.rest.len() + 1)?));
+        self.rest.get(slot.index().wrapping_sub(1)).or_else(more).unwrap_or(self.first)
     }
 }
 
@@ -148,13 +165,20 @@ impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
     #[cfg_attr(target_os = "none", inline(never))]
     #[cfg_attr(not(target_os = "none"), inline)]
     fn index_mut(&mut self, slot: S) -> &mut T {
-        debug_assert!(slot.index() < self.len(), "slot {} is beyond its table", slot.index());
-        self.rest.get_mut(slot.index().wrapping_sub(1)).unwrap_or(self.first)
+        debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
+        let beyond = slot.index().checked_sub(self.rest.len() + 1);
+        let fixed = self.rest.get_mut(slot.index().wrapping_sub(1));
+        fixed.or_else(|| self.more.get_mut()?.row_mut(beyond?)).unwrap_or(self.first)
     }
 }
 
 /// The rows of a [`Table`] in a `Memory` whose size parameter `N` may be 0.
-pub(crate) enum Rows<T, const N: usize> {
+pub(crate) struct Rows<T, const N: usize> {
+    fixed: Fixed<T, N>,
+    more: OnHeap<MoreRows<T>>,
+}
+
+enum Fixed<T, const N: usize> {
     Array([T; N]),
     /// A table needs a row, even if no slot leads to it.
     Spare(T),
@@ -163,22 +187,30 @@ pub(crate) enum Rows<T, const N: usize> {
 impl<T: Copy, const N: usize> Rows<T, N> {
     #[inline]
     pub const fn filled(row: T) -> Self {
-        if N > 0 { Rows::Array([row; N]) } else { Rows::Spare(row) }
+        Rows { fixed: if N > 0 { Fixed::Array([row; N]) } else { Fixed::Spare(row) }, more: OnHeap::NONE }
     }
 }
 
 impl<T, const N: usize> Rows<T, N> {
     #[inline]
     pub fn from_fn(row: impl Fn() -> T) -> Self {
-        if N > 0 { Rows::Array(core::array::from_fn(|_| row())) } else { Rows::Spare(row()) }
+        let fixed = if N > 0 { Fixed::Array(core::array::from_fn(|_| row())) } else { Fixed::Spare(row()) };
+        Rows { fixed, more: OnHeap::NONE }
+    }
+
+    /// On a host, reserves room on the heap for `capacity` rows in all.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, capacity: usize, blank: fn() -> T) {
+        self.more = OnHeap::new(|| Some(MoreRows::new(capacity.saturating_sub(N.max(1)), blank)));
     }
 
     #[inline]
     pub fn table<S: Slot>(&mut self) -> Result<Table<'_, S, T>, Error> {
-        Table::new(match self {
-            Rows::Array(rows) => rows,
-            Rows::Spare(row) => core::slice::from_mut(row),
-        })
+        let fixed = match &mut self.fixed {
+            Fixed::Array(rows) => rows,
+            Fixed::Spare(row) => core::slice::from_mut(row),
+        };
+        Ok(Table { more: self.more.lend(), ..Table::new(fixed)? })
     }
 }
 
@@ -206,6 +238,21 @@ mod tests {
     #[test]
     fn a_table_for_no_slots_can_be_built() {
         assert!(Rows::<u8, 0>::filled(0).table::<TopicSlot>().is_ok());
+    }
+
+    #[test]
+    #[cfg(feature = "alloc")]
+    fn reserved_rows_read_as_blank_until_they_are_written() {
+        let mut rows = Rows::<u8, 2>::filled(7);
+        rows.reserve(6, || 7);
+        let mut table = rows.table::<TopicSlot>().unwrap();
+        if crate::config::IS_HOST {
+            assert_eq!((table[Slot::at(5)], table.len(), table.capacity()), (7, 2, 6));
+            table[Slot::at(3)] += 1;
+            assert_eq!(table.iter().copied().collect::<Vec<_>>(), [7, 7, 7, 8]);
+        } else {
+            assert_eq!(table.capacity(), 2);
+        }
     }
 
     #[test]

@@ -9,6 +9,9 @@ use super::topics::{Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
 use crate::error::Error;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
+use crate::slot::{List, OnHeap, Reserved};
 use heapless::Vec;
 use oorandom::Rand32;
 
@@ -47,7 +50,9 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        alloc::boxed::Box::new(Self::new(alloc::vec![0; len]))
+        let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len]));
+        memory.tables.reserve();
+        memory
     }
 }
 
@@ -56,6 +61,14 @@ pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, cons
     partitions: Vec<Option<Partition>, PARTITIONS>,
     topics: Vec<Topic, TOPICS>,
     nodes: Vec<Node, BROKERS>,
+    heap: OnHeap<HeapTables>,
+}
+
+/// They replace the tables that the const parameters size.
+struct HeapTables {
+    partitions: Reserved<Option<Partition>>,
+    topics: Reserved<Topic>,
+    nodes: Reserved<Node>,
 }
 
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
@@ -63,7 +76,19 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
         let links = core::array::from_fn(|_| Link::unused());
-        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new() }
+        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: OnHeap::NONE }
+    }
+
+    /// On a host, reserves room on the heap up to the [`limits`].
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self) {
+        self.heap = OnHeap::new(|| {
+            Some(HeapTables {
+                partitions: Reserved::new(limits::PARTITIONS),
+                topics: Reserved::new(limits::TOPICS),
+                nodes: Reserved::new(limits::BROKERS),
+            })
+        });
     }
 
     /// Checks the settings, and divides `bytes` among the sockets.
@@ -82,11 +107,15 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
         for (index, link) in self.links.iter_mut().enumerate() {
             link.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
         }
+        let (partitions, topics, nodes) = match self.heap.get_mut() {
+            Some(heap) => (Some(&mut heap.partitions), Some(&mut heap.topics), Some(&mut heap.nodes)),
+            None => (None, None, None),
+        };
         Ok(Brokers::new(
             Context::new(config, Rand32::new_inc(seed, stream)),
             Links::new(&mut self.links)?,
-            Topics::new(&mut self.topics, &mut self.partitions),
-            Nodes::new(&mut self.nodes),
+            Topics::new(List::new(&mut self.topics, topics), List::new(&mut self.partitions, partitions)),
+            Nodes::new(List::new(&mut self.nodes, nodes)),
             bootstrap_len,
         ))
     }

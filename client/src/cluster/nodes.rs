@@ -5,14 +5,15 @@ use super::topics::Topics;
 use crate::address::Address;
 use crate::config::{Config, IS_HOST};
 use crate::error::{Error, Resource};
+use crate::slot::List;
 use core::fmt;
-use heapless::{String, VecView};
+use heapless::String;
 use kafka_view::Str;
 
 const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
 
 pub(crate) struct Nodes<'m> {
-    nodes: &'m mut VecView<Node>,
+    nodes: List<'m, Node>,
     /// The latest coordinator or explicit target. Like a leader, it keeps its entry.
     kept: i32,
 }
@@ -58,7 +59,7 @@ pub(crate) enum Stored {
 }
 
 impl<'m> Nodes<'m> {
-    pub(super) fn new(nodes: &'m mut VecView<Node>) -> Self {
+    pub(super) fn new(nodes: List<'m, Node>) -> Self {
         Nodes { nodes, kept: -1 }
     }
 
@@ -118,7 +119,7 @@ impl<'m> Nodes<'m> {
     pub fn store(&mut self, found: &FoundNode<'_>, topics: &Topics<'_>) -> Result<Stored, Error> {
         let (id @ 0.., Ok(port)) = (found.id, u16::try_from(found.port)) else { return Ok(Stored::No) };
         Resource::HostName.check(MAX_HOST_LEN, found.host.len())?;
-        let (nodes, is_needed) = (&mut *self.nodes, |id| id == self.kept || topics.has_leader(id));
+        let (nodes, is_needed) = (&mut self.nodes, |id| id == self.kept || topics.has_leader(id));
         let known = nodes.iter().position(|node| node.id == id);
         let index = match known {
             Some(index) => index,
@@ -196,13 +197,16 @@ mod tests {
 
     fn store(nodes: &mut Nodes<'_>, id: i32, host: &str) -> Result<Stored, Error> {
         let (mut topics, mut partitions) = (Vec::<_, 0>::new(), Vec::<_, 0>::new());
-        nodes.store(&FoundNode { id, host: host.into(), port: 1 }, &Topics::new(&mut topics, &mut partitions))
+        nodes.store(
+            &FoundNode { id, host: host.into(), port: 1 },
+            &Topics::new(List::new(&mut topics, None), List::new(&mut partitions, None)),
+        )
     }
 
     #[test]
     fn only_a_needed_broker_displaces_another() {
         let mut table = Vec::<_, 1>::new();
-        let mut nodes = Nodes::new(&mut table);
+        let mut nodes = Nodes::new(List::new(&mut table, None));
         let stored = [(1, "a"), (1, "a"), (1, "b"), (2, "c")].map(|(id, host)| store(&mut nodes, id, host).unwrap());
         assert_eq!(stored, [Stored::Yes, Stored::Yes, Stored::Moved, Stored::No]);
         nodes.keep(2);
@@ -213,7 +217,7 @@ mod tests {
     #[test]
     fn a_broker_that_the_next_response_leaves_out_is_forgotten() {
         let mut table = Vec::<_, 2>::new();
-        let mut nodes = Nodes::new(&mut table);
+        let mut nodes = Nodes::new(List::new(&mut table, None));
         for ids in [&[1, 2][..], &[2]] {
             ids.iter().for_each(|id| assert!(store(&mut nodes, *id, "a").is_ok()));
             nodes.retain_listed();

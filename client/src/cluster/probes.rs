@@ -161,14 +161,20 @@ mod tests {
     use super::super::nodes::FoundNode;
     use super::super::topics::Topics;
     use super::*;
+    use crate::slot::List;
     use heapless::Vec;
 
     #[test]
     fn probes_alternate_between_brokers_and_the_bootstrap_list_and_pass_the_latest_address() {
         let (mut rows, mut table, mut context) = ([Link::unused()], Vec::<_, 1>::new(), Context::at(0));
-        let (mut links, mut nodes) = (Links::new(&mut rows).unwrap(), Nodes::new(&mut table));
+        let (mut links, mut nodes) = (Links::new(&mut rows).unwrap(), Nodes::new(List::new(&mut table, None)));
         let found = FoundNode { id: 7, host: "a".into(), port: 9092 };
-        nodes.store(&found, &Topics::new(&mut Vec::<_, 0>::new(), &mut Vec::<_, 0>::new())).unwrap();
+        nodes
+            .store(
+                &found,
+                &Topics::new(List::new(&mut Vec::<_, 0>::new(), None), List::new(&mut Vec::<_, 0>::new(), None)),
+            )
+            .unwrap();
         let (mut probes, node) = (Probes::new(2, 0), Peer::Node(7, Lane::Data));
         let peers = [(); 4].map(|()| probes.start(&links, &nodes, &mut context).unwrap());
         assert_eq!(peers, [node, Peer::Bootstrap(1), node, Peer::Bootstrap(0)]);

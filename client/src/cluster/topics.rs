@@ -1,18 +1,18 @@
 //! The topics and partitions that a client uses.
 
 use crate::error::{Error, Invalid, Resource};
-use crate::slot::{PartitionSlot, Slot, TopicSlot, slots};
+use crate::slot::{List, PartitionSlot, Slot, TopicSlot, slots};
 use core::fmt;
 use core::ops::Index;
-use heapless::{String, VecView};
+use heapless::String;
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
 const MAX_NAME_LEN: usize = 249;
 
 pub(crate) struct Topics<'m> {
-    topics: &'m mut VecView<Topic>,
+    topics: List<'m, Topic>,
     /// `None` is a slot that has been given back.
-    partitions: &'m mut VecView<Option<Partition>>,
+    partitions: List<'m, Option<Partition>>,
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
 }
@@ -58,7 +58,7 @@ impl Partition {
 }
 
 impl<'m> Topics<'m> {
-    pub(super) fn new(topics: &'m mut VecView<Topic>, partitions: &'m mut VecView<Option<Partition>>) -> Self {
+    pub(super) fn new(topics: List<'m, Topic>, partitions: List<'m, Option<Partition>>) -> Self {
         Topics { topics, partitions, allows_sparse: false }
     }
 
@@ -401,7 +401,7 @@ mod tests {
     const ID: Uuid = Uuid([1; 16]);
 
     fn with_topics(test: impl FnOnce(&mut Topics<'_>)) {
-        test(&mut Topics::new(&mut Vec::<_, 2>::new(), &mut Vec::<_, 3>::new()));
+        test(&mut Topics::new(List::new(&mut Vec::<_, 2>::new(), None), List::new(&mut Vec::<_, 3>::new(), None)));
     }
 
     #[test]

@@ -9,7 +9,9 @@ use crate::cluster::{Cluster, Tables, Ticket};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 use crate::group::{GroupOffset, Offsets};
-use crate::slot::{Rows, Table};
+use crate::slot::Rows;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
@@ -28,7 +30,7 @@ pub struct Memory<
     partitions: Rows<Partition, PARTITIONS>,
     offsets: Rows<GroupOffset, PARTITIONS>,
     topics: Rows<Topic, TOPICS>,
-    requests: [Option<(Ticket, Request)>; SOCKETS],
+    requests: Rows<Option<(Ticket, Request)>, SOCKETS>,
     bytes: B,
     extras: HeapExtras<'m>,
 }
@@ -43,7 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: Rows::filled(Partition::VACANT),
             offsets: Rows::filled(GroupOffset::NEW),
             topics: Rows::filled(Topic::NEW),
-            requests: [None; S],
+            requests: Rows::filled(None),
             bytes,
             extras: HeapExtras::default(),
         }
@@ -62,7 +64,14 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let extras = HeapExtras::new(len);
         let bytes = alloc::vec![0; len.saturating_add(8 * extras.window_len())];
-        alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) })
+        let mut memory = alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) });
+        memory.tables.reserve();
+        memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
+        memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
+        memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
+        memory.topics.reserve(limits::TOPICS, || Topic::NEW);
+        memory.requests.reserve(limits::SOCKETS, || None);
+        memory
     }
 }
 
@@ -87,7 +96,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             Cluster::with_tables(&config.client, &mut self.tables, layout.sockets, entropy)?,
             Assignment::new(self.topics.table()?),
             Positions::new(config, self.partitions.table()?, fetcher),
-            Leaders::new(Table::new(&mut self.requests)?),
+            Leaders::new(self.requests.table()?),
             Offsets::new(self.offsets.table()?),
         ))
     }

@@ -8,7 +8,9 @@ use super::sessions::Sessions;
 use crate::cluster::{Cluster, Tables};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
-use crate::slot::{Rows, Table};
+use crate::slot::Rows;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
 const RANGES_SHARE: usize = 4;
@@ -30,7 +32,7 @@ pub struct Memory<
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: Rows<Cursor, PARTITIONS>,
     partitions: Rows<SharePartition, PARTITIONS>,
-    sessions: [Session; SOCKETS],
+    sessions: Rows<Session, SOCKETS>,
     bytes: B,
     extras: HeapExtras<'m>,
 }
@@ -43,7 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             tables: Tables::new(),
             cursors: Rows::filled(Cursor::NEW),
             partitions: Rows::from_fn(SharePartition::new),
-            sessions: [Session::NONE; S],
+            sessions: Rows::from_fn(|| Session::NONE),
             bytes,
             extras: HeapExtras::default(),
         }
@@ -62,10 +64,14 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let extras = HeapExtras::new(len);
         let spare_len = extras.window_len();
-        alloc::boxed::Box::new(Memory {
+        let mut memory = alloc::boxed::Box::new(Memory {
             extras,
             ..Self::new(alloc::vec![0; len.saturating_add(8 * (spare_len + spare_len / RANGES_SHARE))])
-        })
+        });
+        memory.tables.reserve();
+        memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
+        memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
+        memory
     }
 }
 
@@ -94,7 +100,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let cluster = Cluster::with_tables(client, &mut self.tables, layout.sockets, entropy)?;
         let fetcher =
             Fetcher::new(client, window_len, config.group, self.cursors.table()?, layout.records, self.extras.codecs());
-        let (partitions, sessions) = (self.partitions.table()?, Table::new(&mut self.sessions)?);
+        let (partitions, sessions) = (self.partitions.table()?, self.sessions.table()?);
         Ok((cluster, Sessions::new(config, partitions, sessions, Ranges::new(layout.reserved), fetcher)))
     }
 }
