@@ -1,16 +1,21 @@
-// The benchmark's program for librdkafka. `run` describes its arguments and output.
+// The benchmark's program for librdkafka. `driver/measure.go` describes its arguments and output.
 
+#include <endian.h>
 #include <err.h>
 #include <inttypes.h>
 #include <librdkafka/rdkafka.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-enum { VALUE_LEN = 100, RECORDS_PER_POLL = 1000 };
+enum { VALUE_LEN = 100, RECORDS_PER_POLL = 1024 };
 
 static char reason[512];
-static uint64_t correct;
+static char values[1 << 20];
+static size_t values_len;
+static uint64_t count, done;
+static uint8_t *seen; // one bit per record
 static double start;
 
 static double now(void) {
@@ -18,6 +23,8 @@ static double now(void) {
     clock_gettime(CLOCK_MONOTONIC, &time);
     return time.tv_sec + time.tv_nsec / 1e9;
 }
+
+static char *value(uint64_t number) { return values + number * VALUE_LEN % values_len; }
 
 static void set(rd_kafka_conf_t *config, const char *key, const char *value) {
     if (rd_kafka_conf_set(config, key, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) errx(1, "%s", reason);
@@ -31,64 +38,75 @@ static rd_kafka_t *create(rd_kafka_type_t type, rd_kafka_conf_t *config) {
 
 static void delivered(rd_kafka_t *client, const rd_kafka_message_t *record, void *opaque) {
     (void)client, (void)opaque;
-    correct += !record->err;
+    if (record->err) errx(1, "%s", rd_kafka_message_errstr(record));
 }
 
-static void produce(rd_kafka_conf_t *config, uint64_t count, const char *queue) {
+static void produce(rd_kafka_conf_t *config, const char *name, const char *codec, double seconds, bool one_at_a_time) {
     set(config, "enable.idempotence", "true");
-    set(config, "linger.ms", "5");
-    set(config, "batch.size", "262144");
-    if (queue) set(config, "queue.buffering.max.messages", queue);
+    set(config, "compression.codec", codec);
     rd_kafka_conf_set_dr_msg_cb(config, delivered);
     rd_kafka_t *client = create(RD_KAFKA_PRODUCER, config);
-    rd_kafka_topic_t *topic = rd_kafka_topic_new(client, "bench", NULL);
-    char value[VALUE_LEN] = {0};
-    for (uint64_t number = 0; number < count; number++) {
-        memcpy(value, &number, sizeof number);
-        while (rd_kafka_produce(topic, 0, RD_KAFKA_MSG_F_COPY, value, VALUE_LEN, NULL, 0, NULL)) {
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
+    for (; done < count; done++) {
+        if (done > 0 && done % RECORDS_PER_POLL == 0) {
+            rd_kafka_poll(client, 0);
+            if (now() - start >= seconds) break;
+        }
+        uint64_t key = htobe64(done);
+        while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, value(done), VALUE_LEN, &key, sizeof key, NULL)) {
             rd_kafka_resp_err_t error = rd_kafka_last_error();
             if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) errx(1, "%s", rd_kafka_err2str(error));
             rd_kafka_poll(client, 100);
         }
-        if (number == 0) {
-            rd_kafka_flush(client, -1);
-            start = now();
-        } else if (number % RECORDS_PER_POLL == 0) {
-            rd_kafka_poll(client, 0);
-        }
+        if (one_at_a_time || done == 0) rd_kafka_flush(client, -1);
+        if (done == 0) start = now();
     }
     rd_kafka_flush(client, -1);
 }
 
 static void received(rd_kafka_message_t *record, void *opaque) {
-    uint64_t *number = opaque;
+    (void)opaque;
     if (record->err) errx(1, "%s", rd_kafka_message_errstr(record));
-    correct += record->len == VALUE_LEN && !memcmp(record->payload, number, sizeof *number);
-    if ((*number)++ == 0) start = now();
+    if (done++ == 0) start = now();
+    uint64_t number;
+    if (record->key_len != sizeof number || record->len != VALUE_LEN) errx(1, "a record has the wrong length");
+    memcpy(&number, record->key, sizeof number);
+    number = be64toh(number);
+    uint8_t bit = 1 << number % 8;
+    if (number >= count || seen[number / 8] & bit || memcmp(record->payload, value(number), VALUE_LEN)) {
+        errx(1, "record %" PRIu64 " is wrong or repeated", number);
+    }
+    seen[number / 8] |= bit;
 }
 
-static void consume(rd_kafka_conf_t *config, uint64_t count, int64_t offset, const char *queue) {
+static void consume(rd_kafka_conf_t *config, const char *name, int partitions) {
     set(config, "check.crcs", "true");
-    set(config, "isolation.level", "read_uncommitted");
-    set(config, "max.partition.fetch.bytes", "1048576");
     set(config, "fetch.queue.backoff.ms", "1"); // by default, a full queue stops fetching for a second
-    if (queue) set(config, "queued.min.messages", queue);
-    rd_kafka_topic_t *topic = rd_kafka_topic_new(create(RD_KAFKA_CONSUMER, config), "bench", NULL);
-    if (rd_kafka_consume_start(topic, 0, offset)) errx(1, "%s", rd_kafka_err2str(rd_kafka_last_error()));
+    if (!(seen = calloc(count / 8 + 1, 1))) err(1, "calloc");
+    rd_kafka_t *client = create(RD_KAFKA_CONSUMER, config);
+    rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
+    rd_kafka_queue_t *queue = rd_kafka_queue_new(client);
+    for (int partition = 0; partition < partitions; partition++) {
+        if (rd_kafka_consume_start_queue(topic, partition, 0, queue)) errx(1, "%s", rd_kafka_err2str(rd_kafka_last_error()));
+    }
     // rdkafka.h recommends the callback for throughput.
-    for (uint64_t number = 0; number < count;) rd_kafka_consume_callback(topic, 0, 100, received, &number);
+    while (done < count) rd_kafka_consume_callback_queue(queue, 100, received, NULL);
 }
 
 int main(int argc, char **argv) {
-    if (argc != 6) errx(2, "usage: produce|consume BROKER COUNT OFFSET QUEUE");
-    const char *queue = strcmp(argv[5], "0") ? argv[5] : NULL;
+    if (argc != 11) errx(2, "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES");
+    const char *work = argv[1], *topic = argv[3];
+    count = atoll(argv[5]);
+    FILE *file = fopen(argv[10], "rb");
+    if (!file || !(values_len = fread(values, 1, sizeof values, file))) err(1, "%s", argv[10]);
     rd_kafka_conf_t *config = rd_kafka_conf_new();
     set(config, "bootstrap.servers", argv[2]);
-    set(config, "socket.nagle.disable", "true");
-    if (!strcmp(argv[1], "produce")) {
-        produce(config, atoll(argv[3]), queue);
+    if (!strcmp(work, "produce") || !strcmp(work, "latency")) {
+        produce(config, topic, argv[7], atof(argv[6]), !strcmp(work, "latency"));
+    } else if (!strcmp(work, "consume")) {
+        consume(config, topic, atoi(argv[4]));
     } else {
-        consume(config, atoll(argv[3]), atoll(argv[4]), queue);
+        errx(2, "unknown work %s", work);
     }
-    printf("%" PRIu64 " %f\n", correct, now() - start);
+    printf("%" PRIu64 " %f\n", done, now() - start);
 }

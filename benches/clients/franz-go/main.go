@@ -1,4 +1,4 @@
-// The benchmark's program for franz-go. `run` describes its arguments and output.
+// The benchmark's program for franz-go. `driver/measure.go` describes its arguments and output.
 package main
 
 import (
@@ -11,85 +11,108 @@ import (
 	"sync"
 	"time"
 
+	"bench/records"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const (
-	topic    = "bench"
-	valueLen = 100
-)
+const recordsPerClockReading = 1024
 
-func main() {
-	if len(os.Args) != 6 {
-		log.Fatal("usage: produce|consume BROKER COUNT OFFSET QUEUE")
-	}
-	var correct int
-	var start time.Time
-	if broker := kgo.SeedBrokers(os.Args[2]); os.Args[1] == "produce" {
-		correct, start = produce(broker, argument(3), argument(5))
-	} else {
-		correct, start = consume(broker, argument(3), argument(4))
-	}
-	fmt.Println(correct, time.Since(start).Seconds())
+var ctx = context.Background()
+
+type task struct {
+	broker, topic, codec, group string
+	count                       int
+	timeLimit                   time.Duration
+	values                      records.Values
 }
 
-func produce(broker kgo.Opt, count, queue int) (stored int, start time.Time) {
-	options := []kgo.Opt{
-		broker,
-		kgo.ProducerLinger(5 * time.Millisecond),
-		kgo.ProducerBatchMaxBytes(256 << 10),
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
+func main() {
+	if len(os.Args) != 11 {
+		log.Fatal("usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES")
 	}
-	if queue > 0 {
-		options = append(options, kgo.MaxBufferedRecords(queue))
+	t := task{
+		broker:    os.Args[2],
+		topic:     os.Args[3],
+		count:     must(strconv.Atoi(os.Args[5])),
+		timeLimit: must(time.ParseDuration(os.Args[6] + "s")),
+		codec:     os.Args[7],
+		group:     os.Args[9],
+		values:    must(os.ReadFile(os.Args[10])),
 	}
-	client, err := kgo.NewClient(options...)
-	check(err)
+	var elapsed time.Duration
+	switch work := os.Args[1]; work {
+	case "produce", "latency":
+		t.count, elapsed = t.produce(work == "latency")
+	case "consume":
+		elapsed = t.receive(t.client(kgo.ConsumeTopics(t.topic)), func(*kgo.Record) {})
+	case "share":
+		elapsed = t.share()
+	default:
+		log.Fatal("unknown work ", work)
+	}
+	fmt.Println(t.count, elapsed.Seconds())
+}
+
+func (t task) client(options ...kgo.Opt) *kgo.Client {
+	return must(kgo.NewClient(append(options, kgo.SeedBrokers(t.broker))...))
+}
+
+func (t task) produce(oneAtATime bool) (sent int, elapsed time.Duration) {
+	client := t.client(records.Compression(t.codec))
 	// Reusing records spares the garbage collector.
-	pool := sync.Pool{New: func() any { return &kgo.Record{Topic: topic, Value: make([]byte, valueLen)} }}
+	pool := sync.Pool{New: func() any { return &kgo.Record{Topic: t.topic, Key: make([]byte, records.KeyLen)} }}
 	delivered := func(record *kgo.Record, err error) {
 		check(err)
-		stored++
 		pool.Put(record)
 	}
-	for number := range count {
+	start := time.Now()
+	for ; sent < t.count && (sent%recordsPerClockReading != 0 || time.Since(start) < t.timeLimit); sent++ {
 		record := pool.Get().(*kgo.Record)
 		record.Timestamp = time.Time{} // so that the client sets it
-		binary.NativeEndian.PutUint64(record.Value, uint64(number))
-		client.Produce(context.Background(), record, delivered)
-		if number == 0 {
-			check(client.Flush(context.Background()))
+		binary.BigEndian.PutUint64(record.Key, uint64(sent))
+		record.Value = t.values.Of(sent)
+		if oneAtATime || sent == 0 {
+			delivered(client.ProduceSync(ctx, record).First())
+		} else {
+			client.Produce(ctx, record, delivered)
+		}
+		if sent == 0 {
 			start = time.Now()
 		}
 	}
-	check(client.Flush(context.Background()))
-	return stored, start
+	check(client.Flush(ctx))
+	return sent, time.Since(start)
 }
 
-func consume(broker kgo.Opt, count, offset int) (correct int, start time.Time) {
-	partitions := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(int64(offset))}}
-	client, err := kgo.NewClient(broker, kgo.ConsumePartitions(partitions), kgo.FetchMaxPartitionBytes(1<<20))
-	check(err)
-	for number := 0; number < count; {
-		fetches := client.PollFetches(context.Background())
+func (t task) share() time.Duration {
+	confirm := kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) { check(results.Error()) })
+	client := t.client(kgo.ConsumeTopics(t.topic), kgo.ShareGroup(t.group), confirm)
+	elapsed := t.receive(client, func(record *kgo.Record) { record.Ack(kgo.AckAccept) })
+	check(client.FlushAcks(ctx))
+	client.Close()
+	return elapsed
+}
+
+func (t task) receive(client *kgo.Client, finish func(*kgo.Record)) time.Duration {
+	var start time.Time
+	for arrivals := t.values.Expect(t.count); !arrivals.Complete(); {
+		fetches := client.PollFetches(ctx)
 		check(fetches.Err())
-		if number == 0 {
+		if start.IsZero() && !fetches.Empty() {
 			start = time.Now()
 		}
 		fetches.EachRecord(func(record *kgo.Record) {
-			if len(record.Value) == valueLen && binary.NativeEndian.Uint64(record.Value) == uint64(number) {
-				correct++
-			}
-			number++
+			must(arrivals.Check(record))
+			finish(record)
 		})
 	}
-	return correct, start
+	return time.Since(start)
 }
 
-func argument(index int) int {
-	number, err := strconv.Atoi(os.Args[index])
+func must[T any](value T, err error) T {
 	check(err)
-	return number
+	return value
 }
 
 func check(err error) {

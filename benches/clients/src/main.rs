@@ -1,70 +1,134 @@
-//! The benchmark's program for kafka-view-client. `run` describes its arguments and output.
+//! The benchmark's program for kafka-view-client. `driver/measure.go` describes its arguments and output.
 
 use kafka_view_client::adapters::StdNetwork;
-use kafka_view_client::blocking::{Consumer, Producer};
-use kafka_view_client::consumer::{self, ConsumerConfig, Reset, Start};
-use kafka_view_client::producer::{self, Outcome, ProducerConfig};
+use kafka_view_client::blocking::{Consumer, Producer, ShareConsumer};
+use kafka_view_client::consumer::{self, ConsumerConfig, Start};
+use kafka_view_client::producer::{self, Compression, ProducerConfig};
+use kafka_view_client::share::{self, ShareConfig};
 use std::time::{Duration, Instant};
 
-const TOPIC: &str = "bench";
 const VALUE_LEN: usize = 100;
-const BATCH_LEN: usize = 256 << 10;
-const FETCH_LEN: u32 = 1 << 20;
-
-/// Five in flight, and one that is being filled.
-const BATCHES: usize = 6;
+const RECORDS_PER_CLOCK_READING: usize = 1024;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
+struct Task {
+    broker: String,
+    topic: String,
+    count: usize,
+    time_limit: Duration,
+    compression: Option<Compression>,
+    memory_len: usize,
+    group: String,
+    values: Vec<u8>,
+}
+
 fn main() -> Result<()> {
     let args: Vec<_> = std::env::args().skip(1).collect();
-    let (count, time) = match &args[..] {
-        [task, broker, count, _, _] if task == "produce" => produce(broker, count.parse()?)?,
-        [task, broker, count, offset, _] if task == "consume" => consume(broker, count.parse()?, offset.parse()?)?,
-        _ => return Err("usage: produce|consume BROKER COUNT OFFSET QUEUE".into()),
+    let [work, broker, topic, _, count, seconds, codec, mib, group, values] = <[_; 10]>::try_from(args)
+        .map_err(|_| "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES")?;
+    let task = Task {
+        broker,
+        topic,
+        count: count.parse()?,
+        time_limit: Duration::from_secs(seconds.parse()?),
+        compression: (codec == "lz4").then_some(Compression::LZ4),
+        memory_len: mib.parse::<usize>()? << 20,
+        group,
+        values: std::fs::read(values)?,
+    };
+    let (count, time) = match work.as_str() {
+        "produce" => task.produce(false)?,
+        "latency" => task.produce(true)?,
+        "consume" => task.consume()?,
+        "share" => task.share()?,
+        _ => return Err(format!("unknown work {work}").into()),
     };
     println!("{count} {}", time.as_secs_f64());
     Ok(())
 }
 
-fn produce(broker: &str, count: u64) -> Result<(u64, Duration)> {
-    let config = ProducerConfig::new(broker);
-    let bytes = vec![0; config.memory_len(1, BATCHES, BATCH_LEN)];
-    let mut memory = producer::Memory::<_, 1, 1, 1, 1, BATCHES>::new(bytes);
-    let mut stored = 0;
-    let mut producer = Producer::new(StdNetwork::new()?, &config, &mut memory)?.on_delivery(|delivery| {
-        if let Outcome::Stored { .. } = delivery.outcome() {
-            stored += delivery.count() as u64;
-        }
-    });
-    let mut value = [0; VALUE_LEN];
-    producer.send(TOPIC, None, &value)?;
-    producer.flush()?;
-    let start = Instant::now();
-    for number in 1..count {
-        value[..8].copy_from_slice(&number.to_ne_bytes());
-        producer.send(TOPIC, None, &value)?;
+impl Task {
+    fn value(&self, number: usize) -> &[u8] {
+        &self.values[number * VALUE_LEN % self.values.len()..][..VALUE_LEN]
     }
-    producer.flush()?;
-    Ok((stored, start.elapsed()))
+
+    fn produce(&self, one_at_a_time: bool) -> Result<(usize, Duration)> {
+        let mut config = ProducerConfig::new(&self.broker);
+        config.compression = self.compression;
+        let mut memory = producer::Memory::on_heap(self.memory_len);
+        let mut producer = Producer::connect(StdNetwork::new()?, &config, &mut memory)?;
+        let (mut start, mut sent) = (Instant::now(), 0);
+        while sent < self.count && (sent % RECORDS_PER_CLOCK_READING != 0 || start.elapsed() < self.time_limit) {
+            producer.send(&self.topic, Some(&(sent as u64).to_be_bytes()), self.value(sent))?;
+            if one_at_a_time || sent == 0 {
+                producer.flush()?;
+            }
+            if sent == 0 {
+                start = Instant::now();
+            }
+            sent += 1;
+        }
+        producer.flush()?;
+        Ok((sent, start.elapsed()))
+    }
+
+    fn consume(&self) -> Result<(usize, Duration)> {
+        let config = ConsumerConfig::new(&self.broker);
+        let mut memory = consumer::Memory::on_heap(self.memory_len);
+        let mut consumer = Consumer::new(StdNetwork::new()?, &config, &mut memory)?;
+        consumer.assign_all(&self.topic, Start::Earliest)?;
+        let mut arrivals = Arrivals::new(self);
+        for _ in 0..self.count {
+            let record = consumer.recv()?;
+            arrivals.check(record.key, record.value)?;
+        }
+        Ok((self.count, arrivals.elapsed()))
+    }
+
+    fn share(&self) -> Result<(usize, Duration)> {
+        let topics = [self.topic.as_str()];
+        let config = ShareConfig::new(&self.broker, &self.group, &topics);
+        let mut memory = share::Memory::on_heap(self.memory_len);
+        let mut consumer = ShareConsumer::new(StdNetwork::new()?, &config, &mut memory)?;
+        let mut arrivals = Arrivals::new(self);
+        for _ in 0..self.count {
+            let job = consumer.recv()?;
+            arrivals.check(job.key, job.value)?;
+            let receipt = job.receipt;
+            consumer.accept(receipt)?;
+        }
+        let time = arrivals.elapsed();
+        consumer.close()?;
+        Ok((self.count, time))
+    }
 }
 
-fn consume(broker: &str, count: u64, offset: i64) -> Result<(u64, Duration)> {
-    let mut config = ConsumerConfig::new(broker);
-    config.max_partition_bytes = Some(FETCH_LEN);
-    config.window_len = 64 << 10; // the default has room for compressed blocks
-    config.reset = Reset::Fail;
-    let bytes = vec![0; config.memory_len(1, FETCH_LEN as usize)];
-    let mut memory = consumer::Memory::<_>::new(bytes);
-    let mut consumer = Consumer::new(StdNetwork::new()?, &config, &mut memory)?;
-    consumer.assign(TOPIC, 0, Start::Offset(offset))?;
-    let (mut start, mut correct) = (Instant::now(), 0);
-    for number in 0..count {
-        let value = consumer.recv()?.value.unwrap_or_default();
-        correct += u64::from(value.len() == VALUE_LEN && value.starts_with(&number.to_ne_bytes()));
-        if number == 0 {
-            start = Instant::now();
-        }
+/// The records that a consumer has received.
+struct Arrivals<'a> {
+    task: &'a Task,
+    /// One bit per record.
+    seen: Vec<u8>,
+    first: Option<Instant>,
+}
+
+impl<'a> Arrivals<'a> {
+    fn new(task: &'a Task) -> Self {
+        Arrivals { task, seen: vec![0; task.count.div_ceil(8)], first: None }
     }
-    Ok((correct, start.elapsed()))
+
+    fn check(&mut self, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<()> {
+        self.first.get_or_insert_with(Instant::now);
+        let number = usize::try_from(u64::from_be_bytes(key.unwrap_or_default().try_into()?))?;
+        let (byte, bit) = (number / 8, 1 << (number % 8));
+        if number >= self.task.count || self.seen[byte] & bit != 0 || value != Some(self.task.value(number)) {
+            return Err(format!("record {number} is wrong or repeated").into());
+        }
+        self.seen[byte] |= bit;
+        Ok(())
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.first.map_or(Duration::ZERO, |first| first.elapsed())
+    }
 }

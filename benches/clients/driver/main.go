@@ -1,0 +1,96 @@
+// The driver runs the rows of the benchmark against one broker, and prints the results as Markdown. `run` starts it.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"bench/records"
+)
+
+func main() {
+	log.SetFlags(0)
+	var b bench
+	list := flag.Bool("list", false, "print the selected rows, and exit")
+	flag.StringVar(&b.programs, "programs", "", "the folder with each client's program")
+	flag.StringVar(&b.broker, "broker", "", "the broker's address")
+	flag.StringVar(&b.relayed, "relay", "", "the address that the broker's second listener advertises")
+	behindRelay := flag.String("behind-relay", "", "the address of that listener")
+	flag.IntVar(&b.rounds, "rounds", 3, "how often each client runs each row")
+	flag.IntVar(&b.records, "records", 0, "the records per run, instead of each row's own number")
+	wrapper := flag.String("wrapper", "", "a command that runs each program")
+	flag.Parse()
+	if b.rounds < 1 || b.records < 0 {
+		log.Fatal("the numbers of rounds and records must be positive")
+	}
+	selectedRows, selectedClients := selection(flag.Args())
+	if *list {
+		for _, r := range selectedRows {
+			fmt.Println(r.name())
+		}
+		return
+	}
+
+	b.wrapper = strings.Fields(*wrapper)
+	b.values = records.NewValues()
+	check(os.WriteFile(filepath.Join(b.programs, "values"), b.values, 0o644))
+	b.relay = must(startRelay(b.relayed, *behindRelay))
+	b.admin = must(newAdmin(b.broker))
+	if b.rounds > 1 {
+		b.warmUp(selectedRows)
+	}
+	var results []result
+	for _, r := range selectedRows {
+		results = append(results, b.run(r, selectedClients))
+	}
+	report(results, selectedClients)
+	if b.failed {
+		os.Exit(1)
+	}
+}
+
+// selection returns the rows and clients that the patterns name. If none is named, that means all.
+func selection(patterns []string) ([]row, []string) {
+	var selectedRows []row
+	var selectedClients []string
+	for _, pattern := range patterns {
+		matches := func(r row) bool { return must(path.Match(pattern, r.name())) }
+		if !slices.Contains(clients, pattern) && !slices.ContainsFunc(rows, matches) {
+			log.Fatalf("%q is neither a client (%s) nor a row (see --list)", pattern, strings.Join(clients, ", "))
+		}
+	}
+	for _, r := range rows {
+		if slices.ContainsFunc(patterns, func(pattern string) bool { return must(path.Match(pattern, r.name())) }) {
+			selectedRows = append(selectedRows, r)
+		}
+	}
+	for _, client := range clients {
+		if slices.Contains(patterns, client) {
+			selectedClients = append(selectedClients, client)
+		}
+	}
+	if selectedRows == nil {
+		selectedRows = rows
+	}
+	if selectedClients == nil {
+		selectedClients = clients
+	}
+	return selectedRows, selectedClients
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+)
+
+// A table shows one figure for the rows that have it.
+type table struct {
+	title   string
+	ratio   string // the heading of the last column
+	has     func(work) bool
+	figure  func(figures) float64
+	format  string
+	better  func(a, b float64) float64
+	against func(result) float64 // the base of the ratio, if that is not the better peer
+}
+
+func always(work) bool { return true }
+
+var tables = []table{
+	{
+		title: "Thousands of records per second", ratio: "× the faster peer", format: "%.0f", better: math.Max,
+		has:    func(w work) bool { return w != latency },
+		figure: func(f figures) float64 { return f.perSecond / 1000 },
+	},
+	{
+		title: "Latency of one record, in ms", ratio: "× the faster peer", format: "%.2f", better: math.Min,
+		has:    func(w work) bool { return w == latency },
+		figure: func(f figures) float64 { return 1000 / f.perSecond },
+	},
+	{title: "CPU per record, in ns", ratio: "× the better peer", format: "%.0f", better: math.Min, has: always, figure: cpu},
+	{title: "Peak resident memory, in MB", ratio: "× the better peer", format: "%.1f", better: math.Min, has: always, figure: memory},
+	{
+		title: "Bytes on the link per record", ratio: "× the stored bytes", format: "%.0f", better: math.Min, has: work.reads, figure: link,
+		against: func(r result) float64 { return r.storedBytes },
+	},
+}
+
+func report(results []result, clients []string) {
+	for _, t := range tables {
+		shown := slices.DeleteFunc(slices.Clone(results), func(r result) bool { return !t.has(r.work) })
+		if len(shown) > 0 {
+			t.print(shown, clients)
+		}
+	}
+}
+
+func (t table) print(results []result, clients []string) {
+	ratios := map[string]float64{}
+	for _, r := range results {
+		if ratio, ok := t.ratioOf(r); ok {
+			ratios[r.name()] = ratio
+		}
+	}
+	marks := t.extremes(ratios)
+	fmt.Printf("\n### %s\n\n| row | %s | %s |\n", t.title, strings.Join(clients, " | "), t.ratio)
+	fmt.Printf("|---|%s\n", strings.Repeat("--:|", len(clients)+1))
+	for _, r := range results {
+		fmt.Printf("| `%s` |", r.name())
+		for _, client := range clients {
+			if f, ok := r.medians[client]; ok {
+				fmt.Printf(" "+t.format+" |", t.figure(f))
+			} else if r.runs(client) {
+				fmt.Print(" **error** |")
+			} else {
+				fmt.Print(" n/a |")
+			}
+		}
+		if ratio, ok := ratios[r.name()]; !ok {
+			fmt.Println(" |")
+		} else if mark, ok := marks[ratio]; ok {
+			fmt.Printf(" **%s: %.2f** |\n", mark, ratio)
+		} else {
+			fmt.Printf(" %.2f |\n", ratio)
+		}
+	}
+}
+
+// ratioOf divides our figure by its base, if both were measured.
+func (t table) ratioOf(r result) (float64, bool) {
+	our, ok := r.medians[ours]
+	if t.against != nil {
+		return t.figure(our) / t.against(r), ok
+	}
+	var peers []float64
+	for client, f := range r.medians {
+		if client != ours {
+			peers = append(peers, t.figure(f))
+		}
+	}
+	if len(peers) == 0 {
+		return 0, false
+	}
+	return t.figure(our) / t.better(slices.Min(peers), slices.Max(peers)), ok
+}
+
+// extremes names the best and the worst of more than two ratios.
+func (t table) extremes(ratios map[string]float64) map[float64]string {
+	sorted := slices.Sorted(maps.Values(ratios))
+	if len(sorted) <= 2 {
+		return nil
+	}
+	low, high := sorted[0], sorted[len(sorted)-1]
+	marks := map[float64]string{low: "worst", high: "worst"}
+	marks[t.better(low, high)] = "best"
+	return marks
+}
