@@ -1,7 +1,1 @@
-//! The parts that talk to a group's coordinator. Neither knows which kind of consumer it belongs to.
-
-mod membership;
-mod offsets;
-
-pub(crate) use membership::{Answer, Assignment, Intent, MemberChange, Membership};
-pub(crate) use offsets::{Committed, GroupOffset, Offsets, TOPIC_RECREATED};
+//! A member of a consumer group, which shares the partitions of its topics with the other members (KIP-848).

@@ -96,6 +96,7 @@ macro_rules! whole_responses {
 }
 
 whole_responses! {
+    consumer_group_heartbeat::ConsumerGroupHeartbeatRequest,
     find_coordinator::FindCoordinatorRequest,
     init_producer_id::InitProducerIdRequest,
     list_offsets::ListOffsetsRequest,

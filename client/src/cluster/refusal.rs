@@ -20,7 +20,9 @@ impl Refusal {
         debug_assert!(!code.is_ok());
         let action = match (api, code) {
             // A worker must not stop for a fault of its coordinator.
-            (ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => ErrorAction::Retry,
+            (ApiKey::SHARE_GROUP_HEARTBEAT | ApiKey::CONSUMER_GROUP_HEARTBEAT, ErrorCode::UNKNOWN_SERVER_ERROR) => {
+                ErrorAction::Retry
+            }
             // As with Fetch, asking again does not repair a damaged log.
             (ApiKey::LIST_OFFSETS | ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::CORRUPT_MESSAGE) => ErrorAction::GiveUp,
             _ => code.action_for(api),

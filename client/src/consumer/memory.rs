@@ -6,9 +6,9 @@ use super::leaders::{Leaders, Request};
 use super::partition::Partition;
 use super::positions::Positions;
 use crate::cluster::{Cluster, Tables, Ticket};
+use crate::coordination::{GroupOffset, Offsets};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
-use crate::group::{GroupOffset, Offsets};
 use crate::slot::Rows;
 #[cfg(feature = "alloc")]
 use crate::slot::limits;

@@ -3,9 +3,9 @@
 use super::config::{ConsumerConfig, Reset, Start};
 use super::partition::{Listing, Partition, Place};
 use crate::cluster::{Brokers, Context, Refusal, Topics};
+use crate::coordination::Committed;
 use crate::error::Error;
 use crate::fetched::{ConsumeError, Cursor, Fetcher, Position, Problem};
-use crate::group::Committed;
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;

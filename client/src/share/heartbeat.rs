@@ -4,7 +4,7 @@ use super::config::{MAX_TOPICS, ShareConfig};
 use super::partition::SharePartition;
 use super::sessions::Sessions;
 use crate::cluster::{Brokers, Channel, Ticket};
-use crate::group::{Answer, Assignment, Intent, MemberChange, Membership};
+use crate::coordination::{Answer, Assignment, Intent, MemberChange, Membership};
 use crate::slot::SocketSlot;
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, Str};
