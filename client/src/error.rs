@@ -233,10 +233,13 @@ pub enum Invalid {
     AcknowledgeType,
     /// The receipt covers several offsets, and the call needs one record.
     Receipt,
-    /// The consumer has been closed.
+    /// The client has been closed.
     Closed,
     /// A request cannot be encoded in the chosen version.
     Request(ApiKey),
+    /// An owned client cannot keep the [`TokenSource`](crate::TokenSource).
+    #[cfg(feature = "alloc")]
+    TokenSource,
 }
 
 impl fmt::Display for Invalid {
@@ -258,7 +261,9 @@ impl fmt::Display for Invalid {
             Invalid::MaxRecords => "max_records must not be 0",
             Invalid::AcknowledgeType => "a record can be accepted, released, rejected or renewed",
             Invalid::Receipt => "the receipt is not for a single record",
-            Invalid::Closed => "the consumer is closed",
+            Invalid::Closed => "the client is closed",
+            #[cfg(feature = "alloc")]
+            Invalid::TokenSource => "an owned client needs its token source in an Arc",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })
     }

@@ -2,6 +2,8 @@
 
 use crate::bytes::Writer;
 use crate::error::AuthError;
+#[cfg(feature = "alloc")]
+use alloc::{boxed::Box, string::String};
 
 /// Supplies OAUTHBEARER tokens. A `&str` is a token that never changes.
 pub trait TokenSource: Sync {
@@ -12,11 +14,47 @@ pub trait TokenSource: Sync {
     fn extensions(&self) -> &[(&str, &str)] {
         &[]
     }
+
+    /// A source of the same tokens that an owned client can keep. A `&str` and an `Arc` have one.
+    #[cfg(feature = "alloc")]
+    fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
+        None
+    }
 }
 
 impl TokenSource for &str {
     fn token(&self, write: &mut dyn FnMut(&str)) {
         write(self);
+    }
+
+    #[cfg(feature = "alloc")]
+    fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
+        Some(Box::new(FixedToken(String::from(*self))))
+    }
+}
+
+#[cfg(feature = "alloc")]
+struct FixedToken(String);
+
+#[cfg(feature = "alloc")]
+impl TokenSource for FixedToken {
+    fn token(&self, write: &mut dyn FnMut(&str)) {
+        write(&self.0);
+    }
+}
+
+#[cfg(all(feature = "alloc", target_has_atomic = "ptr"))]
+impl<T: TokenSource + Send + ?Sized + 'static> TokenSource for alloc::sync::Arc<T> {
+    fn token(&self, write: &mut dyn FnMut(&str)) {
+        T::token(self, write);
+    }
+
+    fn extensions(&self) -> &[(&str, &str)] {
+        T::extensions(self)
+    }
+
+    fn clone_boxed(&self) -> Option<Box<dyn TokenSource + Send>> {
+        Some(Box::new(Self::clone(self)))
     }
 }
 
