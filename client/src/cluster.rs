@@ -11,6 +11,7 @@ mod context;
 mod coordinator;
 mod link;
 mod links;
+mod lookup;
 mod memory;
 mod metadata;
 mod nodes;
@@ -33,6 +34,8 @@ pub use memory::Memory;
 pub(crate) use memory::Tables;
 #[cfg(test)]
 pub(crate) use memory::with_brokers;
+#[cfg(feature = "alloc")]
+pub(crate) use memory::{on_heap_limits, set_max_sockets};
 pub(crate) use queue::Lane;
 pub(crate) use refusal::Refusal;
 pub use routing::{Route, Target};

@@ -24,7 +24,7 @@ macro_rules! slots {
     ($($(#[$doc:meta])* $name:ident;)+) => { $(
         $(#[$doc])*
         // It counts from 1, so that an `Option` of it is one word.
-        #[derive(Clone, Copy, PartialEq, Eq)]
+        #[derive(Clone, Copy, PartialEq, Eq, Hash)]
         pub(crate) struct $name(NonZeroUsize);
 
         impl $name {
@@ -211,6 +211,30 @@ impl<T, const N: usize> Rows<T, N> {
             Fixed::Spare(row) => core::slice::from_mut(row),
         };
         Ok(Table { more: self.more.lend(), ..Table::new(fixed)? })
+    }
+}
+
+/// Like [`Rows`], for a table with a row for each socket. `N` is not 0, which saves a tag.
+pub(crate) struct SocketRows<T, const N: usize> {
+    fixed: [T; N],
+    more: OnHeap<MoreRows<T>>,
+}
+
+impl<T, const N: usize> SocketRows<T, N> {
+    #[inline]
+    pub fn new(blank: impl Fn() -> T) -> Self {
+        SocketRows { fixed: core::array::from_fn(|_| blank()), more: OnHeap::NONE }
+    }
+
+    /// On a host, reserves room on the heap for as many sockets as a client can have.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, blank: fn() -> T) {
+        self.more = OnHeap::new(|| Some(MoreRows::new(limits::SOCKETS.saturating_sub(N), blank)));
+    }
+
+    #[inline]
+    pub fn table(&mut self) -> Result<Table<'_, SocketSlot, T>, Error> {
+        Ok(Table { more: self.more.lend(), ..Table::new(&mut self.fixed)? })
     }
 }
 

@@ -4,7 +4,7 @@ use super::driver::drive;
 use super::network::Network;
 use crate::cluster::{self, Memory, Route, Target, Ticket};
 use crate::config::Config;
-use crate::error::{Error, Resource};
+use crate::error::Error;
 use crate::slot::{Slot, SocketSlot};
 use crate::time::NEVER;
 use kafka_view::Request;
@@ -29,7 +29,7 @@ impl<'m, N: Network> Cluster<'m, N> {
         config: &'m Config<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
-        Resource::Sockets.check(N::SOCKETS, S)?;
+        memory.offer_sockets(N::SOCKETS)?;
         Ok(Cluster { machine: cluster::Cluster::new(config, memory, network.entropy())?, network, previous: None })
     }
 

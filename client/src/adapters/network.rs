@@ -10,7 +10,7 @@ use crate::time::Time;
 /// A network for the [`blocking`](crate::blocking) clients simply blocks in these methods, and is marked [`Blocking`].
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete network can be")]
 pub trait Network {
-    /// The number of sockets.
+    /// The number of sockets. A client with `Memory::on_heap` uses up to 128 of them, if it needs that many brokers.
     const SOCKETS: usize = usize::MAX;
 
     /// Reads the clocks.

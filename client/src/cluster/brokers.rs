@@ -20,6 +20,7 @@ use super::queue::{Lane, Queue};
 use super::refresh::{Refresh, Verdict};
 use super::topics::Topics;
 use super::warnings::{Subject, Warnings};
+use crate::config::IS_HOST;
 use crate::connection::LoginFailure;
 use crate::error::{Error, NetworkError};
 use crate::machine::Socket;
@@ -36,6 +37,8 @@ pub(crate) struct Brokers<'m> {
     binding: Binding,
     /// Whether another cluster has replaced the previous one in this round.
     is_replaced: bool,
+    /// Whether a broker has asked for a socket in this round. A host looks at its many brokers only then.
+    has_waiting_node: bool,
     /// The broker that got the application's latest own request.
     routed: Option<i32>,
     queue: Queue,
@@ -71,6 +74,7 @@ impl<'m> Brokers<'m> {
             refresh,
             binding,
             is_replaced: false,
+            has_waiting_node: false,
             routed: None,
             queue,
             probes,
@@ -97,7 +101,10 @@ impl<'m> Brokers<'m> {
             return link.is_ready().then_some(socket);
         }
         match self.nodes.candidate_mut(node) {
-            Some(candidate) => candidate.want(lane),
+            Some(candidate) => {
+                candidate.want(lane);
+                self.has_waiting_node |= IS_HOST;
+            }
             None => self.refresh(),
         }
         None
@@ -105,8 +112,10 @@ impl<'m> Brokers<'m> {
 
     /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, it is one without long polls.
     pub fn control_socket(&mut self, node: i32) -> Option<SocketSlot> {
-        let leaders = self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count();
-        self.socket_to(node, if leaders.max(1) < self.links.len() { Lane::Control } else { Lane::Data })
+        let leaves_one = |leaders: usize| leaders.max(1) < self.links.limit();
+        let has_spare = IS_HOST && leaves_one(self.nodes.len())
+            || leaves_one(self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count());
+        self.socket_to(node, if has_spare { Lane::Control } else { Lane::Data })
     }
 
     /// Notes which broker gets the application's own request.
@@ -216,20 +225,26 @@ impl<'m> Brokers<'m> {
         }
         let (node, config) = (Peer::Node(id, Lane::Data), self.context.config());
         let mut is_connected = self.links.to_node(id, Lane::Data).is_some();
-        self.links.for_each(|link| match link.peer() {
-            _ if !link.connection.is_open() => {}
-            // The old address may belong to another broker.
-            Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
-            peer @ Peer::Bootstrap(_)
-                if link.is_probe()
-                    && !is_connected
-                    && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
-            {
-                link.identify(node);
-                is_connected = true;
+        if IS_HOST && is_connected && stored != Stored::Moved {
+            return;
+        }
+        for socket in self.links.slots() {
+            let link = &mut self.links[socket];
+            match link.peer() {
+                _ if !link.connection.is_open() => {}
+                // The old address may belong to another broker.
+                Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
+                peer @ Peer::Bootstrap(_)
+                    if link.is_probe()
+                        && !is_connected
+                        && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
+                {
+                    self.links.identify(socket, node);
+                    is_connected = true;
+                }
+                _ => {}
             }
-            _ => {}
-        });
+        }
     }
 
     // Recovery
@@ -360,12 +375,15 @@ impl<'m> Brokers<'m> {
 
     /// Opens the connections that were asked for, and returns when to start the next round.
     pub(super) fn end(&mut self) -> u64 {
-        let is_contended = self.open_wanted();
+        let has_waiting_node = !IS_HOST || core::mem::take(&mut self.has_waiting_node);
+        let is_contended = (has_waiting_node || self.probes.candidate().is_waiting()) && self.open_wanted();
         if self.links.rotate(is_contended, &mut self.context) {
             self.probes.stay(&mut self.context);
         }
         self.probes.candidate().withdraw();
-        self.nodes.candidates().for_each(|(_, candidate)| candidate.withdraw());
+        if has_waiting_node {
+            self.nodes.candidates().for_each(|(_, candidate)| candidate.withdraw());
+        }
         self.links.iter().for_each(|link| self.context.wake_at(link.connection.deadline()));
         self.context.next_round()
     }
@@ -380,7 +398,7 @@ impl<'m> Brokers<'m> {
             self.queue.serve(candidate);
             let peer = node.map(|id| Peer::Node(id, lane));
             if let Some(peer) = peer.or_else(|| self.probes.start(&self.links, &self.nodes, &mut self.context)) {
-                self.links[socket].open(peer, node.is_none());
+                self.links.open(socket, peer, node.is_none());
                 debug!("socket {:?} connects to {}", socket, self.describe(socket));
             }
         }

@@ -2,22 +2,122 @@
 
 use super::context::Context;
 use super::link::Link;
+use super::lookup::{Index, Lookup};
 use super::nodes::Peer;
 use super::queue::Lane;
-use crate::slot::{SocketSlot, Table};
+use crate::config::Config;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
+use crate::slot::{OnHeap, Reserved, Slot, SocketSlot, Table};
 use crate::time::NEVER;
+use core::ops::{Deref, DerefMut};
 
-pub(crate) type Links<'m> = Table<'m, SocketSlot, Link<'m>>;
+/// A table of sockets. On the heap, it grows when a broker needs a socket and none is free.
+pub(crate) struct Links<'m> {
+    table: Table<'m, SocketSlot, Link<'m>>,
+    /// By the peer that a socket was last connected to.
+    by_peer: Lookup<'m, Peer>,
+    spares: OnHeap<Spares<'m>>,
+}
 
-impl Links<'_> {
+/// The sockets that can still be added.
+struct Spares<'m> {
+    /// Each is empty until its socket is added, because together they would take much address space.
+    buffers: &'m mut [Reserved<u8>],
+    set_up: SetUp<'m>,
+}
+
+/// What each socket starts with.
+#[derive(Clone, Copy)]
+pub(super) struct SetUp<'m> {
+    pub config: &'m Config<'m>,
+    pub buffer_len: usize,
+    pub secret: [u8; 16],
+}
+
+impl<'m> SetUp<'m> {
+    #[inline]
+    pub fn apply(&self, link: &mut Link<'m>, socket: SocketSlot, buffer: &'m mut [u8]) {
+        let seed = u128::from_ne_bytes(self.secret) ^ socket.index() as u128;
+        link.connection.set_up(self.config, buffer, seed.to_ne_bytes());
+    }
+}
+
+/// The memory of [`Links`] in `Memory::on_heap`, apart from the table.
+pub(super) struct HeapLinks {
+    buffers: Reserved<Reserved<u8>>,
+    by_peer: Index,
+}
+
+#[cfg(feature = "alloc")]
+impl HeapLinks {
+    pub fn new() -> Self {
+        let mut buffers = Reserved::new(limits::SOCKETS);
+        while buffers.push(Reserved::new(0)).is_ok() {}
+        HeapLinks { buffers, by_peer: Index::new(limits::SOCKETS, limits::SOCKETS) }
+    }
+}
+
+impl<'m> Links<'m> {
+    #[inline]
+    pub(super) fn new(table: Table<'m, SocketSlot, Link<'m>>) -> Self {
+        Links { table, by_peer: Lookup::SEARCH, spares: OnHeap::NONE }
+    }
+
+    /// Lets the table grow to `limit` sockets.
+    pub(super) fn grow_on(&mut self, heap: &'m mut HeapLinks, limit: usize, set_up: SetUp<'m>) {
+        let buffers = heap.buffers.get_mut(self.len()..limit.min(self.capacity())).unwrap_or_default();
+        self.spares = OnHeap::new(|| Some(Spares { buffers, set_up }));
+        self.by_peer = Lookup::new(&mut heap.by_peer);
+    }
+
+    /// The number of sockets that the table can grow to.
+    #[inline]
+    pub fn limit(&self) -> usize {
+        self.len() + self.spares.get().map_or(0, |spares| spares.buffers.len())
+    }
+
     /// The open socket to a broker, whether or not it takes requests.
     #[inline(never)]
     pub fn to_node(&self, node: i32, lane: Lane) -> Option<SocketSlot> {
-        self.find(|link| link.is_open_to(Peer::Node(node, lane)))
+        let peer = Peer::Node(node, lane);
+        self.by_peer.candidates(&peer, self.len()).map(Slot::at).find(|socket| self[*socket].is_open_to(peer))
     }
 
-    pub(super) fn free(&self) -> Option<SocketSlot> {
+    pub(super) fn has_free(&self) -> bool {
+        self.len() < self.limit() || self.closed().is_some()
+    }
+
+    /// A closed socket, or else a new one.
+    pub(super) fn free(&mut self) -> Option<SocketSlot> {
+        self.closed().or_else(|| self.grow())
+    }
+
+    fn closed(&self) -> Option<SocketSlot> {
         self.find(|link| link.connection.is_closed())
+    }
+
+    /// If the allocator has no room, the brokers take turns on the sockets that there are.
+    fn grow(&mut self) -> Option<SocketSlot> {
+        let spares = self.spares.get_mut()?;
+        let (buffer, rest) = core::mem::take(&mut spares.buffers).split_first_mut()?;
+        (*buffer, spares.buffers) = (Reserved::zeroed(spares.set_up.buffer_len)?, rest);
+        let socket = Slot::at(self.table.len());
+        spares.set_up.apply(&mut self.table[socket], socket, buffer);
+        Some(socket)
+    }
+
+    #[inline]
+    pub(super) fn open(&mut self, socket: SocketSlot, peer: Peer, is_probe: bool) {
+        self[socket].open(peer, is_probe);
+        self.by_peer.set(socket.index(), &peer);
+    }
+
+    /// Takes the node that a bootstrap address has turned out to be.
+    #[inline]
+    pub(super) fn identify(&mut self, socket: SocketSlot, peer: Peer) {
+        self[socket].identify(peer);
+        self.by_peer.set(socket.index(), &peer);
     }
 
     /// Replaces a connection that may lead to the wrong broker, unless that would release records.
@@ -59,5 +159,21 @@ impl Links<'_> {
             context.wake(); // a socket that refused requests in this round accepts them again
         }
         is_contended && are_all_pinned
+    }
+}
+
+impl<'m> Deref for Links<'m> {
+    type Target = Table<'m, SocketSlot, Link<'m>>;
+
+    #[inline]
+    fn deref(&self) -> &Self::Target {
+        &self.table
+    }
+}
+
+impl DerefMut for Links<'_> {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.table
     }
 }

@@ -3,15 +3,13 @@
 use super::brokers::Brokers;
 use super::context::Context;
 use super::link::Link;
-use super::links::Links;
-use super::nodes::{Node, Nodes};
-use super::topics::{Partition, Topic, Topics};
+use super::links::{HeapLinks, Links, SetUp};
+use super::nodes::{HeapNodes, Node, Nodes};
+use super::topics::{HeapTopics, Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
-use crate::error::Error;
-#[cfg(feature = "alloc")]
-use crate::slot::limits;
-use crate::slot::{List, OnHeap, Reserved};
+use crate::error::{Error, Resource};
+use crate::slot::{OnHeap, SocketRows, slots};
 use heapless::Vec;
 use oorandom::Rand32;
 
@@ -39,14 +37,49 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
+    /// Lets the client use the sockets of its network. It needs at least `S`.
+    #[inline]
+    pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
+        self.tables.offer_sockets(sockets)
+    }
+
     pub(super) fn parts(&mut self) -> (&mut Tables<'m, S, P, T, N>, &mut [u8]) {
         (&mut self.tables, self.bytes.as_mut())
     }
 }
 
+/// The part of its reference that every `on_heap` shares.
+#[cfg(feature = "alloc")]
+macro_rules! on_heap_limits {
+    () => {
+        "On a host, the tables exceed the const parameters. They hold 16,384 partitions, 2,048 topics and 512 leaders, and only
+the part in use is resident. Beyond that, the error is [`TooSmall`](crate::Error::TooSmall).
+
+When all `SOCKETS` are in use, the client adds one for each further broker, up to 128 in all. Each allocates its buffers
+once, in addition to `len`. More brokers take turns. A sans-IO client needs [`set_max_sockets`](Self::set_max_sockets)
+for this."
+    };
+}
+
+/// The reference of every `set_max_sockets`.
+#[cfg(feature = "alloc")]
+macro_rules! set_max_sockets {
+    () => {
+        "Sets how many sockets the client of an [`on_heap`](Self::on_heap) memory may use: at least `SOCKETS`, and at most 128.
+
+By default, a sans-IO client uses `SOCKETS`, and the others as many as
+[their network has](crate::adapters::Network::SOCKETS)."
+    };
+}
+
+#[cfg(feature = "alloc")]
+pub(crate) use {on_heap_limits, set_max_sockets};
+
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
-    /// Memory on the heap: tables for a host, and `len` bytes.
+    /// Memory on the heap: tables for a host, and `len` bytes. Each socket has a quarter of `len`.
+    ///
+    #[doc = on_heap_limits!()]
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
@@ -54,41 +87,66 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
         memory.tables.reserve();
         memory
     }
+
+    #[doc = set_max_sockets!()]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        self.tables.set_max_sockets(sockets);
+    }
 }
 
 pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
-    links: [Link<'m>; SOCKETS],
+    links: SocketRows<Link<'m>, SOCKETS>,
     partitions: Vec<Option<Partition>, PARTITIONS>,
     topics: Vec<Topic, TOPICS>,
     nodes: Vec<Node, BROKERS>,
     heap: OnHeap<HeapTables>,
 }
 
-/// They replace the tables that the const parameters size.
+/// What `Memory::on_heap` has beyond its const parameters.
 struct HeapTables {
-    partitions: Reserved<Option<Partition>>,
-    topics: Reserved<Topic>,
-    nodes: Reserved<Node>,
+    links: HeapLinks,
+    topics: HeapTopics,
+    nodes: HeapNodes,
+    /// Without it, the client keeps to `SOCKETS`, because its caller may have no more.
+    max_sockets: Option<usize>,
 }
 
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
     #[inline]
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
-        let links = core::array::from_fn(|_| Link::unused());
+        let links = SocketRows::new(Link::unused);
         Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: OnHeap::NONE }
     }
 
-    /// On a host, reserves room on the heap up to the [`limits`].
+    /// On a host, reserves room on the heap up to the [`limits`](crate::slot::limits). So must the client's other tables.
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self) {
+        self.links.reserve(Link::unused);
         self.heap = OnHeap::new(|| {
-            Some(HeapTables {
-                partitions: Reserved::new(limits::PARTITIONS),
-                topics: Reserved::new(limits::TOPICS),
-                nodes: Reserved::new(limits::BROKERS),
-            })
+            let (links, topics, nodes) = (HeapLinks::new(), HeapTopics::new(), HeapNodes::new());
+            Some(HeapTables { links, topics, nodes, max_sockets: None })
         });
+    }
+
+    #[cfg(feature = "alloc")]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        if let Some(heap) = self.heap.get_mut() {
+            heap.max_sockets = Some(sockets);
+        }
+    }
+
+    /// Lets the client use the sockets of its network, as far as the application allows.
+    ///
+    /// # Errors
+    ///
+    /// They are fewer than `SOCKETS`.
+    #[inline]
+    pub fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
+        if let Some(heap) = self.heap.get_mut() {
+            heap.max_sockets = Some(heap.max_sockets.map_or(sockets, |allowed| allowed.min(sockets)));
+        }
+        Resource::Sockets.check(sockets, S)
     }
 
     /// Checks the settings, and divides `bytes` among the sockets.
@@ -103,21 +161,19 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
         // Member IDs reveal the generator's seed. It depends on all of the entropy, and says nothing about the secret half.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
-        let share = bytes.len() / S;
-        for (index, link) in self.links.iter_mut().enumerate() {
-            link.connection.set_up(config, take(&mut bytes, share), (secret ^ index as u128).to_ne_bytes());
+        let set_up = SetUp { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
+        let mut links = Links::new(self.links.table()?);
+        for socket in slots(S) {
+            set_up.apply(&mut links[socket], socket, take(&mut bytes, set_up.buffer_len));
         }
-        let (partitions, topics, nodes) = match self.heap.get_mut() {
-            Some(heap) => (Some(&mut heap.partitions), Some(&mut heap.topics), Some(&mut heap.nodes)),
-            None => (None, None, None),
-        };
-        Ok(Brokers::new(
-            Context::new(config, Rand32::new_inc(seed, stream)),
-            Links::new(&mut self.links)?,
-            Topics::new(List::new(&mut self.topics, topics), List::new(&mut self.partitions, partitions)),
-            Nodes::new(List::new(&mut self.nodes, nodes)),
-            bootstrap_len,
-        ))
+        let (mut topics, mut nodes) =
+            (Topics::new(&mut self.topics, &mut self.partitions), Nodes::new(&mut self.nodes));
+        if let Some(heap) = self.heap.get_mut() {
+            links.grow_on(&mut heap.links, heap.max_sockets.unwrap_or(S), set_up);
+            topics.move_to(&mut heap.topics);
+            nodes.move_to(&mut heap.nodes);
+        }
+        Ok(Brokers::new(Context::new(config, Rand32::new_inc(seed, stream)), links, topics, nodes, bootstrap_len))
     }
 }
 

@@ -15,7 +15,7 @@ const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 const OTHER_CLUSTER: Error = Error::Protocol(ProtocolError::OtherCluster);
 
-const TOPICS_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
+const TOPICS_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
 
 /// Upper bounds for the bytes of a request without client ID and topics, and of a topic without its name.
 const REQUEST_OVERHEAD: usize = 24;

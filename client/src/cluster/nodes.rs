@@ -1,13 +1,16 @@
 //! The brokers that a client knows.
 
+use super::lookup::{Index, Lookup};
 use super::queue::{Candidate, Lane};
 use super::topics::Topics;
 use crate::address::Address;
 use crate::config::{Config, IS_HOST};
 use crate::error::{Error, Resource};
-use crate::slot::List;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
+use crate::slot::{List, Reserved};
 use core::fmt;
-use heapless::String;
+use heapless::{String, VecView};
 use kafka_view::Str;
 
 const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
@@ -16,6 +19,20 @@ pub(crate) struct Nodes<'m> {
     nodes: List<'m, Node>,
     /// The latest coordinator or explicit target. Like a leader, it keeps its entry.
     kept: i32,
+    by_id: Lookup<'m, i32>,
+}
+
+/// The memory of [`Nodes`] in `Memory::on_heap`.
+pub(super) struct HeapNodes {
+    nodes: Reserved<Node>,
+    by_id: Index,
+}
+
+#[cfg(feature = "alloc")]
+impl HeapNodes {
+    pub fn new() -> Self {
+        HeapNodes { nodes: Reserved::new(limits::BROKERS), by_id: Index::new(limits::BROKERS, limits::BROKERS) }
+    }
 }
 
 pub(super) struct Node {
@@ -32,7 +49,7 @@ impl Node {
 }
 
 /// What a socket is connected to.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Hash)]
 pub(super) enum Peer {
     /// An entry of the bootstrap list.
     Bootstrap(usize),
@@ -59,8 +76,13 @@ pub(crate) enum Stored {
 }
 
 impl<'m> Nodes<'m> {
-    pub(super) fn new(nodes: List<'m, Node>) -> Self {
-        Nodes { nodes, kept: -1 }
+    pub(super) fn new(nodes: &'m mut VecView<Node>) -> Self {
+        Nodes { nodes: List::new(nodes), kept: -1, by_id: Lookup::SEARCH }
+    }
+
+    pub(super) fn move_to(&mut self, heap: &'m mut HeapNodes) {
+        self.nodes.move_to(&mut heap.nodes);
+        self.by_id = Lookup::new(&mut heap.by_id);
     }
 
     pub(super) fn len(&self) -> usize {
@@ -71,8 +93,12 @@ impl<'m> Nodes<'m> {
         self.nodes.iter().map(|node| node.id)
     }
 
+    fn position(&self, id: i32) -> Option<usize> {
+        self.by_id.position(&id, &self.nodes, |node| node.id == id)
+    }
+
     fn find(&self, id: i32) -> Option<&Node> {
-        self.nodes.iter().find(|node| node.id == id)
+        self.nodes.get(self.position(id)?)
     }
 
     pub(super) fn candidate(&self, id: i32) -> Option<&Candidate> {
@@ -80,7 +106,8 @@ impl<'m> Nodes<'m> {
     }
 
     pub(super) fn candidate_mut(&mut self, id: i32) -> Option<&mut Candidate> {
-        self.nodes.iter_mut().find(|node| node.id == id).map(|node| &mut node.candidate)
+        let position = self.position(id)?;
+        self.nodes.get_mut(position).map(|node| &mut node.candidate)
     }
 
     pub(super) fn candidates(&mut self) -> impl Iterator<Item = (i32, &mut Candidate)> {
@@ -119,8 +146,8 @@ impl<'m> Nodes<'m> {
     pub fn store(&mut self, found: &FoundNode<'_>, topics: &Topics<'_>) -> Result<Stored, Error> {
         let (id @ 0.., Ok(port)) = (found.id, u16::try_from(found.port)) else { return Ok(Stored::No) };
         Resource::HostName.check(MAX_HOST_LEN, found.host.len())?;
+        let known = self.position(id);
         let (nodes, is_needed) = (&mut self.nodes, |id| id == self.kept || topics.has_leader(id));
-        let known = nodes.iter().position(|node| node.id == id);
         let index = match known {
             Some(index) => index,
             None => match nodes.push(Node::UNUSED).map_err(|_| Resource::Brokers.needs(nodes.len() + 1)) {
@@ -135,6 +162,7 @@ impl<'m> Nodes<'m> {
         if known.is_none() || has_moved {
             info!("broker {} is at {:?}, port {}", id, found.host, port);
             (node.id, node.port, node.candidate) = (id, port, Candidate::NEW);
+            self.by_id.set(index, &id);
             node.host.clear();
             let _ = node.host.push_str(found.host.to_str().unwrap_or_default()); // its length has been checked
         }
@@ -143,16 +171,27 @@ impl<'m> Nodes<'m> {
 
     /// Forgets the brokers that have not been stored since the last call.
     pub(super) fn retain_listed(&mut self) {
+        let old_len = self.len();
         self.nodes.retain_mut(|node| {
             if !node.is_listed {
                 info!("broker {} has left the metadata", node.id);
             }
             core::mem::take(&mut node.is_listed)
         });
+        self.renumber(old_len);
     }
 
     pub(super) fn clear(&mut self) {
+        let old_len = self.len();
         self.nodes.clear();
+        self.renumber(old_len);
+    }
+
+    /// Tells the lookup where the brokers are after some were removed.
+    #[inline]
+    fn renumber(&mut self, old_len: usize) {
+        (self.len()..old_len).for_each(|row| self.by_id.remove(row));
+        self.nodes.iter().enumerate().for_each(|(row, node)| self.by_id.set(row, &node.id));
     }
 }
 
@@ -197,16 +236,13 @@ mod tests {
 
     fn store(nodes: &mut Nodes<'_>, id: i32, host: &str) -> Result<Stored, Error> {
         let (mut topics, mut partitions) = (Vec::<_, 0>::new(), Vec::<_, 0>::new());
-        nodes.store(
-            &FoundNode { id, host: host.into(), port: 1 },
-            &Topics::new(List::new(&mut topics, None), List::new(&mut partitions, None)),
-        )
+        nodes.store(&FoundNode { id, host: host.into(), port: 1 }, &Topics::new(&mut topics, &mut partitions))
     }
 
     #[test]
     fn only_a_needed_broker_displaces_another() {
         let mut table = Vec::<_, 1>::new();
-        let mut nodes = Nodes::new(List::new(&mut table, None));
+        let mut nodes = Nodes::new(&mut table);
         let stored = [(1, "a"), (1, "a"), (1, "b"), (2, "c")].map(|(id, host)| store(&mut nodes, id, host).unwrap());
         assert_eq!(stored, [Stored::Yes, Stored::Yes, Stored::Moved, Stored::No]);
         nodes.keep(2);
@@ -217,7 +253,7 @@ mod tests {
     #[test]
     fn a_broker_that_the_next_response_leaves_out_is_forgotten() {
         let mut table = Vec::<_, 2>::new();
-        let mut nodes = Nodes::new(List::new(&mut table, None));
+        let mut nodes = Nodes::new(&mut table);
         for ids in [&[1, 2][..], &[2]] {
             ids.iter().for_each(|id| assert!(store(&mut nodes, *id, "a").is_ok()));
             nodes.retain_listed();

@@ -61,8 +61,7 @@ impl Probes {
             links.iter().filter(|link| link.is_probe() && link.connection.is_open() && !link.is_established()).count();
         // A silent address must not hold up the connected brokers, or the other addresses.
         let is_late = pending > 0 && context.poll_timer(self.late_at).is_ready();
-        let mut needs_probe =
-            pending == 0 || is_late && links.free().is_some() && pending < self.bootstrap_len + nodes.len();
+        let mut needs_probe = pending == 0 || is_late && links.has_free() && pending < self.bootstrap_len + nodes.len();
         let (mut best, mut least) = (None, usize::MAX);
         for socket in links.slots() {
             let link = &links[socket];
@@ -161,20 +160,15 @@ mod tests {
     use super::super::nodes::FoundNode;
     use super::super::topics::Topics;
     use super::*;
-    use crate::slot::List;
+    use crate::slot::Table;
     use heapless::Vec;
 
     #[test]
     fn probes_alternate_between_brokers_and_the_bootstrap_list_and_pass_the_latest_address() {
         let (mut rows, mut table, mut context) = ([Link::unused()], Vec::<_, 1>::new(), Context::at(0));
-        let (mut links, mut nodes) = (Links::new(&mut rows).unwrap(), Nodes::new(List::new(&mut table, None)));
+        let (mut links, mut nodes) = (Links::new(Table::new(&mut rows).unwrap()), Nodes::new(&mut table));
         let found = FoundNode { id: 7, host: "a".into(), port: 9092 };
-        nodes
-            .store(
-                &found,
-                &Topics::new(List::new(&mut Vec::<_, 0>::new(), None), List::new(&mut Vec::<_, 0>::new(), None)),
-            )
-            .unwrap();
+        nodes.store(&found, &Topics::new(&mut Vec::<_, 0>::new(), &mut Vec::<_, 0>::new())).unwrap();
         let (mut probes, node) = (Probes::new(2, 0), Peer::Node(7, Lane::Data));
         let peers = [(); 4].map(|()| probes.start(&links, &nodes, &mut context).unwrap());
         assert_eq!(peers, [node, Peer::Bootstrap(1), node, Peer::Bootstrap(0)]);

@@ -5,7 +5,7 @@ use super::context::Context;
 use crate::error::Error;
 
 /// A broker answers a connection's requests in order, so those that must not wait for a long poll need another one.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Hash)]
 pub(crate) enum Lane {
     Data,
     Control,

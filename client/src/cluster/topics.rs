@@ -1,10 +1,13 @@
 //! The topics and partitions that a client uses.
 
+use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};
-use crate::slot::{List, PartitionSlot, Slot, TopicSlot, slots};
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
+use crate::slot::{List, PartitionSlot, Reserved, Slot, TopicSlot, slots};
 use core::fmt;
-use core::ops::Index;
-use heapless::String;
+use core::hash::Hash;
+use heapless::{String, VecView};
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
 const MAX_NAME_LEN: usize = 249;
@@ -15,6 +18,41 @@ pub(crate) struct Topics<'m> {
     partitions: List<'m, Option<Partition>>,
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
+    // Of the topics:
+    by_name: Lookup<'m, [u8]>,
+    by_id: Lookup<'m, Uuid>,
+    // Of the partitions:
+    by_index: Lookup<'m, (TopicSlot, i32)>,
+    /// A vacant slot has the key `None`.
+    by_topic: Lookup<'m, Option<TopicSlot>>,
+    by_leader: Lookup<'m, i32>,
+}
+
+/// The memory of [`Topics`] in `Memory::on_heap`.
+pub(super) struct HeapTopics {
+    topics: Reserved<Topic>,
+    partitions: Reserved<Option<Partition>>,
+    by_name: Index,
+    by_id: Index,
+    by_index: Index,
+    by_topic: Index,
+    by_leader: Index,
+}
+
+#[cfg(feature = "alloc")]
+impl HeapTopics {
+    pub fn new() -> Self {
+        use limits::{BROKERS, PARTITIONS, TOPICS};
+        HeapTopics {
+            topics: Reserved::new(TOPICS),
+            partitions: Reserved::new(PARTITIONS),
+            by_name: Index::new(TOPICS, TOPICS),
+            by_id: Index::new(TOPICS, TOPICS),
+            by_index: Index::new(PARTITIONS, PARTITIONS),
+            by_topic: Index::new(PARTITIONS, TOPICS + 1),
+            by_leader: Index::new(PARTITIONS, BROKERS + 1),
+        }
+    }
 }
 
 pub(super) struct Topic {
@@ -58,13 +96,34 @@ impl Partition {
 }
 
 impl<'m> Topics<'m> {
-    pub(super) fn new(topics: List<'m, Topic>, partitions: List<'m, Option<Partition>>) -> Self {
-        Topics { topics, partitions, allows_sparse: false }
+    pub(super) fn new(topics: &'m mut VecView<Topic>, partitions: &'m mut VecView<Option<Partition>>) -> Self {
+        Topics {
+            topics: List::new(topics),
+            partitions: List::new(partitions),
+            allows_sparse: false,
+            by_name: Lookup::SEARCH,
+            by_id: Lookup::SEARCH,
+            by_index: Lookup::SEARCH,
+            by_topic: Lookup::SEARCH,
+            by_leader: Lookup::SEARCH,
+        }
+    }
+
+    pub(super) fn move_to(&mut self, heap: &'m mut HeapTopics) {
+        self.topics.move_to(&mut heap.topics);
+        self.partitions.move_to(&mut heap.partitions);
+        self.by_name = Lookup::new(&mut heap.by_name);
+        self.by_id = Lookup::new(&mut heap.by_id);
+        self.by_index = Lookup::new(&mut heap.by_index);
+        self.by_topic = Lookup::new(&mut heap.by_topic);
+        self.by_leader = Lookup::new(&mut heap.by_leader);
     }
 
     /// Lets a whole topic that does not fit get its slots on demand, instead of an error.
+    ///
+    /// That is for a device, which sends to few partitions. On the heap, it would only hide that a limit is reached.
     pub fn allow_sparse(&mut self) {
-        self.allows_sparse = true;
+        self.allows_sparse = !self.partitions.is_on_heap();
     }
 
     // Topics
@@ -141,11 +200,11 @@ impl<'m> Topics<'m> {
     #[cfg_attr(target_os = "none", inline(never))]
     #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find(&self, name: &[u8]) -> Option<TopicSlot> {
-        self.topics.iter().position(|topic| topic.name.as_bytes() == name).map(Slot::at)
+        self.by_name.position(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
     }
 
     pub fn find_id(&self, id: Uuid) -> Option<TopicSlot> {
-        self.topics.iter().position(|topic| topic.id == id && id != Uuid::ZERO).map(Slot::at)
+        self.by_id.position(&id, &self.topics, |topic| topic.id == id && id != Uuid::ZERO).map(Slot::at)
     }
 
     /// Finds the topic of a response, which has either its name or its ID.
@@ -182,11 +241,15 @@ impl<'m> Topics<'m> {
         };
         topic.name.push_str(name).map_err(|_| Invalid::TopicName)?;
         let len = self.len();
-        let Err(topic) = self.topics.push(topic) else { return Ok(Slot::at(len)) };
-        let retired = self.topics.iter_mut().enumerate().find(|(_, old)| old.is_retired);
-        let (index, old) = retired.ok_or(Resource::Topics.needs(len + 1))?;
-        *old = topic;
-        Ok(Slot::at(index))
+        let mut row = len;
+        if let Err(topic) = self.topics.push(topic) {
+            let retired = self.topics.iter_mut().enumerate().find(|(_, old)| old.is_retired);
+            let (index, old) = retired.ok_or(Resource::Topics.needs(len + 1))?;
+            (row, *old) = (index, topic);
+            self.by_id.remove(row);
+        }
+        self.by_name.set(row, name.as_bytes());
+        Ok(Slot::at(row))
     }
 
     /// Retires a topic that nothing waits for, if it has never had partitions.
@@ -209,10 +272,13 @@ impl<'m> Topics<'m> {
                 (topic.id, topic.partition_count) = (Uuid::ZERO, 0);
             }
         });
+        if is_retired {
+            self.by_id.remove(slot.index());
+        }
     }
 
     fn has_partitions(&self, topic: TopicSlot) -> bool {
-        self.partitions().any(|(_, partition)| partition.topic == topic)
+        self.partitions_of(topic).next().is_some()
     }
 
     // Partitions
@@ -243,9 +309,32 @@ impl<'m> Topics<'m> {
         self.partitions.iter().enumerate().filter_map(|(index, partition)| Some((Slot::at(index), partition.as_ref()?)))
     }
 
+    /// The partitions of a topic, in no particular order. On the heap, the others cost nothing.
+    #[inline]
+    pub fn partitions_of(&self, topic: TopicSlot) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
+        self.select(&self.by_topic, Some(topic), move |partition| partition.topic == topic)
+    }
+
+    /// Like `partitions_of`, for the partitions that a broker leads. For -1, those without a leader.
+    #[inline]
+    pub fn led_by(&self, node: i32) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
+        self.select(&self.by_leader, node, move |partition| partition.leader == node)
+    }
+
+    #[inline]
+    fn select<'a, K: Hash>(
+        &'a self,
+        lookup: &'a Lookup<'m, K>,
+        key: K,
+        has_key: impl Fn(&Partition) -> bool,
+    ) -> impl Iterator<Item = (PartitionSlot, &'a Partition)> {
+        let slots = lookup.candidates(&key, self.partition_len()).map(Slot::at);
+        slots.filter_map(move |slot| Some((slot, self.partition(slot).filter(|partition| has_key(partition))?)))
+    }
+
     /// Whether a broker leads any of the partitions.
     pub(super) fn has_leader(&self, node: i32) -> bool {
-        self.partitions().any(|(_, partition)| partition.leader == node)
+        self.led_by(node).next().is_some()
     }
 
     /// The name of a partition, for logs.
@@ -261,7 +350,9 @@ impl<'m> Topics<'m> {
         if self.partition(guess).is_some_and(matches) {
             Some(guess)
         } else {
-            self.partitions().find(|(_, partition)| matches(partition)).map(|(slot, _)| slot)
+            self.by_index
+                .position(&(topic, index), &self.partitions, |row| row.as_ref().is_some_and(matches))
+                .map(Slot::at)
         }
     }
 
@@ -276,8 +367,8 @@ impl<'m> Topics<'m> {
         if index < 0 {
             return Err(Invalid::Partition.into());
         }
-        let (slot, partition) =
-            (self.partitions.iter().take_while(|old| old.is_some()).count(), Partition::new(topic, index));
+        let vacant = self.by_topic.position(&None, &self.partitions, Option::is_none);
+        let (slot, partition) = (vacant.unwrap_or(self.partition_len()), Partition::new(topic, index));
         match self.partitions.get_mut(slot) {
             Some(vacant) => *vacant = Some(partition),
             None => self.partitions.push(Some(partition)).map_err(|_| Resource::Partitions.needs(slot + 1))?,
@@ -285,7 +376,16 @@ impl<'m> Topics<'m> {
         if index == 0 {
             self.change(topic, |topic| topic.first_slot = slot);
         }
+        self.set_keys(slot, topic, index);
         Ok(Slot::at(slot))
+    }
+
+    /// Tells the lookups of a new partition.
+    #[inline]
+    fn set_keys(&mut self, row: usize, topic: TopicSlot, index: i32) {
+        self.by_index.set(row, &(topic, index));
+        self.by_topic.set(row, &Some(topic));
+        self.by_leader.set(row, &-1);
     }
 
     /// Gives the slot of one partition to another.
@@ -293,6 +393,7 @@ impl<'m> Topics<'m> {
         debug_assert!(index >= 0 && self.find_partition(topic, index).is_none(), "the partition should be new");
         if let Some(place) = self.partitions.get_mut(slot.index()) {
             *place = Some(Partition::new(topic, index));
+            self.set_keys(slot.index(), topic, index);
         }
     }
 
@@ -300,6 +401,9 @@ impl<'m> Topics<'m> {
     pub fn remove_partition(&mut self, slot: PartitionSlot) {
         if let Some(removed) = self.partitions.get_mut(slot.index()).and_then(Option::take) {
             self.change(removed.topic, |topic| topic.coverage = Coverage::Chosen);
+            self.by_index.remove(slot.index());
+            self.by_topic.set(slot.index(), &None);
+            self.by_leader.remove(slot.index());
         }
     }
 
@@ -311,13 +415,21 @@ impl<'m> Topics<'m> {
         let has_count = matches!(code, ErrorCode::NONE | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         // A recreated topic starts at leader epoch 0, and only an ID shows that this is the same one.
         let may_be_new = code.is_ok() && (self.id(slot) != id || id == Uuid::ZERO);
-        for partition in self.partitions.iter_mut().flatten().filter(|partition| partition.topic == slot) {
+        for row in self.by_topic.candidates(&Some(slot), self.partitions.len()) {
+            let partition = self.partitions.get_mut(row).and_then(Option::as_mut);
+            let Some(partition) = partition.filter(|partition| partition.topic == slot) else { continue };
             if has_count && partition.index as usize >= count {
                 partition.leader = -1;
+                self.by_leader.set(row, &-1);
             }
             if may_be_new {
                 partition.leader_epoch = -1;
             }
+        }
+        if code.is_ok() && id == Uuid::ZERO {
+            self.by_id.remove(slot.index());
+        } else if code.is_ok() {
+            self.by_id.set(slot.index(), &id);
         }
         self.change(slot, |topic| {
             if result.is_ok() && topic.partition_count != count {
@@ -334,8 +446,14 @@ impl<'m> Topics<'m> {
     /// Gives slots to all `count` partitions of a whole topic, or to no further one.
     fn reserve(&mut self, topic: TopicSlot, count: usize) -> Result<(), Error> {
         if self.topic(topic).is_some_and(|topic| topic.coverage == Coverage::Whole) {
-            let others = self.partitions().filter(|(_, other)| other.topic != topic).count();
+            let others = match self.by_index.len() {
+                Some(all) => all - self.partitions_of(topic).count(),
+                None => self.partitions().filter(|(_, other)| other.topic != topic).count(),
+            };
             if let Err(error) = Resource::Partitions.check(self.partitions.capacity(), others.saturating_add(count)) {
+                if self.allows_sparse && self.partition_count(topic) != count {
+                    warn!("topic {}: {}; records without a key may all go to one partition", self.name(topic), error);
+                }
                 return if self.allows_sparse { Ok(()) } else { Err(error) };
             }
             for index in 0..i32::try_from(count).unwrap_or(0) {
@@ -351,6 +469,7 @@ impl<'m> Topics<'m> {
         }
         if let Some(Some(partition)) = self.partitions.get_mut(slot.index()) {
             (partition.leader, partition.leader_epoch) = (leader, epoch);
+            self.by_leader.set(slot.index(), &leader);
         }
     }
 
@@ -359,15 +478,17 @@ impl<'m> Topics<'m> {
     }
 
     pub(super) fn forget_leaders(&mut self) {
-        self.partitions
-            .iter_mut()
-            .flatten()
-            .for_each(|partition| (partition.leader, partition.leader_epoch) = (-1, -1));
+        for (row, partition) in self.partitions.iter_mut().enumerate() {
+            if let Some(partition) = partition {
+                (partition.leader, partition.leader_epoch) = (-1, -1);
+                self.by_leader.set(row, &-1);
+            }
+        }
     }
 }
 
 /// The partition in a slot that is not vacant.
-impl Index<PartitionSlot> for Topics<'_> {
+impl core::ops::Index<PartitionSlot> for Topics<'_> {
     type Output = Partition;
 
     #[cfg_attr(target_os = "none", inline(never))]
@@ -401,7 +522,7 @@ mod tests {
     const ID: Uuid = Uuid([1; 16]);
 
     fn with_topics(test: impl FnOnce(&mut Topics<'_>)) {
-        test(&mut Topics::new(List::new(&mut Vec::<_, 2>::new(), None), List::new(&mut Vec::<_, 3>::new(), None)));
+        test(&mut Topics::new(&mut Vec::<_, 2>::new(), &mut Vec::<_, 3>::new()));
     }
 
     #[test]
@@ -429,6 +550,49 @@ mod tests {
             });
             assert_eq!(epochs, [-1, 7, -1, -1, -1]);
         });
+    }
+
+    #[test]
+    #[cfg(feature = "alloc")]
+    fn the_lookups_agree_with_a_search_after_any_change() {
+        let (mut names, mut rows, mut heap) = (Vec::<_, 9>::new(), Vec::<_, 45>::new(), HeapTopics::new());
+        (heap.topics, heap.partitions) = (Reserved::new(9), Reserved::new(45));
+        let (mut topics, mut random) = (Topics::new(&mut names, &mut rows), oorandom::Rand32::new(0));
+        topics.move_to(&mut heap);
+        let mut below = |end: u8| random.rand_range(0..end.into()) as u8;
+        for _ in 0..5000 {
+            let name = [b'a' + below(12)];
+            let coverage = [Coverage::Whole, Coverage::Chosen][usize::from(below(2))];
+            let Ok(topic) = topics.add(core::str::from_utf8(&name).unwrap(), coverage) else { continue };
+            let (index, slot) = (below(8).into(), PartitionSlot::at(below(45).into()));
+            match (below(20), topics.partition(slot).is_some()) {
+                (0..3, _) => topics.update(topic, ErrorCode::NONE, Uuid([below(20); 16]), below(8).into()),
+                (3..7, _) => drop(topics.add_partition(topic, index)),
+                (7..13, true) => topics.set_leader(slot, i32::from(below(4)) - 1, 0),
+                (13..16, true) => topics.remove_partition(slot),
+                (16, true) if topics.find_partition(topic, index).is_none() => {
+                    topics.replace_partition(slot, topic, index);
+                }
+                (17, _) => {
+                    let slots = std::vec::Vec::from_iter(topics.partitions_of(topic).map(|(slot, _)| slot));
+                    slots.into_iter().for_each(|slot| topics.remove_partition(slot));
+                    topics.update_use(topic, Coverage::Chosen);
+                }
+                (18, _) if below(10) == 0 => topics.forget_leaders(),
+                _ => {}
+            }
+            for topic in topics.slots() {
+                assert_eq!(topics.find(topics.name(topic).as_bytes()), Some(topic));
+                let id = Some(topics.id(topic)).filter(|id| *id != Uuid::ZERO);
+                assert_eq!(topics.find_id(topics.id(topic)).map(|found| topics.id(found)), id);
+            }
+            for (slot, partition) in topics.partitions() {
+                assert_eq!(topics.find_partition(partition.topic, partition.index), Some(slot));
+                assert_eq!(topics.partitions_of(partition.topic).filter(|found| found.0 == slot).count(), 1);
+                assert_eq!(topics.led_by(partition.leader).filter(|found| found.0 == slot).count(), 1);
+            }
+            assert!(topics.by_index.len().is_none_or(|len| len == topics.partitions().count()));
+        }
     }
 
     #[test]

@@ -9,9 +9,9 @@ use crate::cluster::{Cluster, Tables, Ticket};
 use crate::coordination::{GroupOffset, Offsets};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
-use crate::slot::Rows;
 #[cfg(feature = "alloc")]
 use crate::slot::limits;
+use crate::slot::{Rows, SocketRows};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
@@ -30,7 +30,7 @@ pub struct Memory<
     partitions: Rows<Partition, PARTITIONS>,
     offsets: Rows<GroupOffset, PARTITIONS>,
     topics: Rows<Topic, TOPICS>,
-    requests: Rows<Option<(Ticket, Request)>, SOCKETS>,
+    requests: SocketRows<Option<(Ticket, Request)>, SOCKETS>,
     bytes: B,
     extras: HeapExtras<'m>,
 }
@@ -45,7 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: Rows::filled(Partition::VACANT),
             offsets: Rows::filled(GroupOffset::NEW),
             topics: Rows::filled(Topic::NEW),
-            requests: Rows::filled(None),
+            requests: SocketRows::new(|| None),
             bytes,
             extras: HeapExtras::default(),
         }
@@ -59,6 +59,8 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled. From
     /// 2 MiB on, it also adds 1 MiB to each window, so that any batch within a broker's default limit fits as one compressed
     /// block.
+    ///
+    #[doc = crate::cluster::on_heap_limits!()]
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
@@ -70,8 +72,13 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
         memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(limits::SOCKETS, || None);
+        memory.requests.reserve(|| None);
         memory
+    }
+
+    #[doc = crate::cluster::set_max_sockets!()]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        self.tables.set_max_sockets(sockets);
     }
 }
 

@@ -6,11 +6,11 @@ use super::ranges::{RANGE_LEN, Ranges};
 use super::session::Session;
 use super::sessions::Sessions;
 use crate::cluster::{Cluster, Tables};
-use crate::error::Error;
+use crate::error::{Error, Resource};
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
-use crate::slot::Rows;
 #[cfg(feature = "alloc")]
 use crate::slot::limits;
+use crate::slot::{OnHeap, Reserved, Rows, SocketRows};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
 const RANGES_SHARE: usize = 4;
@@ -32,9 +32,11 @@ pub struct Memory<
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: Rows<Cursor, PARTITIONS>,
     partitions: Rows<SharePartition, PARTITIONS>,
-    sessions: Rows<Session, SOCKETS>,
+    sessions: SocketRows<Session, SOCKETS>,
     bytes: B,
     extras: HeapExtras<'m>,
+    /// The acquired ranges of all sockets that `on_heap` can have. Other memories keep theirs in `bytes`.
+    ranges: OnHeap<Reserved<u8>>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -45,9 +47,10 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             tables: Tables::new(),
             cursors: Rows::filled(Cursor::NEW),
             partitions: Rows::from_fn(SharePartition::new),
-            sessions: Rows::from_fn(|| Session::NONE),
+            sessions: SocketRows::new(|| Session::NONE),
             bytes,
             extras: HeapExtras::default(),
+            ranges: OnHeap::NONE,
         }
     }
 }
@@ -59,19 +62,26 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled. From
     /// 2 MiB on, it also adds 1 MiB to each window, so that any batch within a broker's default limit fits as one compressed
     /// block, and room for the offset ranges of a broker that exceeds `max_records`.
+    ///
+    #[doc = crate::cluster::on_heap_limits!()]
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let extras = HeapExtras::new(len);
-        let spare_len = extras.window_len();
-        let mut memory = alloc::boxed::Box::new(Memory {
-            extras,
-            ..Self::new(alloc::vec![0; len.saturating_add(8 * (spare_len + spare_len / RANGES_SHARE))])
-        });
+        let (spare_len, ranges) = (extras.window_len(), OnHeap::new(|| Some(Reserved::new(0))));
+        let ranges_len = if ranges.get().is_some() { 0 } else { spare_len / RANGES_SHARE };
+        let bytes = alloc::vec![0; len.saturating_add(8 * (spare_len + ranges_len))];
+        let mut memory = alloc::boxed::Box::new(Memory { extras, ranges, ..Self::new(bytes) });
+        memory.sessions.reserve(|| Session::NONE);
         memory.tables.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
         memory
+    }
+
+    #[doc = crate::cluster::set_max_sockets!()]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        self.tables.set_max_sockets(sockets);
     }
 }
 
@@ -96,11 +106,17 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let (client, spare_len) = (&config.client, self.extras.window_len());
         let ranges = config.ranges_per_session().saturating_add(spare_len / RANGES_SHARE / RANGE_LEN);
         let window_len = config.window_len.saturating_add(spare_len);
-        let layout = Layout::new(client, window_len, S, ranges.saturating_mul(S * RANGE_LEN), self.bytes.as_mut())?;
+        let (partitions, sessions) = (self.partitions.table()?, self.sessions.table()?);
+        let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges.saturating_mul(S * RANGE_LEN) };
+        let mut layout = Layout::new(client, window_len, S, reserved_len, self.bytes.as_mut())?;
+        if let Some(bytes) = self.ranges.get_mut() {
+            let len = ranges.saturating_mul(sessions.capacity() * RANGE_LEN);
+            *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
+            layout.reserved = bytes;
+        }
         let cluster = Cluster::with_tables(client, &mut self.tables, layout.sockets, entropy)?;
         let fetcher =
             Fetcher::new(client, window_len, config.group, self.cursors.table()?, layout.records, self.extras.codecs());
-        let (partitions, sessions) = (self.partitions.table()?, self.sessions.table()?);
         Ok((cluster, Sessions::new(config, partitions, sessions, Ranges::new(layout.reserved), fetcher)))
     }
 }

@@ -76,6 +76,14 @@ impl<T> Reserved<T> {
     }
 }
 
+#[cfg(feature = "alloc")]
+impl Reserved<u8> {
+    /// Bytes that are not resident until they are written, unless the allocator has no room for them.
+    pub fn zeroed(len: usize) -> Option<Self> {
+        <u8 as zerocopy::FromZeros>::new_vec_zeroed(len).ok().map(Reserved)
+    }
+}
+
 #[cfg(not(feature = "alloc"))]
 pub(crate) struct Reserved<T>([T; 0]);
 
@@ -90,6 +98,13 @@ impl<T> Reserved<T> {
     }
 
     fn retain_mut(&mut self, _: impl FnMut(&mut T) -> bool) {}
+}
+
+#[cfg(not(feature = "alloc"))]
+impl Reserved<u8> {
+    pub fn zeroed(_: usize) -> Option<Self> {
+        None
+    }
 }
 
 impl<T> Deref for Reserved<T> {
@@ -150,8 +165,18 @@ pub(crate) struct List<'m, T> {
 
 impl<'m, T> List<'m, T> {
     #[inline]
-    pub fn new(fixed: &'m mut VecView<T>, heap: Option<&'m mut Reserved<T>>) -> Self {
-        List { fixed, heap: OnHeap::new(|| heap) }
+    pub fn new(fixed: &'m mut VecView<T>) -> Self {
+        List { fixed, heap: OnHeap::NONE }
+    }
+
+    pub fn move_to(&mut self, heap: &'m mut Reserved<T>) {
+        debug_assert!(self.is_empty(), "the rows would be lost");
+        self.heap = OnHeap::new(|| Some(heap));
+    }
+
+    #[inline]
+    pub fn is_on_heap(&self) -> bool {
+        self.heap.get().is_some()
     }
 
     #[inline]
