@@ -156,8 +156,10 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
     #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: S) -> &T {
         debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
-        let more = || Some(self.more.get()?.row(slot.index().checked_sub(self.rest.len() + 1)?));
-        self.rest.get(slot.index().wrapping_sub(1)).or_else(more).unwrap_or(self.first)
+        if let (Some(beyond), Some(more)) = (slot.index().checked_sub(self.rest.len() + 1), self.more.get()) {
+            return more.row(beyond);
+        }
+        self.rest.get(slot.index().wrapping_sub(1)).unwrap_or(self.first)
     }
 }
 
@@ -166,9 +168,10 @@ impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
     #[cfg_attr(not(target_os = "none"), inline)]
     fn index_mut(&mut self, slot: S) -> &mut T {
         debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
-        let beyond = slot.index().checked_sub(self.rest.len() + 1);
-        let fixed = self.rest.get_mut(slot.index().wrapping_sub(1));
-        fixed.or_else(|| self.more.get_mut()?.row_mut(beyond?)).unwrap_or(self.first)
+        if let (Some(beyond), Some(more)) = (slot.index().checked_sub(self.rest.len() + 1), self.more.get_mut()) {
+            return more.row_mut(beyond).unwrap_or(self.first);
+        }
+        self.rest.get_mut(slot.index().wrapping_sub(1)).unwrap_or(self.first)
     }
 }
 

@@ -228,22 +228,22 @@ impl<'m> Brokers<'m> {
         if IS_HOST && is_connected && stored != Stored::Moved {
             return;
         }
-        for socket in self.links.slots() {
-            let link = &mut self.links[socket];
-            match link.peer() {
-                _ if !link.connection.is_open() => {}
-                // The old address may belong to another broker.
-                Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
-                peer @ Peer::Bootstrap(_)
-                    if link.is_probe()
-                        && !is_connected
-                        && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
-                {
-                    self.links.identify(socket, node);
-                    is_connected = true;
-                }
-                _ => {}
+        self.links.for_each(|link| match link.peer() {
+            _ if !link.connection.is_open() => {}
+            // The old address may belong to another broker.
+            Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
+            peer @ Peer::Bootstrap(_)
+                if link.is_probe()
+                    && !is_connected
+                    && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
+            {
+                link.identify(node);
+                is_connected = true;
             }
+            _ => {}
+        });
+        if is_connected {
+            self.links.index_peers();
         }
     }
 
@@ -398,7 +398,8 @@ impl<'m> Brokers<'m> {
             self.queue.serve(candidate);
             let peer = node.map(|id| Peer::Node(id, lane));
             if let Some(peer) = peer.or_else(|| self.probes.start(&self.links, &self.nodes, &mut self.context)) {
-                self.links.open(socket, peer, node.is_none());
+                self.links[socket].open(peer, node.is_none());
+                self.links.index_peers();
                 debug!("socket {:?} connects to {}", socket, self.describe(socket));
             }
         }

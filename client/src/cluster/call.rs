@@ -285,7 +285,7 @@ mod tests {
 
     /// Connects to a broker that has only version 0 of the API. Its ApiVersions request has the correlation ID `id`.
     fn connect(brokers: &mut Brokers<'_>, id: u8) {
-        brokers.links.open(SOCKET, Peer::Bootstrap(0), false);
+        brokers.links[SOCKET].open(Peer::Bootstrap(0), false);
         brokers.socket(SOCKET).connected();
         brokers.links[SOCKET].connection.update(0);
         answer(brokers, id, &[0, 0, 0, 0, 0, 1, 0, API.0 as u8, 0, 0, 0, 0]);

@@ -52,7 +52,6 @@ impl<'m> Link<'m> {
         }
     }
 
-    /// Use [`Links::open`](super::Links::open), which also tells its lookup.
     pub(super) fn open(&mut self, peer: Peer, is_probe: bool) {
         debug_assert!(self.connection.is_closed(), "the socket should be free");
         (self.peer, self.is_probe, self.stage, self.metadata) = (peer, is_probe, Stage::Opening, None);
@@ -68,7 +67,7 @@ impl<'m> Link<'m> {
         self.connection.is_open() && self.peer == peer
     }
 
-    /// Use [`Links::identify`](super::Links::identify), which also tells its lookup.
+    /// Takes the node that a bootstrap address has turned out to be.
     pub(super) fn identify(&mut self, peer: Peer) {
         debug_assert!(matches!((self.peer, peer), (Peer::Bootstrap(_), Peer::Node(..))));
         self.peer = peer;

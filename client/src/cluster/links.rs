@@ -107,17 +107,12 @@ impl<'m> Links<'m> {
         Some(socket)
     }
 
+    /// Lets [`to_node`](Self::to_node) find the sockets that have been opened or identified.
     #[inline]
-    pub(super) fn open(&mut self, socket: SocketSlot, peer: Peer, is_probe: bool) {
-        self[socket].open(peer, is_probe);
-        self.by_peer.set(socket.index(), &peer);
-    }
-
-    /// Takes the node that a bootstrap address has turned out to be.
-    #[inline]
-    pub(super) fn identify(&mut self, socket: SocketSlot, peer: Peer) {
-        self[socket].identify(peer);
-        self.by_peer.set(socket.index(), &peer);
+    pub(super) fn index_peers(&mut self) {
+        if self.by_peer.len().is_some() {
+            self.table.iter().enumerate().for_each(|(row, link)| self.by_peer.set(row, &link.peer()));
+        }
     }
 
     /// Replaces a connection that may lead to the wrong broker, unless that would release records.
