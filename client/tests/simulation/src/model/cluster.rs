@@ -8,12 +8,14 @@ use super::share_group::ShareGroup;
 use super::share_partition::SharePartition;
 use super::share_session::ShareSession;
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
+use std::collections::HashMap;
+use std::sync::LazyLock;
 
 pub const HOUR: i64 = 3_600_000;
 pub const DAY: i64 = 24 * HOUR;
 
 /// Node N is `broker-N`. Node 0 exists, so that a default leader hint names a real broker.
-pub(super) const HOSTS: [&str; 3] = ["broker-0", "broker-1", "broker-2"];
+pub(super) static HOSTS: LazyLock<[String; 1000]> = LazyLock::new(|| std::array::from_fn(|id| format!("broker-{id}")));
 
 pub struct Cluster {
     /// Milliseconds since the start.
@@ -40,6 +42,9 @@ pub struct Cluster {
     /// The node that fails InitProducerId and FindCoordinator, although any other would answer them.
     pub failing_node: Option<i32>,
     pub(super) producer_ids: i64,
+    /// Where each topic's partitions started when it was created. It saves a search, unless a test has changed the topic.
+    first_by_name: HashMap<&'static [u8], usize>,
+    first_by_id: HashMap<Uuid, usize>,
 }
 
 #[derive(Clone, Copy)]
@@ -106,11 +111,18 @@ impl Cluster {
             obsolete_connections: 0,
             failing_node: None,
             producer_ids: 0,
+            first_by_name: HashMap::new(),
+            first_by_id: HashMap::new(),
         }
     }
 
     pub fn create(&mut self, topic: Topic) {
-        let topic_id = Uuid([self.partitions.len() as u8 + 1; 16]);
+        let first = self.partitions.len();
+        let [low, high, ..] = (first + 1).to_le_bytes();
+        let mut topic_id = Uuid([low; 16]);
+        topic_id.0[1] ^= high;
+        self.first_by_name.entry(topic.name.as_bytes()).or_insert(first);
+        self.first_by_id.insert(topic_id, first);
         for index in 0..topic.partitions {
             self.partitions.push(Partition {
                 topic,
@@ -135,7 +147,7 @@ impl Cluster {
     /// The running node that listens at an address.
     pub fn node_at(&self, host: &str, port: u16) -> Option<i32> {
         let found =
-            self.nodes.iter().zip(HOSTS).position(|(node, name)| node.is_up && (name, node.port) == (host, port));
+            self.nodes.iter().zip(&*HOSTS).position(|(node, name)| node.is_up && name == host && node.port == port);
         let (other, until) = self.nodes[found?].detour;
         Some(if self.now < until { other } else { found? as i32 }).filter(|node| self.nodes[*node as usize].is_up)
     }
@@ -157,8 +169,20 @@ impl Cluster {
 
     pub fn find<'a>(&self, topic: impl Into<Str<'a>>, index: i32) -> Result<usize, ErrorCode> {
         let topic = topic.into();
-        let found = self.partitions.iter().position(|it| it.index == index && topic == it.topic.name);
+        let found = self.search(self.first_by_name.get(topic.as_bytes()), index, |it| topic == it.topic.name);
         found.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+    }
+
+    pub(super) fn find_id(&self, id: Uuid, index: i32) -> Result<usize, ErrorCode> {
+        self.search(self.first_by_id.get(&id), index, |it| it.topic_id == id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
+    }
+
+    fn search(&self, first: Option<&usize>, index: i32, has_topic: impl Fn(&Partition) -> bool) -> Option<usize> {
+        let matches = |it: &Partition| it.index == index && has_topic(it);
+        let guess = first.map(|first| first.wrapping_add(index as usize));
+        guess
+            .filter(|at| self.partitions.get(*at).is_some_and(matches))
+            .or_else(|| self.partitions.iter().position(matches))
     }
 
     /// Finds a partition of a request, which has either the name or the ID of its topic.
@@ -166,8 +190,10 @@ impl Cluster {
         if !name.is_empty() {
             return self.find(name, index);
         }
-        let sibling = self.partitions.iter().find(|it| it.topic_id == id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        self.find(sibling.topic.name, index)
+        self.find_id(id, index).or_else(|code| {
+            let sibling = self.partitions.iter().find(|it| it.topic_id == id).ok_or(code)?;
+            self.find(sibling.topic.name, index)
+        })
     }
 
     /// Elects a leader that has the log up to `offset`. Metadata shows it after `lag_ms`.

@@ -34,7 +34,7 @@ impl Cluster {
         let brokers =
             each(self.nodes.iter().enumerate().filter(|(_, node)| node.is_up), |(id, node)| MetadataResponseBroker {
                 node_id: id as i32,
-                host: HOSTS[id].into(),
+                host: HOSTS[id].as_str().into(),
                 port: node.port.into(),
                 ..Default::default()
             });
@@ -69,7 +69,7 @@ impl Cluster {
         };
         let is_up = self.nodes.get(leader as usize).is_some_and(|node| node.is_up);
         let result = request.check_partition(at).and(require(is_up, ErrorCode::LEADER_NOT_AVAILABLE));
-        let replicas = &[0, 1, 2][..self.nodes.len()];
+        let replicas = &[0, 1, 2][..self.nodes.len().min(3)];
         MetadataResponsePartition {
             error_code: code(&result),
             partition_index: partition.index,
@@ -89,7 +89,7 @@ impl Cluster {
             Ok(()) => FindCoordinatorResponse {
                 throttle_time_ms: request.throttle_ms(),
                 node_id: self.coordinator,
-                host: HOSTS[self.coordinator as usize].into(),
+                host: HOSTS[self.coordinator as usize].as_str().into(),
                 port: node.port.into(),
                 ..Default::default()
             },
