@@ -257,7 +257,7 @@ impl fmt::Display for Invalid {
             Invalid::Group => "this needs a group with a name",
             Invalid::Start => "an offset, or the timestamp to start at, must not be negative",
             Invalid::Unassigned => "the partition is not assigned",
-            Invalid::Subscription => "topics must have 1 to 128 names, or 8 on a microcontroller",
+            Invalid::Subscription => "topics must have 1 to 2048 names, or 8 on a microcontroller",
             Invalid::MaxRecords => "max_records must not be 0",
             Invalid::AcknowledgeType => "a record can be accepted, released, rejected or renewed",
             Invalid::Receipt => "the receipt is not for a single record",

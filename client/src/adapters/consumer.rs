@@ -3,7 +3,7 @@
 use super::driver::drive;
 use super::network::Network;
 use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
-use crate::error::{Error, Resource};
+use crate::error::Error;
 use crate::time::{NEVER, millis};
 use core::time::Duration;
 use kafka_view::ApiKey;
@@ -31,7 +31,7 @@ impl<'m, N: Network> Consumer<'m, N> {
         config: &'m ConsumerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
-        Resource::Sockets.check(N::SOCKETS, S)?;
+        memory.offer_sockets(N::SOCKETS)?;
         Ok(Consumer { machine: consumer::Consumer::new(config, memory, network.entropy())?, network })
     }
 

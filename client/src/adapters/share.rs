@@ -2,7 +2,7 @@
 
 use super::driver::drive;
 use super::network::Network;
-use crate::error::{Error, Invalid, Resource};
+use crate::error::{Error, Invalid};
 use crate::share::{
     self, AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, PieceReader, Receipt, ShareConfig,
 };
@@ -52,7 +52,7 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
         config: &'m ShareConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
-        Resource::Sockets.check(N::SOCKETS, S)?;
+        memory.offer_sockets(N::SOCKETS)?;
         let machine = share::ShareConsumer::new(config, memory, network.entropy())?;
         Ok(ShareConsumer { machine, network, handler: |_| (), failures: Failures::default() })
     }

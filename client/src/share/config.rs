@@ -3,7 +3,7 @@
 use crate::config::{Config, IS_HOST};
 use crate::fetched::DEFAULT_WINDOW_LEN;
 
-pub(super) const MAX_TOPICS: usize = if IS_HOST { 128 } else { 8 };
+pub(super) const MAX_TOPICS: usize = if IS_HOST { 2048 } else { 8 };
 
 /// The settings of a [`ShareConsumer`](super::ShareConsumer). Start with [`new`](Self::new), and assign to the fields.
 ///
@@ -16,7 +16,7 @@ pub struct ShareConfig<'a> {
     pub client: Config<'a>,
     /// The share group.
     pub group: &'a str,
-    /// The topics to subscribe to: at most 8 on microcontrollers, and 128 on hosts.
+    /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with one, and follows the pace of your jobs.
     /// With ShareFetch 1, a broker exceeds it to finish a batch. Default: 64 on microcontrollers, and 500 on hosts.

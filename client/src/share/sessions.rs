@@ -72,7 +72,7 @@ impl<'m> Sessions<'m> {
 
     /// The ranges that a response on the socket can fill.
     pub fn room(&self, socket: SocketSlot) -> Span {
-        self.ranges.room(socket, self.sockets.len(), self.iter().map(|partition| &partition.unread))
+        self.ranges.room(socket, self.sockets.capacity(), self.iter().map(|partition| &partition.unread))
     }
 
     pub fn revoke_all(&mut self) {
