@@ -3,10 +3,12 @@
 //! [`Consumer`] is sans-IO. Most programs use it through [`adapters::Consumer`](crate::adapters::Consumer) or
 //! [`blocking::Consumer`](crate::blocking::Consumer).
 
-// `state` is the facade. It combines `assignment`, `positions` and `leaders` with the group's `Offsets`.
+// `state` is the facade. It combines `assignment`, `positions` and `leaders` with the group's `Offsets`. `managed` lets a
+// group consumer choose the partitions.
 mod assignment;
 mod config;
 mod leaders;
+mod managed;
 mod memory;
 mod partition;
 mod positions;

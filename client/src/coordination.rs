@@ -3,5 +3,5 @@
 mod membership;
 mod offsets;
 
-pub(crate) use membership::{Answer, Assignment, Intent, MemberChange, Membership};
-pub(crate) use offsets::{Committed, GroupOffset, Offsets, TOPIC_RECREATED};
+pub(crate) use membership::{Answer, Assignment, Intent, MAX_TOPICS, MemberChange, Membership};
+pub(crate) use offsets::{Committed, GroupOffset, Offsets, Outsider, Sender, TOPIC_RECREATED};

@@ -34,6 +34,8 @@ pub enum Error {
     Invalid(Invalid),
     /// Backpressure: a sans-IO client has to make progress before it accepts this.
     Full,
+    /// The group has taken partitions from a member before their commit, so their records are delivered again.
+    PartitionsLost,
 }
 
 impl Error {
@@ -64,11 +66,15 @@ impl fmt::Display for Error {
             Error::TimedOut => f.write_str("no answer in time"),
             Error::Protocol(error) => error.fmt(f),
             Error::Authentication(error) => write!(f, "the login failed: {error}"),
+            Error::Unsupported(ApiKey::CONSUMER_GROUP_HEARTBEAT) => f.write_str(
+                "the broker lacks the consumer group protocol of Kafka 4.0 (KIP-848); use the partition consumer instead",
+            ),
             Error::Unsupported(api) => write!(f, "the broker has no suitable version of {api}"),
             Error::Broker(api, code) => write!(f, "{api} failed with {code}"),
             Error::TooSmall { resource, needed } => write!(f, "{resource} must be at least {needed}"),
             Error::Invalid(error) => error.fmt(f),
             Error::Full => f.write_str("the client has no room yet"),
+            Error::PartitionsLost => f.write_str("the member has lost partitions, whose records will be delivered again"),
         }
     }
 }
@@ -225,7 +231,7 @@ pub enum Invalid {
     Start,
     /// The consumer does not read the partition.
     Unassigned,
-    /// A share consumer has no topics, or too many.
+    /// A member of a group has no topics, or too many.
     Subscription,
     /// `max_records` is 0.
     MaxRecords,
@@ -240,6 +246,8 @@ pub enum Invalid {
     /// An owned client cannot keep the [`TokenSource`](crate::TokenSource).
     #[cfg(feature = "alloc")]
     TokenSource,
+    /// A long poll could keep a heartbeat waiting until the session ends.
+    SessionTimeout,
 }
 
 impl fmt::Display for Invalid {
@@ -264,6 +272,7 @@ impl fmt::Display for Invalid {
             Invalid::Closed => "the client is closed",
             #[cfg(feature = "alloc")]
             Invalid::TokenSource => "an owned client needs its token source in an Arc",
+            Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
         })
     }

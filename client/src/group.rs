@@ -1,1 +1,36 @@
 //! A member of a consumer group, which shares the partitions of its topics with the other members (KIP-848).
+//!
+//! [`GroupConsumer`] is sans-IO. Most programs use it through [`adapters::GroupConsumer`](crate::adapters::GroupConsumer) or
+//! [`blocking::GroupConsumer`](crate::blocking::GroupConsumer).
+//!
+//! ```no_run
+//! use kafka_view_client::group::{GroupConfig, Memory};
+//! use kafka_view_client::{adapters::StdNetwork, blocking::GroupConsumer};
+//!
+//! let config = GroupConfig::new("localhost:9092", "billing", &["orders"]);
+//! let mut memory = Memory::on_heap(4 << 20);
+//! let mut consumer = GroupConsumer::connect(StdNetwork::new()?, &config, &mut memory)?;
+//! loop {
+//!     let record = consumer.recv()?; // the previous record now counts as finished
+//!     println!("{}-{} at {}", record.topic, record.partition, record.offset);
+//! }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! It needs Kafka 4.0 or later. The classic protocol and static membership are not supported.
+
+// `state` is the facade. It runs a partition consumer, whose partitions `ownership` chooses as `heartbeats` are answered.
+// `commits` decides what to commit, and when.
+mod commits;
+mod config;
+mod event;
+mod heartbeats;
+mod memory;
+mod ownership;
+mod state;
+
+pub use crate::consumer::{ConsumeError, Fetched, PartitionStatus, Reset, Start, TopicName, Unreadable};
+pub use config::GroupConfig;
+pub use event::Event;
+pub use memory::Memory;
+pub use state::GroupConsumer;

@@ -2,6 +2,7 @@
 
 use super::driver::drive;
 use super::network::Network;
+use crate::cluster::Context;
 use crate::consumer::{self, ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::Error;
 use crate::time::{NEVER, millis};
@@ -181,7 +182,10 @@ impl<'m, N: Network> Consumer<'m, N> {
 }
 
 fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Error>> {
-    // The error of a topic does not hold up a commit. It comes again with the next metadata.
-    let is_relevant = |error: &Error| !matches!(error, Error::Broker(ApiKey::METADATA, _));
-    machine.commit_result().or_else(|| machine.context().take_error().filter(is_relevant).map(Err))
+    machine.commit_result().or_else(|| take_commit_error(machine.context()).map(Err))
+}
+
+/// The error of a topic does not hold up a commit. It comes again with the next metadata.
+pub(super) fn take_commit_error(context: &mut Context<'_>) -> Option<Error> {
+    context.take_error().filter(|error| !matches!(error, Error::Broker(ApiKey::METADATA, _)))
 }

@@ -9,7 +9,7 @@ use super::positions::{Fetched, Positions};
 use super::status::PartitionStatus;
 use crate::cluster::{Cluster, Context, Coverage, Topics};
 use crate::connection::LoginFailure;
-use crate::coordination::{Offsets, TOPIC_RECREATED};
+use crate::coordination::{Offsets, Outsider, Sender, TOPIC_RECREATED};
 use crate::error::{Error, Invalid};
 use crate::fetched::{AssignedBy, ConsumeError, Position, TopicName};
 use crate::machine::{Machine, Socket};
@@ -24,14 +24,14 @@ use kafka_view::compression::Decompressor;
 /// It hands over the records of each partition once and in order, after the checksum of their batch has matched.
 pub struct Consumer<'m> {
     /// Whether the application has polled since it last started to wait for something else.
-    wants_records: bool,
+    pub(super) wants_records: bool,
     /// Whether the application has assigned a start since it last polled.
     has_new_start: bool,
     assignment: Assignment<'m>,
-    offsets: Offsets<'m>,
-    cluster: Cluster<'m>,
-    positions: Positions<'m>,
-    leaders: Leaders<'m>,
+    pub(super) offsets: Offsets<'m>,
+    pub(super) cluster: Cluster<'m>,
+    pub(super) positions: Positions<'m>,
+    pub(super) leaders: Leaders<'m>,
 }
 
 impl<'m> Consumer<'m> {
@@ -80,7 +80,7 @@ impl<'m> Consumer<'m> {
         &mut self.cluster.brokers.context
     }
 
-    fn topics(&self) -> &Topics<'m> {
+    pub(crate) fn topics(&self) -> &Topics<'m> {
         &self.cluster.brokers.topics
     }
 }
@@ -167,7 +167,7 @@ impl Consumer<'_> {
         self.find(topic, partition).map(|slot| self.positions.partitions[slot].set_paused(false))
     }
 
-    fn check(&self, start: Start) -> Result<(), Invalid> {
+    pub(super) fn check(&self, start: Start) -> Result<(), Invalid> {
         match start {
             Start::Committed if self.positions.config().group.is_none() => Err(Invalid::Group),
             Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),
@@ -175,7 +175,7 @@ impl Consumer<'_> {
         }
     }
 
-    fn find(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
+    pub(crate) fn find(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
         let topic = self.topics().find(topic.as_bytes());
         topic.and_then(|topic| self.topics().find_partition(topic, partition)).ok_or(Invalid::Unassigned.into())
     }
@@ -341,18 +341,10 @@ impl Consumer<'_> {
 
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.cluster.begin(now);
-        self.positions.fetcher.begin(&mut self.cluster.brokers, AssignedBy::Application);
-        self.check_topic_ids();
+        self.begin(now, AssignedBy::Application, |_| ());
         self.assign_gained();
-        self.talk_to_coordinator();
-        self.read_leaders();
-        self.check_partitions();
-        let brokers = &mut self.cluster.brokers;
-        self.leaders.send(brokers, &mut self.positions, Request::ListOffsets);
-        if self.wants_records {
-            self.leaders.send(brokers, &mut self.positions, Request::Fetch);
-        }
+        self.talk_to_coordinator(Outsider);
+        self.talk_to_leaders(false);
         self.cluster.end()
     }
 
@@ -363,8 +355,15 @@ impl<'m> Machine<'m> for Consumer<'m> {
 
 /// The steps of a round.
 impl Consumer<'_> {
-    /// Notices partitions whose topic has been recreated, or is in another cluster now.
-    fn check_topic_ids(&mut self) {
+    /// `recreated` gets each partition whose topic has been recreated, or is in another cluster now.
+    #[inline]
+    pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) {
+        self.cluster.begin(now);
+        self.positions.fetcher.begin(&mut self.cluster.brokers, assigned_by);
+        self.check_topic_ids(recreated);
+    }
+
+    fn check_topic_ids(&mut self, mut recreated: impl FnMut(PartitionSlot)) {
         let brokers = &self.cluster.brokers;
         for topic in brokers.topics.slots() {
             if self.assignment.update_id(topic, brokers.topics.id(topic)) || brokers.is_replaced() {
@@ -372,21 +371,37 @@ impl Consumer<'_> {
                 for (slot, _) in brokers.topics.partitions().filter(|(_, found)| found.topic == topic) {
                     self.positions.topic_recreated(slot);
                     self.offsets.topic_recreated(slot);
+                    recreated(slot);
                 }
             }
         }
         brokers.topics.partition_slots().for_each(|slot| self.positions.check_orphan(slot, brokers.context.now()));
     }
 
-    fn talk_to_coordinator(&mut self) {
-        let Some(group) = self.positions.config().group else { return };
+    /// Returns whether the coordinator doubts the sender's membership.
+    pub(crate) fn talk_to_coordinator(&mut self, sender: impl Sender) -> bool {
+        let Some(group) = self.positions.config().group else { return false };
         let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
-        self.offsets.receive(brokers, |context, slot, result| positions.looked_up(context, slot, result));
+        let is_doubted =
+            self.offsets.receive(brokers, sender, |context, slot, result| positions.looked_up(context, slot, result));
         let now = brokers.context.now();
-        self.offsets.send(brokers, group, positions.fetcher.budget(), |slot| positions.needs_committed(slot, now));
+        self.offsets
+            .send(brokers, (group, sender), positions.fetcher.budget(), |slot| positions.needs_committed(slot, now));
+        is_doubted
     }
 
-    fn read_leaders(&mut self) {
+    /// With `frees_sockets`, no Fetch response waits for room in the buffer.
+    pub(crate) fn talk_to_leaders(&mut self, frees_sockets: bool) {
+        self.read_leaders(frees_sockets);
+        self.check_partitions();
+        let brokers = &mut self.cluster.brokers;
+        self.leaders.send(brokers, &mut self.positions, Request::ListOffsets);
+        if self.wants_records {
+            self.leaders.send(brokers, &mut self.positions, Request::Fetch);
+        }
+    }
+
+    fn read_leaders(&mut self, frees_sockets: bool) {
         for socket in self.cluster.brokers.links.slots() {
             if self.leaders.is_busy(socket) {
                 let can_wait = self.wants_records || !self.positions.has_query() && !self.may_block_commit();
@@ -394,7 +409,7 @@ impl Consumer<'_> {
                     &mut self.cluster.brokers,
                     &mut self.positions,
                     socket,
-                    can_wait,
+                    can_wait && !frees_sockets,
                     |slot, error| {
                         self.offsets.start_found(slot, Err(error));
                     },

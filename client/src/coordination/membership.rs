@@ -1,10 +1,14 @@
 //! Joins a group, keeps up the heartbeats, and leaves. The consumer supplies the heartbeat of its kind of group.
 
 use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket, Topics, WholeResponse};
+use crate::config::IS_HOST;
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::task::Poll;
 use kafka_view::{ApiKey, ErrorCode, Str};
+
+/// The most topics in a subscription, which a heartbeat lists on the stack.
+pub(crate) const MAX_TOPICS: usize = if IS_HOST { 2048 } else { 8 };
 
 const LEAVE_EPOCH: i32 = -1;
 
@@ -70,12 +74,7 @@ pub(crate) enum MemberChange {
 
 impl Membership {
     pub fn new(context: &mut Context<'_>) -> Self {
-        // The last character of a UUID has only two bits.
-        let mut id = [b'A'; 22];
-        for character in id.iter_mut().take(21) {
-            let [random, ..] = context.random().to_le_bytes();
-            *character = if random < 128 { b'A' } else { b'a' } + random % 26;
-        }
+        let id = random_id(context);
         Membership { phase: Phase::Outside, epoch: 0, call: Call::NEW, sent_at: 0, coordinator: Coordinator::NEW, id }
     }
 
@@ -90,6 +89,33 @@ impl Membership {
     /// Whether the coordinator may know the member.
     pub fn has_joined(&self) -> bool {
         matches!(self.phase, Phase::Inside | Phase::Leaving)
+    }
+
+    /// When the latest heartbeat was sent.
+    pub fn sent_at(&self) -> u64 {
+        self.sent_at
+    }
+
+    /// The socket of the heartbeat in flight.
+    pub fn socket(&self) -> Option<SocketSlot> {
+        self.call.ticket().map(Ticket::socket)
+    }
+
+    /// Ends the pause before the next heartbeat. The response to one in flight starts another pause.
+    pub fn hurry(&mut self) {
+        self.call.backoff().pause_until(0);
+    }
+
+    /// Joins again without having been fenced. The heartbeat in flight no longer counts.
+    pub fn start_over(&mut self, brokers: &mut Brokers<'_>) {
+        self.call.abandon(&mut brokers.links);
+        self.epoch = 0;
+    }
+
+    /// Joins as another member from now on.
+    pub fn renew_id(&mut self, context: &mut Context<'_>) {
+        debug_assert!(self.epoch == 0, "a member should keep its ID");
+        self.id = random_id(context);
     }
 
     /// Sends a heartbeat if one is due. `send` gets the socket, the member ID and the epoch.
@@ -183,6 +209,16 @@ impl Membership {
             backoff.pause_until(due);
         }
     }
+}
+
+fn random_id(context: &mut Context<'_>) -> [u8; 22] {
+    // The last character of a UUID has only two bits.
+    let mut id = [b'A'; 22];
+    for character in id.iter_mut().take(21) {
+        let [random, ..] = context.random().to_le_bytes();
+        *character = if random < 128 { b'A' } else { b'a' } + random % 26;
+    }
+    id
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! A group's offsets. OffsetCommit and OffsetFetch go one at a time, so that commits stay in order.
 
+use super::membership::Membership;
 use crate::cluster::{Brokers, Call, Channel, Context, Coordinator, Refusal, Ticket, Topics};
 use crate::error::Error;
 use crate::fetched::{Answers, Position, Selection};
@@ -8,7 +9,9 @@ use core::task::Poll;
 use kafka_view::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use kafka_view::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
+use kafka_view::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+};
 use kafka_view::{ApiKey, ErrorCode};
 
 /// The bytes of a partition in either direction, with some room for the metadata that other clients commit.
@@ -16,6 +19,9 @@ const PARTITION_LEN: usize = 64;
 
 /// What a broker says about a commit for an earlier topic of the same name.
 pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID);
+
+/// The first version of both APIs for a member of a consumer group (KIP-848).
+const AS_MEMBER: i16 = 9;
 
 pub(crate) struct Offsets<'m> {
     partitions: Table<'m, PartitionSlot, GroupOffset>,
@@ -53,6 +59,29 @@ pub(crate) struct Committed {
     pub position: Position,
     /// Whether a commit that is still to be sent will replace it.
     pub is_stale: bool,
+}
+
+/// In whose name the requests go. It is a type, so that a program links only the requests of its own consumer.
+pub(crate) trait Sender: Copy {
+    fn member(&self) -> Option<&Membership>;
+}
+
+/// A consumer that uses a group only to store offsets.
+#[derive(Clone, Copy)]
+pub(crate) struct Outsider;
+
+impl Sender for Outsider {
+    #[inline]
+    fn member(&self) -> Option<&Membership> {
+        None
+    }
+}
+
+impl Sender for &Membership {
+    #[inline]
+    fn member(&self) -> Option<&Membership> {
+        Some(self)
+    }
 }
 
 impl GroupOffset {
@@ -145,7 +174,7 @@ impl<'m> Offsets<'m> {
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
-        group: &str,
+        (group, sender): (&str, impl Sender),
         budget: usize,
         needs_lookup: impl Fn(PartitionSlot) -> bool,
     ) {
@@ -164,9 +193,12 @@ impl<'m> Offsets<'m> {
         let Some((node, first)) = node.zip(first) else { return };
         let Some(socket) = brokers.control_socket(node) else { return };
         let selection = Selection::new(&brokers.topics, first, budget, cost);
-        let (api, ticket) = match is_commit {
-            true => (ApiKey::OFFSET_COMMIT, self.send_commit(brokers, socket, group, &selection)),
-            false => (ApiKey::OFFSET_FETCH, send_fetch(brokers, socket, group, &selection)),
+        let (api, ticket) = match (is_commit, sender.member()) {
+            (true, _) => (ApiKey::OFFSET_COMMIT, self.send_commit(brokers, socket, (group, sender), &selection)),
+            (false, None) => (ApiKey::OFFSET_FETCH, send_fetch(brokers, socket, group, &selection)),
+            (false, Some(member)) => {
+                (ApiKey::OFFSET_FETCH, send_member_fetch(brokers, socket, (group, member), &selection))
+            }
         };
         if self.call.start(ticket) {
             self.api = api;
@@ -181,11 +213,11 @@ impl<'m> Offsets<'m> {
         &self,
         brokers: &mut Brokers<'_>,
         socket: SocketSlot,
-        group: &str,
+        (group, sender): (&str, impl Sender),
         selection: &Selection,
     ) -> Option<Ticket> {
-        let newest = if selection.has_topic_ids() { 10 } else { 9 };
-        let channel = Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_COMMIT, 2..=newest)?;
+        let oldest = if sender.member().is_some() { AS_MEMBER } else { 2 };
+        let channel = Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_COMMIT, oldest..=newest(selection))?;
         let mut partitions = Selection::room::<OffsetCommitRequestPartition<'_>>();
         let (mut topics, names) = (Selection::room::<OffsetCommitRequestTopic<'_>>(), &brokers.topics);
         let topics = selection.group(
@@ -203,22 +235,30 @@ impl<'m> Offsets<'m> {
                     (names.name(topic).into(), names.id(topic), run.into());
             },
         );
-        let request = OffsetCommitRequest { group_id: group.into(), topics: topics.into(), ..Default::default() };
+        let mut request = OffsetCommitRequest { group_id: group.into(), topics: topics.into(), ..Default::default() };
+        if let Some(member) = sender.member() {
+            (request.member_id, request.generation_id_or_member_epoch) = (member.id(), member.epoch());
+        }
         channel.send(&mut brokers.links, &request, 0)
     }
 
     /// Reads the response, if it has arrived. `looked_up` gets each committed offset, or an error that is not transient.
+    ///
+    /// Returns whether the coordinator doubts the sender's membership. The request is repeated, and a heartbeat has to settle
+    /// the doubt: it gets the current epoch, or is fenced.
     #[inline(never)]
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
+        sender: impl Sender,
         mut looked_up: impl FnMut(&mut Context<'_>, PartitionSlot, Result<Committed, Error>),
-    ) {
+    ) -> bool {
         let (api, mut answers) = (self.api, Answers::default());
-        let Poll::Ready((socket, code)) = self.call.poll(|ticket| poll(brokers, ticket, api, &mut answers)) else {
-            return;
+        let Poll::Ready((socket, code)) = self.call.poll(|ticket| poll(brokers, ticket, (api, sender), &mut answers))
+        else {
+            return false;
         };
-        let (code, mut has_failed) = (code.unwrap_or_default(), false);
+        let (code, mut has_failed, mut is_doubted) = (code.unwrap_or_default(), false, false);
         for slot in brokers.topics.partition_slots() {
             let asked = core::mem::replace(&mut self.partitions[slot].asked, Asked::Nothing);
             if asked == Asked::Nothing {
@@ -227,6 +267,12 @@ impl<'m> Offsets<'m> {
             let answer = answers.iter().find(|answer| answer.slot == slot && code.is_ok());
             let result = match (answer, answer.map_or(code, |answer| answer.code)) {
                 (Some(answer), ErrorCode::NONE) => self.partitions[slot].answered(asked, answer.position).map(Ok),
+                (_, code) if sender.member().is_some() && doubts_membership(code) => {
+                    debug!("{} for {}", Error::Broker(api, code), brokers.topics.describe(slot));
+                    brokers.context.note(Error::Broker(api, code));
+                    (has_failed, is_doubted) = (true, true);
+                    None
+                }
                 (_, code) => {
                     has_failed = true;
                     // Without a code, the request is lost or the response has left out the partition.
@@ -241,7 +287,12 @@ impl<'m> Offsets<'m> {
                 looked_up(&mut brokers.context, slot, result);
             }
         }
-        if has_failed { self.call.back_off(&mut brokers.context) } else { self.call.succeed() }
+        if has_failed {
+            self.call.back_off(&mut brokers.context)
+        } else {
+            self.call.succeed()
+        }
+        is_doubted
     }
 
     /// Returns the error of a lookup that is not transient. An error never means "no offset".
@@ -276,6 +327,16 @@ impl GroupOffset {
     }
 }
 
+fn doubts_membership(code: ErrorCode) -> bool {
+    use ErrorCode as E;
+    matches!(code, E::STALE_MEMBER_EPOCH | E::FENCED_MEMBER_EPOCH | E::UNKNOWN_MEMBER_ID | E::GROUP_ID_NOT_FOUND)
+}
+
+/// Version 10 of both APIs has topic IDs instead of names.
+fn newest(selection: &Selection) -> i16 {
+    if selection.has_topic_ids() { 10 } else { 9 }
+}
+
 #[inline(never)]
 fn send_fetch(brokers: &mut Brokers<'_>, socket: SocketSlot, group: &str, selection: &Selection) -> Option<Ticket> {
     let (channel, names) = (Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_FETCH, 2..=7)?, &brokers.topics);
@@ -289,11 +350,38 @@ fn send_fetch(brokers: &mut Brokers<'_>, socket: SocketSlot, group: &str, select
     channel.send(&mut brokers.links, &OffsetFetchRequest::single_group(group, Some(topics.into()), channel.version), 0)
 }
 
+#[inline(never)]
+fn send_member_fetch(
+    brokers: &mut Brokers<'_>,
+    socket: SocketSlot,
+    (group, member): (&str, &Membership),
+    selection: &Selection,
+) -> Option<Ticket> {
+    let channel = Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_FETCH, AS_MEMBER..=newest(selection))?;
+    let (mut partitions, mut topics) = (Selection::room::<i32>(), Selection::room::<OffsetFetchRequestTopics<'_>>());
+    let names = &brokers.topics;
+    let topics = selection.group(
+        names,
+        (&mut partitions, &mut topics),
+        |entry, _, found| *entry = found.index,
+        |entry, topic, run| {
+            (entry.name, entry.topic_id, entry.partition_indexes) =
+                (names.name(topic).into(), names.id(topic), run.into());
+        },
+    );
+    let groups = [OffsetFetchRequestGroup {
+        member_id: Some(member.id()),
+        member_epoch: member.epoch(),
+        ..OffsetFetchRequestGroup::new(group, topics)
+    }];
+    channel.send(&mut brokers.links, &OffsetFetchRequest::new(&groups), 0)
+}
+
 /// Reads either response into `answers`. The result is the error code of the whole request.
 fn poll(
     brokers: &mut Brokers<'_>,
     ticket: Ticket,
-    api: ApiKey,
+    (api, sender): (ApiKey, impl Sender),
     answers: &mut Answers,
 ) -> Poll<Result<ErrorCode, Error>> {
     if api == ApiKey::OFFSET_COMMIT {
@@ -309,6 +397,18 @@ fn poll(
         });
     }
     ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+        if sender.member().is_some() {
+            let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
+            for topic in group.topics {
+                let slot = known.topics.find_either(topic.name, topic.topic_id);
+                for found in topic.partitions {
+                    let position =
+                        Position { offset: found.committed_offset, leader_epoch: found.committed_leader_epoch };
+                    answers.add(known.topics, slot, found.partition_index, found.error_code, position);
+                }
+            }
+            return group.error_code;
+        }
         for topic in response.topics {
             let slot = known.topics.find(topic.name.as_bytes());
             for found in topic.partitions {

@@ -1,0 +1,267 @@
+//! The async group consumer.
+
+use super::consumer::take_commit_error;
+use super::driver::drive;
+use super::network::Network;
+use crate::error::Error;
+use crate::group::{self, ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
+use crate::time::{NEVER, millis};
+use core::task::Poll;
+use core::time::Duration;
+use kafka_view::compression::Decompressor;
+
+/// While buffered records are handed over, the consumer gets a round this often, for its heartbeats and commits.
+const ROUND_MS: u64 = 10;
+
+/// An async member of a consumer group.
+///
+/// A record counts as finished when you ask for the next one, or [`commit`](Self::commit). Only finished records are
+/// committed, so the obvious loop processes each record at least once.
+///
+/// It sends heartbeats only during its calls, so return within two thirds of
+/// [`session_timeout_ms`](GroupConfig::session_timeout_ms). Wait with [`run_for`](Self::run_for) instead of sleeping, and
+/// [`close`](Self::close) it before you drop it.
+#[derive(Debug)]
+pub struct GroupConsumer<'m, N> {
+    pub(crate) machine: group::GroupConsumer<'m>,
+    network: N,
+}
+
+/// What a call waits for.
+type Goal<'m> = fn(&mut group::GroupConsumer<'m>) -> Option<Result<(), Error>>;
+
+impl<'m, N: Network> GroupConsumer<'m, N> {
+    /// Creates a member, which joins its group during the first call.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, the memory is too small, or the network has too few sockets.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
+        mut network: N,
+        config: &'m GroupConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
+    ) -> Result<Self, Error> {
+        memory.offer_sockets(N::SOCKETS)?;
+        Ok(GroupConsumer { machine: group::GroupConsumer::new(config, memory, network.entropy())?, network })
+    }
+
+    /// Creates a member, and waits until it has joined its group.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
+    pub async fn connect<const S: usize, const P: usize, const T: usize, const B: usize>(
+        network: N,
+        config: &'m GroupConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
+    ) -> Result<Self, Error> {
+        let mut consumer = Self::new(network, config, memory)?;
+        consumer.ready().await?;
+        Ok(consumer)
+    }
+
+    /// Waits until the member has joined its group. Its partitions may follow later. A failed or canceled call can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// The login fails, the broker lacks KIP-848 or refuses the member, or it takes longer than
+    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn ready(&mut self) -> Result<(), Error> {
+        self.complete(1, |machine| match machine.member_epoch() {
+            0 => machine.context().take_error().map(Err),
+            _ => Some(Ok(())),
+        })
+        .await
+    }
+
+    /// Finishes the previous record, and waits for the next, through any outage or rebalance. A canceled call takes none.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`poll`](group::GroupConsumer::poll).
+    #[inline]
+    pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
+        if !self.has_record() {
+            self.wait_for_record(NEVER).await;
+        }
+        self.machine.take_record()
+    }
+
+    /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
+    ///
+    /// # Errors
+    ///
+    /// Those of `recv`.
+    #[inline]
+    pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
+        if self.has_record() || self.wait_for_record(millis(timeout)).await.is_some() {
+            return self.machine.take_record().map(Some);
+        }
+        Ok(None)
+    }
+
+    /// Like [`recv`](Self::recv), but also returns the changes of the member's partitions, which `recv` passes over.
+    ///
+    /// # Errors
+    ///
+    /// Those of `recv`.
+    #[inline]
+    pub async fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
+        if !self.has_event() {
+            self.wait_for_event(NEVER).await;
+        }
+        self.machine.take()
+    }
+
+    /// Same as [`recv_event`](Self::recv_event), but returns `None` after a time.
+    ///
+    /// # Errors
+    ///
+    /// Those of `recv`.
+    #[inline]
+    pub async fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
+        if self.has_event() || self.wait_for_event(millis(timeout)).await.is_some() {
+            return self.machine.take().map(Some);
+        }
+        Ok(None)
+    }
+
+    /// Commits every record that was returned, including the latest. After a cancellation or a timeout, the commit continues
+    /// during later calls.
+    ///
+    /// # Errors
+    ///
+    /// After [`Error::PartitionsLost`], carry on: the member joins again. Otherwise the broker refuses, the consumer is
+    /// closed, or it takes longer than twice `request_timeout_ms`.
+    pub async fn commit(&mut self) -> Result<(), Error> {
+        self.machine.commit()?;
+        self.complete(2, commit_result).await
+    }
+
+    /// Like [`commit`](Self::commit), for [one offset](group::GroupConsumer::commit_offset): the next one to process.
+    ///
+    /// # Errors
+    ///
+    /// Those of `commit`, the offset is negative, or the member does not own the partition.
+    pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
+        self.machine.commit_offset(topic, partition, offset)?;
+        self.complete(2, commit_result).await
+    }
+
+    /// Sends heartbeats and commits for a time, and asks for no records. The latest record stays unfinished, and a revoked
+    /// partition stays with the member until the next `recv`. Canceling it loses nothing.
+    ///
+    /// # Errors
+    ///
+    /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
+    pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
+        self.machine.stop_fetching();
+        self.run(millis(duration), |machine| machine.context().take_error().map(Err)).await.unwrap_or(Ok(()))
+    }
+
+    /// Commits the finished records, unless commits are manual, and leaves the group. A canceled call can be repeated.
+    ///
+    /// The record of the latest `recv` is not finished, because its job may have failed. If it has not,
+    /// [`commit`](Self::commit) first.
+    ///
+    /// # Errors
+    ///
+    /// The commit has failed, or it takes longer than twice `request_timeout_ms`.
+    pub async fn close(&mut self) -> Result<(), Error> {
+        self.machine.close();
+        self.complete(2, |machine| machine.is_closed().then(|| machine.commit_result().unwrap_or(Ok(())))).await
+    }
+
+    /// Continues a partition at another position. See [`group::GroupConsumer::seek`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn seek(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
+        self.machine.seek(topic, partition, start)
+    }
+
+    /// Stops reading a partition. See [`group::GroupConsumer::pause`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.machine.pause(topic, partition)
+    }
+
+    /// Continues reading a partition. See [`group::GroupConsumer::resume`].
+    ///
+    /// # Errors
+    ///
+    /// Those of that method.
+    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.machine.resume(topic, partition)
+    }
+
+    /// Gives up unreadable records. See [`group::GroupConsumer::skip`].
+    pub fn skip(&mut self, error: &ConsumeError) {
+        self.machine.skip(error);
+    }
+
+    /// Lets the consumer read compressed batches. See [`group::GroupConsumer::set_decompressor`].
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.machine.set_decompressor(decompressor);
+    }
+
+    /// The sans-IO consumer, which has the partitions, the member ID and the latest error.
+    pub fn machine(&self) -> &group::GroupConsumer<'m> {
+        &self.machine
+    }
+
+    /// The network.
+    pub fn network(&self) -> &N {
+        &self.network
+    }
+
+    /// Whether a record or an error can be taken without a round.
+    #[inline]
+    pub(crate) fn has_record(&mut self) -> bool {
+        self.machine.poll_record_ready().is_ready() && self.is_up_to_date()
+    }
+
+    /// Whether an event or an error can be taken without a round.
+    #[inline]
+    pub(crate) fn has_event(&mut self) -> bool {
+        self.machine.poll_ready().is_ready() && self.is_up_to_date()
+    }
+
+    /// Any job may have been a long one, so every record costs a look at the clock.
+    #[inline]
+    fn is_up_to_date(&mut self) -> bool {
+        self.network.now().uptime() < self.machine.context().now() + ROUND_MS
+    }
+
+    pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
+        self.run(timeout_ms, |machine| reached(machine.poll_record_ready()))
+    }
+
+    pub(crate) fn wait_for_event(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
+        self.run(timeout_ms, |machine| reached(machine.poll_ready()))
+    }
+
+    /// Waits for at most as long as that many `requests` may take.
+    async fn complete(&mut self, requests: u64, goal: Goal<'m>) -> Result<(), Error> {
+        let timeout_ms = requests * u64::from(self.machine.context().config().request_timeout_ms);
+        self.run(timeout_ms, goal).await.unwrap_or(Err(self.machine.context().cause()))
+    }
+
+    fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<Result<(), Error>>> {
+        let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
+        drive(&mut self.network, &mut self.machine, deadline, goal)
+    }
+}
+
+fn reached(poll: Poll<()>) -> Option<Result<(), Error>> {
+    poll.is_ready().then_some(Ok(()))
+}
+
+fn commit_result(machine: &mut group::GroupConsumer<'_>) -> Option<Result<(), Error>> {
+    machine.commit_result().or_else(|| take_commit_error(machine.context()).map(Err))
+}

@@ -1,0 +1,90 @@
+//! The memory of a group consumer.
+
+use super::config::GroupConfig;
+use super::heartbeats::Heartbeats;
+use super::ownership::{Claim, Ownership};
+use crate::consumer::{self, Consumer};
+use crate::error::Error;
+#[cfg(feature = "alloc")]
+use crate::slot::limits;
+use crate::slot::{List, OnHeap, Reserved, Rows};
+
+/// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts those that the member owns at one
+/// time, which are all of them while it is alone in its group.
+///
+/// The bytes are divided as in a [partition consumer's](consumer::Memory). One socket is enough. It works best with one for
+/// each leader and one for the coordinator.
+pub struct Memory<
+    'm,
+    B,
+    const SOCKETS: usize = 1,
+    const PARTITIONS: usize = 4,
+    const TOPICS: usize = 1,
+    const BROKERS: usize = 4,
+> {
+    consumer: consumer::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    claims: Rows<Claim, PARTITIONS>,
+    indexes: heapless::Vec<i32, PARTITIONS>,
+    heap_indexes: OnHeap<Reserved<i32>>,
+}
+
+impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
+    /// Memory with the bytes of an array, a slice or a `Vec`.
+    #[inline]
+    pub fn new(bytes: B) -> Self {
+        Self::around(consumer::Memory::new(bytes))
+    }
+
+    #[inline]
+    fn around(consumer: consumer::Memory<'m, B, S, P, T, N>) -> Self {
+        Memory {
+            consumer,
+            claims: Rows::filled(Claim::VACANT),
+            indexes: heapless::Vec::new(),
+            heap_indexes: OnHeap::NONE,
+        }
+    }
+
+    /// Lets the client use the sockets of its network. It needs at least `S`.
+    #[inline]
+    pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
+        self.consumer.offer_sockets(sockets)
+    }
+
+    /// Divides the memory among the parts of a consumer.
+    #[inline]
+    pub(super) fn divide(
+        &'m mut self,
+        config: &'m GroupConfig<'m>,
+        entropy: [u8; 32],
+    ) -> Result<(Consumer<'m>, Ownership<'m>, Heartbeats<'m>), Error> {
+        let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
+        let mut indexes = List::new(&mut self.indexes);
+        if let Some(heap) = self.heap_indexes.get_mut() {
+            indexes.move_to(heap);
+        }
+        let heartbeats = Heartbeats::new(config, indexes, consumer.context());
+        Ok((consumer, Ownership::new(self.claims.table()?), heartbeats))
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
+    /// Memory on the heap, with the tables and the decompressor of a [partition consumer's](consumer::Memory::on_heap). With
+    /// default settings, 4 MiB suit batches of 1 MiB.
+    ///
+    #[doc = crate::cluster::on_heap_limits!()]
+    #[must_use]
+    #[inline(never)] // the tables pass through its frame
+    pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
+        let mut memory = alloc::boxed::Box::new(Self::around(*consumer::Memory::on_heap(len)));
+        memory.claims.reserve(limits::PARTITIONS, || Claim::VACANT);
+        memory.heap_indexes = OnHeap::new(|| Some(Reserved::new(limits::PARTITIONS)));
+        memory
+    }
+
+    #[doc = crate::cluster::set_max_sockets!()]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        self.consumer.set_max_sockets(sockets);
+    }
+}

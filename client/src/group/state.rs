@@ -1,0 +1,379 @@
+//! The public face of the group consumer, and its round.
+
+use super::commits::Commits;
+use super::config::GroupConfig;
+use super::event::Event;
+use super::heartbeats::{Health, Heartbeats};
+use super::memory::Memory;
+use super::ownership::Ownership;
+use crate::cluster::{Context, Coverage};
+use crate::connection::LoginFailure;
+use crate::consumer::{ConsumeError, Consumer, Fetched, PartitionStatus, Start, TopicName};
+use crate::coordination::Intent;
+use crate::error::{Error, Invalid};
+use crate::fetched::AssignedBy;
+use crate::machine::{Machine, Socket};
+use crate::slot::PartitionSlot;
+use crate::time::Time;
+use core::fmt;
+use core::task::Poll;
+use kafka_view::compression::Decompressor;
+
+/// A sans-IO member of a consumer group. Drive it as a [`Machine`], and [`poll`](Self::poll) it.
+///
+/// A record counts as finished once you poll again, or commit. Only finished records are committed, so each record reaches
+/// the group at least once.
+///
+/// It knows the time only from its rounds. So advance it when it asks for that, also between the polls of buffered records.
+pub struct GroupConsumer<'m> {
+    /// Whether nothing has to come before the next record. It is only a shortcut.
+    is_flowing: bool,
+    /// Whether records wait for a heartbeat or a revocation.
+    is_held_back: bool,
+    /// Whether the application has polled since it last started to wait for something else.
+    wants_records: bool,
+    intent: Intent,
+    commits: Commits,
+    ownership: Ownership<'m>,
+    heartbeats: Heartbeats<'m>,
+    consumer: Consumer<'m>,
+}
+
+impl<'m> GroupConsumer<'m> {
+    /// Creates a member that joins its group. `entropy` must be unpredictable: it seeds the member ID, jitter and SCRAM nonces.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or the memory is too small.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
+        config: &'m GroupConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
+        entropy: [u8; 32],
+    ) -> Result<Self, Error> {
+        config.check()?;
+        let (mut consumer, ownership, heartbeats) = memory.divide(config, entropy)?;
+        for topic in config.topics {
+            consumer.brokers().topics.add(topic, Coverage::Chosen)?;
+        }
+        Ok(GroupConsumer {
+            is_flowing: false,
+            is_held_back: false,
+            wants_records: false,
+            intent: Intent::Stay,
+            commits: Commits::new(config.auto_commit_ms),
+            ownership,
+            heartbeats,
+            consumer,
+        })
+    }
+
+    /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
+    pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
+        self.consumer.set_decompressor(decompressor);
+    }
+
+    /// The latest error of any kind, such as an outage that the consumer is waiting out.
+    #[must_use]
+    pub fn last_error(&self) -> Option<Error> {
+        self.consumer.last_error()
+    }
+
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    #[must_use]
+    pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
+        self.consumer.login_failure()
+    }
+
+    /// The whole name of the topic in an error.
+    #[must_use]
+    pub fn topic(&self, name: &TopicName) -> &str {
+        self.consumer.topic(name)
+    }
+
+    #[inline]
+    pub(crate) fn context(&mut self) -> &mut Context<'m> {
+        self.consumer.context()
+    }
+}
+
+/// Membership.
+impl GroupConsumer<'_> {
+    /// The ID under which the group lists this member.
+    #[must_use]
+    pub fn member_id(&self) -> &str {
+        self.heartbeats.member().id().to_str().unwrap_or_default()
+    }
+
+    /// The member's epoch, which grows when the group changes. It is 0 while the member is outside the group.
+    #[must_use]
+    pub fn member_epoch(&self) -> i32 {
+        self.heartbeats.member().epoch()
+    }
+
+    /// The partitions that the member owns, including revoked ones that it has yet to give up.
+    pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
+        let slots = self.consumer.topics().partitions().map(|(slot, _)| slot);
+        slots.zip(self.consumer.partitions()).filter(|(slot, _)| self.ownership.owns(*slot)).map(|(_, status)| status)
+    }
+
+    /// Starts to leave the group. With automatic commits, it first commits the finished records, and
+    /// [`commit_result`](Self::commit_result) has the outcome. An outage is retried without limit, so set a deadline of your own.
+    ///
+    /// The record of the latest poll is not finished, because its job may have failed. If it has not, commit first.
+    pub fn close(&mut self) {
+        if self.intent == Intent::Stay {
+            (self.intent, self.is_flowing) = (Intent::Finish, false);
+            self.commits.start_own(&mut self.consumer, self.commits.is_automatic() && self.ownership.has_lost());
+            self.commits.commit_finished(&mut self.consumer);
+        }
+    }
+
+    /// Whether [`close`](Self::close) has finished.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.intent == Intent::Leave && !self.heartbeats.member().has_joined()
+    }
+
+    #[inline]
+    fn check_open(&self) -> Result<(), Error> {
+        if self.intent == Intent::Stay { Ok(()) } else { Err(Invalid::Closed.into()) }
+    }
+}
+
+/// Taking records and events.
+impl GroupConsumer<'_> {
+    /// Finishes the previous record, and takes the next record or change of partitions. After `None`, advance the consumer.
+    /// It may have records, but first needs a heartbeat or has to give up a partition.
+    ///
+    /// # Errors
+    ///
+    /// Those of a [partition consumer](Consumer::poll), the group refuses the member or an automatic commit, the memory has
+    /// too few `PARTITIONS` for the assignment, or the consumer is closed.
+    pub fn poll(&mut self) -> Result<Option<Event<'_>>, ConsumeError> {
+        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
+    }
+
+    /// Ready if [`poll`](Self::poll) returns an event or an error. Like polling, it finishes the previous record, and makes
+    /// the consumer fetch.
+    #[inline]
+    pub fn poll_ready(&mut self) -> Poll<()> {
+        self.wants_records = true;
+        self.commits.finish_record();
+        if self.is_flowing && self.consumer.has_record() { Poll::Ready(()) } else { self.poll_anything() }
+    }
+
+    #[inline(never)] // keeps the path of a record short
+    fn poll_anything(&mut self) -> Poll<()> {
+        if self.intent != Intent::Stay {
+            return Poll::Ready(());
+        }
+        if self.ownership.poll() {
+            self.commits.commit_finished(&mut self.consumer);
+        }
+        self.is_flowing = !self.is_held_back && !self.ownership.has_event();
+        if self.ownership.has_event() || self.is_flowing && self.consumer.has_record() {
+            return Poll::Ready(());
+        }
+        self.consumer.poll_error()
+    }
+
+    /// Like [`poll_ready`](Self::poll_ready), but passes over the changes of partitions.
+    #[inline]
+    pub(crate) fn poll_record_ready(&mut self) -> Poll<()> {
+        loop {
+            let result = self.poll_ready();
+            if !self.has_change() || self.ownership.take_event(&mut self.consumer).is_none() {
+                return result;
+            }
+        }
+    }
+
+    #[inline]
+    fn has_change(&self) -> bool {
+        self.ownership.has_event() && self.intent == Intent::Stay
+    }
+
+    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    #[inline]
+    pub(crate) fn take(&mut self) -> Result<Event<'_>, ConsumeError> {
+        if self.has_change() {
+            let cause = self.context().cause();
+            return self.ownership.take_event(&mut self.consumer).ok_or(cause.into());
+        }
+        self.take_record().map(Event::Record)
+    }
+
+    /// Takes what [`poll_record_ready`](Self::poll_record_ready) found.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub(crate) fn take_record(&mut self) -> Result<Fetched<'_>, ConsumeError> {
+        self.check_open()?;
+        self.commits.begin_record(&mut self.consumer);
+        self.consumer.take()
+    }
+
+    /// Asks for no more records until the next poll.
+    pub(crate) fn stop_fetching(&mut self) {
+        self.wants_records = false;
+    }
+
+    /// Gives up the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
+    pub fn skip(&mut self, error: &ConsumeError) {
+        self.consumer.skip(error);
+    }
+}
+
+/// Moving in a partition. Each of these lasts until the member gives it up.
+impl GroupConsumer<'_> {
+    /// Continues a partition at another position.
+    ///
+    /// # Errors
+    ///
+    /// The start is negative, or the partition is revoked or not assigned.
+    pub fn seek(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
+        let slot = self.find(topic, partition, Ownership::reads)?;
+        self.consumer.start_at(slot, start)?;
+        self.commits.forget_record_if(|unfinished| unfinished == slot);
+        Ok(())
+    }
+
+    /// Stops reading a partition. It keeps its position.
+    ///
+    /// # Errors
+    ///
+    /// The partition is revoked or not assigned.
+    pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition, Ownership::reads)?;
+        self.consumer.pause(topic, partition)
+    }
+
+    /// Continues reading a paused partition.
+    ///
+    /// # Errors
+    ///
+    /// The partition is revoked or not assigned.
+    pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.find(topic, partition, Ownership::reads)?;
+        self.consumer.resume(topic, partition)
+    }
+}
+
+/// Committing.
+impl<'m> GroupConsumer<'m> {
+    /// Finishes the previous record, and starts to commit the positions of the owned partitions, as far as they have moved.
+    ///
+    /// # Errors
+    ///
+    /// The consumer is closed.
+    pub fn commit(&mut self) -> Result<(), Error> {
+        self.check_open()?;
+        self.stop_fetching();
+        self.commits.start_own(&mut self.consumer, self.ownership.has_lost());
+        self.commits.finish_record();
+        self.consumer.commit_moved(None);
+        Ok(())
+    }
+
+    /// Starts to commit, for one partition, the offset of the next record to process. The position stays, so an automatic
+    /// commit would replace it.
+    ///
+    /// # Errors
+    ///
+    /// The offset is negative, the member does not own the partition, or the consumer is closed.
+    pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
+        self.check_open()?;
+        let found = self.find(topic, partition, Ownership::owns);
+        found.map_err(|error| if self.ownership.has_lost() { Error::PartitionsLost } else { error })?;
+        self.consumer.commit_offset(topic, partition, offset)?;
+        self.stop_fetching();
+        self.commits.start_own(&mut self.consumer, false);
+        Ok(())
+    }
+
+    /// Takes the result of your latest commit, once it has one. It is [`Error::PartitionsLost`] if the member has lost
+    /// partitions since the latest poll. Outages are retried until then.
+    pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
+        self.commits.take_own_result()
+    }
+
+    /// Finds a partition that `is_fit`.
+    fn find(
+        &self,
+        topic: &str,
+        partition: i32,
+        is_fit: fn(&Ownership<'m>, PartitionSlot) -> bool,
+    ) -> Result<PartitionSlot, Error> {
+        let slot = self.consumer.find(topic, partition)?;
+        if is_fit(&self.ownership, slot) { Ok(slot) } else { Err(Invalid::Unassigned.into()) }
+    }
+}
+
+impl<'m> Machine<'m> for GroupConsumer<'m> {
+    fn advance(&mut self, now: Time) -> u64 {
+        self.follow_group(now);
+        self.talk_to_coordinator();
+        self.talk_to_leaders();
+        self.consumer.end()
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.consumer.socket(index)
+    }
+}
+
+/// The steps of a round.
+impl GroupConsumer<'_> {
+    /// Starts the round, and finds out which partitions are the member's before anything is committed.
+    fn follow_group(&mut self, now: Time) {
+        let GroupConsumer { consumer, ownership, heartbeats, .. } = self;
+        consumer.begin(now, AssignedBy::Coordinator, |recreated| ownership.lose(recreated));
+        ownership.apply(consumer);
+        heartbeats.receive(consumer.brokers(), ownership, self.intent);
+        ownership.apply(consumer);
+        heartbeats.check_session(consumer.brokers(), ownership);
+        ownership.apply(consumer);
+    }
+
+    /// Commits, gives up the partitions that have waited for that, and tells the group.
+    fn talk_to_coordinator(&mut self) {
+        let GroupConsumer { consumer, ownership, heartbeats, commits, .. } = self;
+        commits.forget_record_if(|slot| !ownership.owns(slot));
+        if self.intent == Intent::Stay {
+            commits.check_timer(consumer);
+        }
+        let is_doubted = consumer.talk_to_coordinator(heartbeats.member());
+        if commits.settle(consumer) {
+            ownership.release(consumer, self.intent == Intent::Finish);
+            if self.intent == Intent::Finish {
+                self.intent = Intent::Leave;
+            }
+        }
+        if ownership.take_shrinking() || is_doubted {
+            heartbeats.hurry();
+        }
+        heartbeats.send(consumer.brokers(), ownership, self.intent);
+    }
+
+    /// Fetches, as far as that does not get in the way of the coordinator.
+    fn talk_to_leaders(&mut self) {
+        let GroupConsumer { consumer, heartbeats, .. } = self;
+        let is_leaving = self.ownership.is_revoking() || self.intent != Intent::Stay;
+        self.is_held_back = is_leaving
+            || match heartbeats.health(consumer.context()) {
+                Health::Good => false,
+                Health::Late => consumer.leaders_occupy(heartbeats.member().socket()),
+                Health::Critical => true,
+            };
+        self.is_flowing = false;
+        // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
+        let may_fetch = !(is_leaving || self.is_held_back && consumer.has_record());
+        consumer.set_wants_records(self.wants_records && may_fetch);
+        consumer.talk_to_leaders(self.is_held_back);
+    }
+}
+
+impl fmt::Debug for GroupConsumer<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "GroupConsumer(epoch {}, {} partitions)", self.member_epoch(), self.partitions().count())
+    }
+}
