@@ -4,7 +4,7 @@ use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};
 #[cfg(feature = "alloc")]
 use crate::slot::limits;
-use crate::slot::{List, PartitionSlot, Reserved, Slot, TopicSlot, slots};
+use crate::slot::{List, OnHeap, PartitionSlot, Reserved, Slot, TopicSlot, slots};
 use core::fmt;
 use core::hash::Hash;
 use heapless::{String, VecView};
@@ -18,6 +18,7 @@ pub(crate) struct Topics<'m> {
     partitions: List<'m, Option<Partition>>,
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
+    revision: OnHeap<u64>,
     // Of the topics:
     by_name: Lookup<'m, [u8]>,
     by_id: Lookup<'m, Uuid>,
@@ -101,6 +102,7 @@ impl<'m> Topics<'m> {
             topics: List::new(topics),
             partitions: List::new(partitions),
             allows_sparse: false,
+            revision: OnHeap::new(|| Some(0)),
             by_name: Lookup::SEARCH,
             by_id: Lookup::SEARCH,
             by_index: Lookup::SEARCH,
@@ -126,6 +128,20 @@ impl<'m> Topics<'m> {
         self.allows_sparse = !self.partitions.is_on_heap();
     }
 
+    /// On a host, a number that grows whenever a topic, a partition or a leader may have changed. It saves searches.
+    #[allow(dead_code, reason = "the consumers are about to use it")]
+    #[inline]
+    pub fn revision(&self) -> Option<u64> {
+        self.revision.get().copied()
+    }
+
+    #[inline]
+    fn revise(&mut self) {
+        if let Some(revision) = self.revision.get_mut() {
+            *revision += 1;
+        }
+    }
+
     // Topics
 
     pub fn len(&self) -> usize {
@@ -148,6 +164,7 @@ impl<'m> Topics<'m> {
     }
 
     fn change(&mut self, slot: TopicSlot, change: impl FnOnce(&mut Topic)) {
+        self.revise();
         debug_assert!(self.contains(slot), "topic slot {slot:?} is not in use");
         if let Some(topic) = self.topics.get_mut(slot.index()) {
             change(topic);
@@ -248,6 +265,7 @@ impl<'m> Topics<'m> {
             (row, *old) = (index, topic);
             self.by_id.remove(row);
         }
+        self.revise();
         self.by_name.set(row, name.as_bytes());
         Ok(Slot::at(row))
     }
@@ -383,6 +401,7 @@ impl<'m> Topics<'m> {
     /// Tells the lookups of a new partition.
     #[inline]
     fn set_keys(&mut self, row: usize, topic: TopicSlot, index: i32) {
+        self.revise();
         self.by_index.set(row, &(topic, index));
         self.by_topic.set(row, &Some(topic));
         self.by_leader.set(row, &-1);
@@ -464,6 +483,7 @@ impl<'m> Topics<'m> {
     }
 
     pub(super) fn set_leader(&mut self, slot: PartitionSlot, leader: i32, epoch: i32) {
+        self.revise();
         if leader >= 0 && self[slot].leader != leader {
             info!("broker {} leads {} in epoch {}", leader, self.describe(slot), epoch);
         }
@@ -474,10 +494,12 @@ impl<'m> Topics<'m> {
     }
 
     pub(super) fn forget_partition_counts(&mut self) {
+        self.revise();
         self.topics.iter_mut().for_each(|topic| topic.partition_count = 0);
     }
 
     pub(super) fn forget_leaders(&mut self) {
+        self.revise();
         for (row, partition) in self.partitions.iter_mut().enumerate() {
             if let Some(partition) = partition {
                 (partition.leader, partition.leader_epoch) = (-1, -1);

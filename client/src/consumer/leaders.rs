@@ -13,10 +13,19 @@ use kafka_view::messages::list_offsets::{ListOffsetsPartition, ListOffsetsReques
 const SHARED_WAIT_MS: u32 = 50;
 
 pub(super) struct Leaders<'m> {
-    requests: Table<'m, SocketSlot, Option<(Ticket, Request)>>,
+    requests: Table<'m, SocketSlot, Leader>,
     /// Counts Fetch requests.
     turn: u32,
     aborted: Aborted,
+}
+
+/// What the consumer has going with the leader at one socket.
+pub(super) struct Leader {
+    request: Option<(Ticket, Request)>,
+}
+
+impl Leader {
+    pub const IDLE: Self = Leader { request: None };
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -26,12 +35,12 @@ pub(super) enum Request {
 }
 
 impl<'m> Leaders<'m> {
-    pub fn new(requests: Table<'m, SocketSlot, Option<(Ticket, Request)>>) -> Self {
+    pub fn new(requests: Table<'m, SocketSlot, Leader>) -> Self {
         Leaders { requests, turn: 0, aborted: Aborted::new(-1) }
     }
 
     pub fn is_busy(&self, socket: SocketSlot) -> bool {
-        self.requests[socket].is_some()
+        self.requests[socket].request.is_some()
     }
 
     /// Sends `request` to each leader that has a partition ready for it.
@@ -70,7 +79,7 @@ impl<'m> Leaders<'m> {
             Request::Fetch => self.fetch(brokers, positions, socket, &selection),
             Request::ListOffsets => list_offsets(brokers, positions, socket, &selection),
         };
-        self.requests[socket] = ticket.map(|ticket| (ticket, request));
+        self.requests[socket].request = ticket.map(|ticket| (ticket, request));
     }
 
     fn fetch(
@@ -109,7 +118,7 @@ impl<'m> Leaders<'m> {
         can_wait: bool,
         failed: impl FnMut(PartitionSlot, Error),
     ) {
-        let ended = match self.requests[socket] {
+        let ended = match self.requests[socket].request {
             None => return,
             Some((ticket, Request::ListOffsets)) => poll_offsets(brokers, positions, ticket, failed),
             Some((ticket, Request::Fetch)) => {
@@ -118,7 +127,7 @@ impl<'m> Leaders<'m> {
             }
         };
         if ended.is_ready() {
-            self.requests[socket] = None;
+            self.requests[socket].request = None;
         }
     }
 }

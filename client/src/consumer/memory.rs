@@ -2,10 +2,10 @@
 
 use super::assignment::{Assignment, Topic};
 use super::config::ConsumerConfig;
-use super::leaders::{Leaders, Request};
+use super::leaders::{Leader, Leaders};
 use super::partition::Partition;
 use super::positions::Positions;
-use crate::cluster::{Cluster, Tables, Ticket};
+use crate::cluster::{Cluster, Tables};
 use crate::coordination::{GroupOffset, Offsets};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
@@ -30,7 +30,7 @@ pub struct Memory<
     partitions: Rows<Partition, PARTITIONS>,
     offsets: Rows<GroupOffset, PARTITIONS>,
     topics: Rows<Topic, TOPICS>,
-    requests: SocketRows<Option<(Ticket, Request)>, SOCKETS>,
+    requests: SocketRows<Leader, SOCKETS>,
     bytes: B,
     extras: HeapExtras<'m>,
 }
@@ -45,7 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: Rows::filled(Partition::VACANT),
             offsets: Rows::filled(GroupOffset::NEW),
             topics: Rows::filled(Topic::NEW),
-            requests: SocketRows::new(|| None),
+            requests: SocketRows::new(|| Leader::IDLE),
             bytes,
             extras: HeapExtras::default(),
         }
@@ -72,7 +72,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
         memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(|| None);
+        memory.requests.reserve(|| Leader::IDLE);
         memory
     }
 
