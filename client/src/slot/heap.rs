@@ -18,6 +18,7 @@ pub(crate) mod limits {
 }
 
 /// An `Option` that can only be `Some` on a host with the feature `alloc`. Elsewhere it takes neither room nor code.
+#[derive(Clone, Copy)]
 pub(crate) struct OnHeap<T>([Option<T>; HAS_HEAP as usize]);
 
 impl<T> OnHeap<T> {

@@ -1,6 +1,7 @@
 //! The state that all nodes share.
 
 use super::fault::{Fault, Faults};
+use super::fetch::Fetches;
 use super::log::{Batch, Log};
 use super::profile::Profile;
 use super::request::{Request, require};
@@ -31,6 +32,7 @@ pub struct Cluster {
     pub sasl_lifetime_ms: Option<u64>,
     /// Whether expired producers are swept before every append, which is the worst case.
     pub sweeps_eagerly: bool,
+    pub fetches: Fetches,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
     /// Every request, with its node and the time at which it was read.
@@ -104,6 +106,7 @@ impl Cluster {
             faults: Faults::new(seed),
             sasl_lifetime_ms: None,
             sweeps_eagerly: true,
+            fetches: Fetches::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
             requests: Vec::new(),

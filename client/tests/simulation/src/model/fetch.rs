@@ -7,6 +7,10 @@ use super::request::{Reply, Request, each, require};
 use kafka_view::ErrorCode;
 use kafka_view::messages::fetch::*;
 
+/// What the brokers remember of Fetch requests.
+#[derive(Default)]
+pub struct Fetches {}
+
 #[derive(Default)]
 struct Read {
     data: PartitionData<'static>,
