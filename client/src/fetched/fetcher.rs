@@ -219,12 +219,17 @@ impl<'m> Fetcher<'m> {
         if result.is_ok() { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    /// Takes the end of a request. The partitions that got no answer back off.
-    pub fn finish(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+    /// Takes the buffer back from a request that has ended.
+    pub fn release(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
         if self.owner == Some(ticket) {
             (self.owner, self.partition) = (None, None);
             brokers.context.wake(); // for a response that waits for the buffer
         }
+    }
+
+    /// Takes the end of a request. The partitions that got no answer back off.
+    pub fn finish(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+        self.release(brokers, ticket);
         for slot in brokers.topics.partition_slots() {
             let cursor = &mut self.cursors[slot];
             if cursor.waits_for(ticket.socket()) {

@@ -64,7 +64,7 @@ impl NextError {
     }
 
     /// Looks for what the cluster lacks, and reports it unless it appears soon: it may just have been created.
-    pub(super) fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
+    pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
         let mut missing = None;
         for slot in brokers.topics.slots() {
             let topics = &mut brokers.topics;
@@ -76,13 +76,11 @@ impl NextError {
                 if topics.is_retired(slot) {
                     continue;
                 }
-                let mut partitions = topics.partitions().map(|(_, found)| found);
+                let chosen = topics.partitions().take_while(|_| assigned_by == AssignedBy::Application);
+                let mut partitions = chosen.map(|(_, found)| found);
                 let beyond =
                     partitions.find(|found| found.topic == slot && (1..=found.index as usize).contains(&count));
-                missing = beyond
-                    .filter(|_| assigned_by == AssignedBy::Application)
-                    .map(|found| (slot, found.index))
-                    .or(missing);
+                missing = beyond.map(|found| (slot, found.index)).or(missing);
             }
             if let Some(error) = error {
                 brokers.context.report(error);

@@ -27,10 +27,20 @@ impl Selection {
         budget: usize,
         cost: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
+        Self::among(topics, slots_from(first.index(), topics.partition_len()), budget, cost)
+    }
+
+    /// Like `new`, for the `candidates` only.
+    pub fn among(
+        topics: &Topics<'_>,
+        candidates: impl Iterator<Item = PartitionSlot>,
+        budget: usize,
+        cost: &dyn Fn(PartitionSlot) -> usize,
+    ) -> Self {
         let mut selection =
-            Selection { slots: [first; MAX_PARTITIONS], len: 0, is_partial: false, has_topic_ids: true };
+            Selection { slots: [PartitionSlot::FIRST; MAX_PARTITIONS], len: 0, is_partial: false, has_topic_ids: true };
         let (mut topic, mut used) = (None, 0);
-        for slot in slots_from(first.index(), topics.partition_len()) {
+        for slot in candidates {
             let Some((partition, bytes @ 1..)) = topics.partition(slot).map(|found| (found, cost(slot))) else {
                 continue;
             };
