@@ -5,6 +5,11 @@ use crate::fetched::DEFAULT_WINDOW_LEN;
 
 pub(super) const MAX_TOPICS: usize = if IS_HOST { 2048 } else { 8 };
 
+/// The default's limit on a host, until it grows to whole batches.
+pub(super) const STRICT_RECORDS: u32 = 500;
+/// It differs from that limit, because an assigned 500 must not grow.
+const GROWING: u32 = STRICT_RECORDS + 1;
+
 /// The settings of a [`ShareConsumer`](super::ShareConsumer). Start with [`new`](Self::new), and assign to the fields.
 ///
 /// The first offset, the isolation level and the lock duration are settings of the group, on the broker.
@@ -19,11 +24,14 @@ pub struct ShareConfig<'a> {
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// The most records to acquire from each broker at a time. The consumer starts with one, and follows the pace of your jobs.
-    /// With ShareFetch 1, a broker exceeds it to finish a batch. Default: 64 on microcontrollers, and 500 on hosts.
+    /// With ShareFetch 1, a broker exceeds it to finish a batch. Default: 64 on microcontrollers, and 501 on hosts.
+    ///
+    /// **501 stands for a limit of 500 that can grow**: with `Memory::on_heap`, jobs that take under a millisecond get
+    /// thousands of records, in whole batches. Every other value is a fixed limit.
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. Default: 500 ms.
     pub max_wait_ms: u32,
-    /// A soft limit for a response. The size of the record buffer also limits it. Default: 50 MiB.
+    /// A soft limit for a response. The record buffer limits it too, by its bytes or by the records that fit. Default: 50 MiB.
     pub max_bytes: u32,
     /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
@@ -38,15 +46,24 @@ impl<'a> ShareConfig<'a> {
             client: Config::new(bootstrap),
             group,
             topics,
-            max_records: if IS_HOST { 500 } else { 64 },
+            max_records: if IS_HOST { GROWING } else { 64 },
             max_wait_ms: 500,
             max_bytes: 50 << 20,
             window_len: DEFAULT_WINDOW_LEN,
         }
     }
 
+    pub(super) const fn may_grow(&self) -> bool {
+        IS_HOST && self.max_records == GROWING
+    }
+
+    /// The most records to acquire at a time, apart from whole batches.
+    pub(super) const fn record_limit(&self) -> u32 {
+        if self.may_grow() { STRICT_RECORDS } else { self.max_records }
+    }
+
     /// The acquired ranges that a session can hold. The minimum is for brokers that exceed `max_records`.
     pub(super) const fn ranges_per_session(&self) -> usize {
-        if self.max_records < 16 { 16 } else { self.max_records as usize }
+        if self.record_limit() < 16 { 16 } else { self.record_limit() as usize }
     }
 }

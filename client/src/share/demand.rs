@@ -1,6 +1,8 @@
 //! What the application is waiting for.
 
+use super::intake::Intake;
 use super::pace::Pace;
+use crate::slot::OnHeap;
 
 pub(super) struct Demand {
     /// Whether the last poll found nothing. Only then are records acquired, because their locks start to run.
@@ -9,10 +11,15 @@ pub(super) struct Demand {
     is_flushing: bool,
     is_closing: bool,
     pub pace: Pace,
+    /// Present if the consumer may grow to whole batches.
+    pub intake: OnHeap<Intake>,
 }
 
 impl Demand {
-    pub const NONE: Self = Demand { wants_records: false, is_flushing: false, is_closing: false, pace: Pace::NEW };
+    pub fn new(may_grow: bool) -> Self {
+        let intake = OnHeap::new(|| may_grow.then_some(Intake::NEW));
+        Demand { wants_records: false, is_flushing: false, is_closing: false, pace: Pace::NEW, intake }
+    }
 
     pub fn wants_records(&self) -> bool {
         self.wants_records

@@ -96,7 +96,8 @@ impl Handover {
                 Step::Wait => return Poll::Pending,
             }
         }
-        for slot in sessions.slots() {
+        let mut walk = sessions.partitions.walk();
+        while let Some(slot) = walk.next(&sessions.partitions) {
             while self.step(brokers, sessions, demand, slot, false) == Step::Again {}
         }
         Poll::Pending
@@ -151,6 +152,9 @@ impl Handover {
         };
         match sessions.fetcher.field.buffer.pop(offset) {
             Ok((record, _)) => {
+                if let Some(intake) = demand.intake.get_mut() {
+                    intake.take(slot, &record);
+                }
                 let (topic, partition) = (receipt.topic(&brokers.topics), receipt.partition());
                 Ok(Acquired { topic, partition, delivery_count: receipt.delivery_count(), receipt, record })
             }
@@ -184,6 +188,7 @@ impl Handover {
         if is_renewal && !sessions.sockets[socket].can_renew() {
             return Err(Error::Unsupported(ApiKey::SHARE_FETCH));
         }
+        sessions.wake(slot);
         let partition = &mut sessions.partitions[slot];
         partition.acks.queue(receipt.offsets(), kind)?;
         partition.acknowledged(is_renewal);
@@ -191,7 +196,7 @@ impl Handover {
     }
 
     pub fn has_result(&self, sessions: &Sessions<'_>) -> bool {
-        self.unsent.is_some() || sessions.iter().any(|partition| partition.acks.result().is_some())
+        self.unsent.is_some() || sessions.partitions.iter().any(|partition| partition.acks.result().is_some())
     }
 
     pub fn take_result<'a>(&mut self, topics: &'a Topics<'_>, sessions: &mut Sessions<'_>) -> Option<Acknowledged<'a>> {
@@ -199,10 +204,11 @@ impl Handover {
             Some((receipt, kind, error)) => {
                 (receipt.topic(topics), receipt.partition(), (receipt.offsets(), kind, Err(error)))
             }
-            None => sessions.slots().find_map(|slot| {
-                let answered = sessions.partitions[slot].acks.take_answered()?;
-                Some((topics.name(topics[slot].topic), topics[slot].index, answered))
-            })?,
+            None => {
+                let partitions = &mut sessions.partitions;
+                let slot = partitions.active().find(|slot| partitions[*slot].acks.result().is_some())?;
+                (topics.name(topics[slot].topic), topics[slot].index, partitions[slot].acks.take_answered()?)
+            }
         };
         let (first_offset, last_offset) = offsets.into_inner();
         Some(Acknowledged { topic, partition, first_offset, last_offset, kind, result })
@@ -210,7 +216,7 @@ impl Handover {
 
     /// Whether the result of every acknowledgement has been taken.
     pub fn is_flushed(&self, sessions: &Sessions<'_>) -> bool {
-        self.unsent.is_none() && sessions.iter().all(|partition| partition.acks.is_flushed())
+        self.unsent.is_none() && sessions.partitions.iter().all(|partition| partition.acks.is_flushed())
     }
 }
 

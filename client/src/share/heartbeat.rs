@@ -1,7 +1,6 @@
 //! ShareGroupHeartbeat, for the member's [`Membership`].
 
 use super::config::{MAX_TOPICS, ShareConfig};
-use super::partition::SharePartition;
 use super::sessions::Sessions;
 use crate::cluster::{Brokers, Channel, Ticket};
 use crate::coordination::{Answer, Assignment, Intent, MemberChange, Membership};
@@ -17,7 +16,9 @@ pub(super) fn advance(member: &mut Membership, brokers: &mut Brokers<'_>, sessio
         let assignment =
             new.map_or(Ok(true), |new| sessions.assign(topics, new)).map(|is_complete| match is_complete {
                 false => Assignment::Incomplete,
-                true if sessions.iter().any(SharePartition::is_assigned) => Assignment::Complete,
+                true if sessions.partitions.all().any(|slot| sessions.partitions[slot].is_assigned()) => {
+                    Assignment::Complete
+                }
                 true => Assignment::Empty,
             });
         let (code, epoch, interval_ms) = (response.error_code, response.member_epoch, response.heartbeat_interval_ms);

@@ -52,6 +52,15 @@ impl Pace {
         self.record_limit
     }
 
+    /// Skips the first steps of the slow start.
+    pub fn raise_limit(&mut self, records: u32) {
+        self.record_limit = self.record_limit.max(records);
+    }
+
+    pub fn job_ms(&self) -> u32 {
+        self.job_ms
+    }
+
     /// The index of the socket that may acquire first, so that brokers take turns.
     pub fn next_socket(&self) -> usize {
         self.next_socket

@@ -2,6 +2,7 @@
 
 use super::acks::Acks;
 use super::locks::{Locks, State};
+use super::partitions::Link;
 use super::ranges::Span;
 use crate::error::Error;
 use crate::slot::SocketSlot;
@@ -23,6 +24,7 @@ pub(super) struct SharePartition {
     /// The ID of its topic when it joined its latest session.
     topic_id: Uuid,
     pub acks: Acks,
+    pub link: Link,
 }
 
 /// The session from which a partition's records come, and to which they are acknowledged.
@@ -45,6 +47,7 @@ impl SharePartition {
             guess: 0,
             topic_id: Uuid::ZERO,
             acks: Acks::new(),
+            link: Link::NONE,
         }
     }
 
@@ -64,6 +67,11 @@ impl SharePartition {
     /// Whether its slot can go to another partition.
     pub fn is_done(&self) -> bool {
         !self.is_in_use() && self.tie.is_none() && self.acks.is_flushed()
+    }
+
+    /// Whether it has no records, receipts or acknowledgements.
+    pub fn is_idle(&self) -> bool {
+        self.unread.is_empty() && !self.is_held() && self.acks.is_flushed() && !self.locks.await_renewal()
     }
 
     // Its session

@@ -2,6 +2,7 @@
 
 use super::acks::ACK_RANGES;
 use super::demand::Demand;
+use super::intake::{self, Budget};
 use super::locks::State;
 use super::session::Purpose;
 use super::sessions::Sessions;
@@ -52,13 +53,22 @@ struct NextRequest<'a, 'm> {
     socket: SocketSlot,
 }
 
+/// What a ShareFetch asks for.
+struct Amount {
+    records: u32,
+    bytes: u32,
+    /// Whether the broker may exceed `records` to finish a batch.
+    mode: ShareAcquireMode,
+}
+
 impl NextRequest<'_, '_> {
     fn purpose(&mut self) -> Option<Purpose> {
         let is_buffer_empty = self.sessions.fetcher.field.buffer.front().is_none();
         let (brokers, sessions, demand) = (&*self.brokers, &*self.sessions, &*self.demand);
-        let (mut has_acks, mut is_urgent, mut needs_fetch) = (false, false, false);
+        let (mut has_acks, mut is_urgent, mut needs_fetch) =
+            (false, false, sessions.sockets[self.socket].has_resting());
         let (mut has_unread, mut needs_reread, mut has_stranded) = (false, false, false);
-        for slot in sessions.slots() {
+        for slot in sessions.partitions.active() {
             let partition = &sessions.partitions[slot];
             // Records that wait for their leader do not hold up the other partitions.
             has_unread |= !partition.unread.is_empty() && is_available(brokers, sessions, slot);
@@ -115,6 +125,9 @@ impl NextRequest<'_, '_> {
             Purpose::Acquire => self.share_fetch(&selection),
             Purpose::Acknowledge | Purpose::Close => self.share_acknowledge(&selection, purpose),
             Purpose::Reread => {
+                if let Some(intake) = self.demand.intake.get_mut() {
+                    intake.note_overflow();
+                }
                 let limits = Limits {
                     max_wait_ms: self.sessions.config().max_wait_ms,
                     min_bytes: 1,
@@ -133,7 +146,7 @@ impl NextRequest<'_, '_> {
     /// What to send if a ShareFetch could name only `selection` of the partitions that it has to.
     fn in_place_of_partial(&self, selection: &Selection) -> Purpose {
         let mut purpose = Purpose::Acquire;
-        for slot in self.sessions.slots() {
+        for slot in self.sessions.partitions.active() {
             let partition = &self.sessions.partitions[slot];
             if partition.is_at(self.socket) {
                 // They might find no room, and would then have to wait for its long poll.
@@ -154,28 +167,49 @@ impl NextRequest<'_, '_> {
         self.sessions.config().max_bytes.min(buffer_len).max(1)
     }
 
+    fn amount(&mut self) -> Amount {
+        let buffer_bytes = self.max_bytes();
+        let (sessions, Demand { pace, intake, .. }) = (&*self.sessions, &mut *self.demand);
+        let (room, count, lock_ms) = (sessions.room(self.socket).len(), sessions.count(), sessions.lock_ms());
+        let whole = intake.get_mut().filter(|_| room >= intake::MIN_ROOM).and_then(|intake| {
+            if intake.looks_quick() {
+                pace.raise_limit(intake::SAMPLE); // each step transfers a batch
+            }
+            let (time_ms, buffer_len) = ((lock_ms / 2).checked_div(count)?, sessions.fetcher.field.buffer.capacity());
+            let records = intake.plan(pace.job_ms(), &Budget { time_ms, buffer_len })?;
+            // Kafka divides the bytes among the partitions, and sends the torn batch at the end of each part that it
+            // uses up. So the number of records should end a response first.
+            let bytes = if intake.is_wary() { buffer_bytes } else { sessions.config().max_bytes.max(1) };
+            Some(Amount { records, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED })
+        });
+        let most = sessions.config().record_limit().min(signed(room).unsigned_abs());
+        let records = pace.acquire(self.socket, count, lock_ms, most);
+        whole.unwrap_or(Amount { records, bytes: buffer_bytes, mode: ShareAcquireMode::RECORD_LIMIT })
+    }
+
     /// Acquires records. It also acknowledges, and changes the partitions of the session.
     #[inline(never)]
     fn share_fetch(&mut self, selection: &Selection) -> Option<Ticket> {
-        let max_bytes = signed(self.max_bytes());
+        let channel = Channel::open(&mut self.brokers.links, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
+        let Amount { records, bytes, mode } = self.amount();
         let (brokers, sessions, socket) = (&mut *self.brokers, &mut *self.sessions, self.socket);
-        let (channel, config) =
-            (Channel::open(&mut brokers.links, socket, ApiKey::SHARE_FETCH, 1..=2)?, sessions.config());
+        let (config, max_records) = (sessions.config(), signed(records));
+        // The partitions that found no room in this request would have to wait for its long poll.
+        let max_wait_ms = if selection.is_partial() { 0 } else { config.max_wait_ms };
         for slot in selection.slots() {
             let is_wanted = is_wanted(brokers, sessions, *slot);
             let partition = &mut sessions.partitions[*slot];
             partition.set_listed(is_wanted);
             partition.acks.send();
         }
-        let most = config.max_records.min(signed(sessions.room(socket).len()).unsigned_abs());
-        let max_records = signed(self.demand.pace.acquire(socket, sessions.count(), sessions.lock_ms(), most));
         let session = &mut sessions.sockets[socket];
         session.set_version(channel.version);
+        session.set_awaits_batches(mode == ShareAcquireMode::BATCH_OPTIMIZED);
         let share_session_epoch = session.next_epoch(brokers.context.now());
         let (names, states) = (&brokers.topics, &sessions.partitions);
-        let is_leaving = |slot| selection.slots().contains(&slot) && !states[slot].is_listed();
+        let is_leaving = |slot| !states[slot].is_listed() && selection.slots().contains(&slot);
         let leaving =
-            Selection::new(names, PartitionSlot::FIRST, sessions.fetcher.budget(), &|slot| is_leaving(slot).into());
+            Selection::among(names, states.active(), sessions.fetcher.budget(), &|slot| is_leaving(slot).into());
         // Each partition has its own entry, because two of one topic differ in their ID while the topic is being replaced.
         let (mut partitions, mut topics) =
             (Selection::room::<FetchPartition<'_>>(), Selection::room::<FetchTopic<'_>>());
@@ -197,17 +231,17 @@ impl NextRequest<'_, '_> {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),
             share_session_epoch,
-            max_wait_ms: signed(config.max_wait_ms),
+            max_wait_ms: signed(max_wait_ms),
             min_bytes: 1,
-            max_bytes,
+            max_bytes: signed(bytes),
             max_records,
             batch_size: max_records,
-            share_acquire_mode: ShareAcquireMode::RECORD_LIMIT.0,
+            share_acquire_mode: mode.0,
             topics: topics.into(),
             forgotten_topics_data: forgotten.into(),
             ..Default::default()
         };
-        channel.send(&mut brokers.links, &request, config.max_wait_ms)
+        channel.send(&mut brokers.links, &request, max_wait_ms)
     }
 
     /// Acknowledges, renews the locks of unread records, or closes the session.
@@ -258,7 +292,7 @@ impl NextRequest<'_, '_> {
 
 /// The partitions that a request has to name.
 fn select(brokers: &Brokers<'_>, sessions: &Sessions<'_>, socket: SocketSlot, purpose: Purpose) -> Selection {
-    Selection::new(&brokers.topics, PartitionSlot::FIRST, sessions.fetcher.budget(), &|slot| {
+    Selection::among(&brokers.topics, sessions.partitions.active(), sessions.fetcher.budget(), &|slot| {
         let partition = &sessions.partitions[slot];
         match (purpose, partition.acks.queued().len()) {
             _ if !partition.is_at(socket) => 0,

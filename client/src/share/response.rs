@@ -1,5 +1,6 @@
 //! Reads the responses of a session. Those to ShareFetch can have any size.
 
+use super::demand::Demand;
 use super::locks::Locks;
 use super::ranges::{Run, Span};
 use super::receipt::SESSION_LOST;
@@ -51,15 +52,23 @@ impl Responses {
         Responses { findings, room, last_offset: -1, locked_until: 0, topic_id, events: None }
     }
 
-    /// Reads what has arrived for a session. It never waits for the application, because heartbeats may follow.
+    /// Reads what has arrived for a session. Once it has started, it never waits for the application, because heartbeats
+    /// may follow.
     #[inline(never)]
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+    pub fn receive(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut Sessions<'_>,
+        demand: &Demand,
+        socket: SocketSlot,
+    ) {
         let Some((ticket, purpose)) = sessions.sockets[socket].request() else { return };
         let code = match purpose {
             Purpose::Reread => return receive_records(brokers, sessions, ticket),
-            Purpose::Acquire => {
-                ticket.poll(brokers, |brokers, arriving| self.read(brokers, sessions, ticket, arriving))
-            }
+            Purpose::Acquire => ticket.poll(brokers, |brokers, arriving| {
+                ready!(poll_turn(brokers, sessions, demand, socket));
+                self.read(brokers, sessions, ticket, arriving)
+            }),
             Purpose::Acknowledge | Purpose::Close => poll_results(brokers, sessions, ticket),
         };
         let Poll::Ready(code) = code else { return };
@@ -68,10 +77,11 @@ impl Responses {
             brokers.refresh(); // a topic may have been deleted
         }
         // A response may break off among the ranges of a partition.
-        if let Some(slot) = sessions.slots().find(|slot| sessions.fetcher.cursors[*slot].waits_for(socket)) {
+        let unfinished = sessions.partitions.active().find(|slot| sessions.fetcher.cursors[*slot].waits_for(socket));
+        if let Some(slot) = unfinished {
             self.end_partition(sessions, slot);
         }
-        sessions.fetcher.finish(brokers, ticket);
+        sessions.fetcher.release(brokers, ticket);
         match code.and_then(to_result) {
             Err(error) => sessions.end(&mut brokers.context, socket, error),
             Ok(()) if purpose == Purpose::Close => sessions.end(&mut brokers.context, socket, SESSION_LOST),
@@ -89,6 +99,7 @@ impl Responses {
     ) -> Poll<Result<ErrorCode, Error>> {
         let socket = ticket.socket();
         if ready!(sessions.fetcher.poll_claim(&brokers.links, ticket)) {
+            sessions.sockets[socket].set_awaits_batches(false);
             (self.findings, self.room) = (Findings::NONE, sessions.room(socket));
             self.events = ChunkedEvents::new(arriving.len, arriving.version).ok();
         }
@@ -228,6 +239,20 @@ impl Responses {
     }
 }
 
+/// Lets whole batches wait in their socket while a quick application takes another broker's records. They would not fit
+/// beside those, and be transferred twice. Their locks are running, so this ends after a quarter of a lock.
+fn poll_turn(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, demand: &Demand, socket: SocketSlot) -> Poll<()> {
+    let waits = sessions.sockets[socket].awaits_batches()
+        && sessions.fetcher.field.buffer.front().is_some()
+        && !demand.wants_results()
+        // A slow job does not start before the session's acknowledgements have left.
+        && !(demand.pace.is_slow() && sessions.holds_records(socket, brokers.context.now()));
+    if !waits {
+        return Poll::Ready(());
+    }
+    brokers.context.poll_timer(sessions.sockets[socket].sent_at() + u64::from(sessions.lock_ms() / 4))
+}
+
 /// Reads a ShareAcknowledge response. The result is its error code.
 fn poll_results(
     brokers: &mut Brokers<'_>,
@@ -261,7 +286,8 @@ fn receive_records(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticke
         return;
     }
     let until = brokers.context.after(sessions.config().client.max_backoff_ms);
-    for slot in sessions.slots() {
+    let mut walk = sessions.partitions.walk();
+    while let Some(slot) = walk.next(&sessions.partitions) {
         if sessions.partitions[slot].is_at(ticket.socket()) && sessions.needs_reread(brokers, slot) {
             sessions.fetcher.cursors[slot].backoff.pause_until(until);
             brokers.context.wake_at(until);
@@ -272,7 +298,8 @@ fn receive_records(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticke
 /// Ends a request after which the session goes on.
 fn end_request(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
     sessions.sockets[socket].end_request();
-    for slot in sessions.slots() {
+    let mut walk = sessions.partitions.walk();
+    while let Some(slot) = walk.next(&sessions.partitions) {
         let partition = &mut sessions.partitions[slot];
         if partition.is_at(socket) {
             partition.settle(Err(MALFORMED)); // unless the response had a result
@@ -297,10 +324,8 @@ fn settle(
     (topic_id, index): (&Uuid, i32),
     code: ErrorCode,
 ) -> Option<PartitionSlot> {
-    let slot = sessions.slots().find(|slot| {
-        let partition = &sessions.partitions[*slot];
-        topics[*slot].index == index && partition.is_at(socket) && partition.topic_id() == *topic_id
-    })?;
+    let slot = sessions.find(topics, socket, topic_id, index)?;
+    sessions.wake(slot);
     sessions.partitions[slot].settle(to_result(code));
     Some(slot)
 }

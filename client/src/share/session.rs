@@ -1,6 +1,7 @@
 //! The share session on one socket. It ends with its connection.
 
 use crate::cluster::Ticket;
+use crate::config::IS_HOST;
 
 #[derive(Clone, Copy)]
 pub(super) struct Session {
@@ -11,6 +12,10 @@ pub(super) struct Session {
     can_renew: bool,
     /// Whether another broker was waiting for the socket when records were last acquired.
     must_yield: bool,
+    /// Whether the response in flight brings whole batches, and none of it has been read.
+    awaits_batches: bool,
+    /// The number of its partitions that rest. The broker's side has all of them.
+    resting: [u32; IS_HOST as usize],
     /// When the latest ShareFetch or ShareAcknowledge was sent.
     sent_at: u64,
     /// When the last of the locks that the application holds expires.
@@ -34,8 +39,17 @@ pub(super) enum Purpose {
 }
 
 impl Session {
-    pub const NONE: Self =
-        Session { peer: None, epoch: 0, request: None, can_renew: false, must_yield: false, sent_at: 0, held_until: 0 };
+    pub const NONE: Self = Session {
+        peer: None,
+        epoch: 0,
+        request: None,
+        can_renew: false,
+        must_yield: false,
+        awaits_batches: false,
+        resting: [0; IS_HOST as usize],
+        sent_at: 0,
+        held_until: 0,
+    };
 
     pub fn peer(&self) -> Option<Peer> {
         self.peer
@@ -90,6 +104,22 @@ impl Session {
 
     pub fn set_must_yield(&mut self, must_yield: bool) {
         self.must_yield = must_yield;
+    }
+
+    pub fn awaits_batches(&self) -> bool {
+        IS_HOST && self.awaits_batches
+    }
+
+    pub fn set_awaits_batches(&mut self, awaits_batches: bool) {
+        self.awaits_batches = awaits_batches;
+    }
+
+    pub fn has_resting(&self) -> bool {
+        self.resting.iter().any(|count| *count > 0)
+    }
+
+    pub fn count_resting(&mut self, change: i32) {
+        self.resting.iter_mut().for_each(|count| *count = count.wrapping_add_signed(change));
     }
 
     pub fn held_until(&self) -> u64 {

@@ -4,20 +4,20 @@ use super::acks::ACK_RANGES;
 use super::config::ShareConfig;
 use super::demand::Demand;
 use super::partition::SharePartition;
+use super::partitions::Partitions;
 use super::ranges::{Ranges, Run, Span};
 use super::receipt::SESSION_LOST;
 use super::session::{Peer, Purpose, Session};
 use crate::cluster::{Brokers, Context, Lane, Topics};
 use crate::error::{Error, Resource};
 use crate::fetched::Fetcher;
-use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot, slots};
+use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
+use kafka_view::Uuid;
 use kafka_view::messages::share_group_heartbeat::AssignmentView;
 
 pub(super) struct Sessions<'m> {
     config: &'m ShareConfig<'m>,
-    pub partitions: Table<'m, PartitionSlot, SharePartition>,
-    /// The number of partitions that have a slot.
-    len: usize,
+    pub partitions: Partitions<'m>,
     pub sockets: Table<'m, SocketSlot, Session>,
     pub ranges: Ranges<'m>,
     /// How long a lock lasts, or 0 until a broker has said so.
@@ -33,7 +33,7 @@ impl<'m> Sessions<'m> {
         ranges: Ranges<'m>,
         fetcher: Fetcher<'m>,
     ) -> Self {
-        Sessions { config, partitions, len: 0, sockets, ranges, lock_ms: 0, fetcher }
+        Sessions { config, partitions: Partitions::new(partitions), sockets, ranges, lock_ms: 0, fetcher }
     }
 
     pub fn config(&self) -> &'m ShareConfig<'m> {
@@ -51,18 +51,55 @@ impl<'m> Sessions<'m> {
 
     // Partitions
 
-    pub fn slots(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
-        slots(self.len)
+    /// Has the rounds look at a partition again. Whatever changes a partition from outside a round's loops calls this first.
+    #[inline]
+    pub fn wake(&mut self, slot: PartitionSlot) {
+        if self.partitions.wake(slot) {
+            if let Some(socket) = self.partitions[slot].socket() {
+                self.sockets[socket].count_resting(-1);
+            }
+        }
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &SharePartition> {
-        self.slots().map(|slot| &self.partitions[slot])
+    pub fn wake_all(&mut self) {
+        self.partitions.all().rev().for_each(|slot| self.wake(slot));
     }
 
-    /// The partitions of the session on a socket. Most sockets of a host have none, and cost no search.
+    /// Lets the partitions rest that only wait for records, or are no longer in use.
+    pub fn retire(&mut self, brokers: &Brokers<'_>) {
+        let Sessions { partitions, sockets, fetcher, .. } = self;
+        partitions.retire(|slot, partition| {
+            let is_in_place = match partition.socket() {
+                Some(_) => {
+                    partition.is_assigned()
+                        && partition.is_listed()
+                        && is_at_leader(&brokers.topics, sockets, slot, partition)
+                }
+                None => !partition.is_assigned(),
+            };
+            let rests = is_in_place && partition.is_idle() && fetcher.cursors[slot].is_free(brokers.context.now());
+            if let Some(socket) = partition.socket().filter(|_| rests) {
+                sockets[socket].count_resting(1);
+            }
+            rests
+        });
+    }
+
+    /// Finds a partition of the session on a socket.
+    pub fn find(&self, topics: &Topics<'_>, socket: SocketSlot, topic_id: &Uuid, index: i32) -> Option<PartitionSlot> {
+        let is_it = |slot: &PartitionSlot| {
+            let partition = &self.partitions[*slot];
+            topics[*slot].index == index && partition.is_at(socket) && partition.topic_id() == *topic_id
+        };
+        let known = self.partitions.can_rest().then(|| topics.find_partition(topics.find_id(*topic_id)?, index));
+        // The metadata may have another ID for the topic by now.
+        known.flatten().filter(is_it).or_else(|| self.partitions.all().find(is_it))
+    }
+
+    /// The active partitions of the session on a socket. Most sockets of a host have none, and cost no search.
     fn at(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
-        let len = if self.sockets[socket].peer().is_some() { self.len } else { 0 };
-        slots(len).map(|slot| &self.partitions[slot]).filter(move |partition| partition.is_at(socket))
+        let is_open = self.sockets[socket].peer().is_some();
+        self.partitions.iter().take_while(move |_| is_open).filter(move |partition| partition.is_at(socket))
     }
 
     /// The first range of a partition that has not been handed over.
@@ -72,11 +109,13 @@ impl<'m> Sessions<'m> {
 
     /// The ranges that a response on the socket can fill.
     pub fn room(&self, socket: SocketSlot) -> Span {
-        self.ranges.room(socket, self.sockets.capacity(), self.iter().map(|partition| &partition.unread))
+        let parts = (self.sockets.capacity(), self.config.ranges_per_session());
+        self.ranges.room(socket, parts, self.partitions.iter().map(|partition| &partition.unread))
     }
 
     pub fn revoke_all(&mut self) {
-        self.slots().for_each(|slot| self.partitions[slot].set_assigned(false));
+        self.wake_all();
+        self.partitions.all().for_each(|slot| self.partitions[slot].set_assigned(false));
     }
 
     /// Marks the assigned partitions. Returns `false` if some have to wait for metadata, or for the slots of revoked ones.
@@ -93,6 +132,7 @@ impl<'m> Sessions<'m> {
                 }
             }
         }
+        self.wake_all(); // some are new
         debug!("the group assigns {} partitions", count);
         Resource::Partitions.check(topics.partition_capacity(), count).map(|()| is_complete)
     }
@@ -100,19 +140,17 @@ impl<'m> Sessions<'m> {
     /// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
     fn find_slot(&mut self, topics: &mut Topics<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         if let Ok(slot) = topics.add_partition(topic, index) {
-            self.len = topics.partition_len();
+            self.partitions.set_len(topics.partition_len());
             return Some(slot);
         }
-        let slot = self.slots().find(|slot| self.partitions[*slot].is_done()).filter(|_| index >= 0)?;
+        let slot = self.partitions.all().find(|slot| self.partitions[*slot].is_done()).filter(|_| index >= 0)?;
         topics.replace_partition(slot, topic, index);
         Some(slot)
     }
 
     /// Whether the partition's session is with its leader, and the topic has not been created anew.
     pub fn is_at_leader(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
-        let (partition, found) = (&self.partitions[slot], &topics[slot]);
-        let peer = partition.socket().and_then(|socket| self.sockets[socket].peer());
-        peer.is_some_and(|peer| peer.node == found.leader) && topics.id(found.topic) == partition.topic_id()
+        is_at_leader(topics, &self.sockets, slot, &self.partitions[slot])
     }
 
     /// Whether the next acquired record of a partition has to be fetched, and can be.
@@ -178,7 +216,7 @@ impl<'m> Sessions<'m> {
             && self.sockets[socket].can_renew()
             && partition.unread.len() <= ACK_RANGES;
         // First deliveries that would outlast a lock go to other members. A paused consumer renews nothing.
-        let is_working = demand.wants_records() || self.iter().any(SharePartition::is_held);
+        let is_working = demand.wants_records() || self.partitions.iter().any(SharePartition::is_held);
         let others = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
         let keeps = is_working && (range.is_redelivered() || !pace.outlasts(others, self.lock_ms));
         self.partitions[slot].locks.run_short(can_renew && keeps);
@@ -215,8 +253,9 @@ impl<'m> Sessions<'m> {
     /// Ends a session, and fails its acknowledgements in flight. The broker releases its records.
     pub fn end(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
         debug!("the share session on socket {:?} ends: {}", socket, cause);
+        self.wake_all();
         self.sockets[socket] = Session::NONE;
-        for slot in self.slots() {
+        for slot in self.partitions.all() {
             let partition = &mut self.partitions[slot];
             if partition.is_at(socket) {
                 partition.settle(Err(cause));
@@ -245,13 +284,22 @@ impl<'m> Sessions<'m> {
     }
 }
 
+fn is_at_leader(
+    topics: &Topics<'_>,
+    sockets: &Table<'_, SocketSlot, Session>,
+    slot: PartitionSlot,
+    partition: &SharePartition,
+) -> bool {
+    let (found, peer) = (&topics[slot], partition.socket().and_then(|socket| sockets[socket].peer()));
+    peer.is_some_and(|peer| peer.node == found.leader) && topics.id(found.topic) == partition.topic_id()
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::locks::{Locks, State};
     use super::super::memory::Memory;
     use super::*;
     use crate::cluster::Coverage;
-    use kafka_view::Uuid;
     use kafka_view::share::AcknowledgeType;
 
     const SOCKET: SocketSlot = SocketSlot::FIRST;
@@ -263,6 +311,7 @@ mod tests {
         let (mut cluster, mut sessions) = memory.divide(&config, [0; 32]).unwrap();
         let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
         let slot = sessions.find_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
+        sessions.wake(slot);
         sessions.set_lock_ms(1000);
         sessions.sockets[SOCKET].open(Peer { node: 1, generation: 1 });
         sessions.sockets[SOCKET].set_version(version);
@@ -283,7 +332,7 @@ mod tests {
             (2, false, 950, State::Ending),
         ] {
             with_record(version, |sessions, slot| {
-                let mut demand = Demand::NONE;
+                let mut demand = Demand::new(false);
                 demand.pace.hand_over(0);
                 demand.set_wants_records(wants_records);
                 sessions.check_locks(&mut Context::at(now), &demand, slot);

@@ -15,7 +15,7 @@ use crate::coordination::{Intent, Membership};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};
-use crate::slot::slots_from;
+use crate::slot::{OnHeap, slots_from};
 use crate::time::Time;
 use core::fmt;
 use core::task::Poll;
@@ -30,6 +30,8 @@ use kafka_view::share::AcknowledgeType;
 pub struct ShareConsumer<'m> {
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
     is_held_back: bool,
+    /// The revision of the topics that the resting partitions agree with.
+    revision: OnHeap<u64>,
     demand: Demand,
     cluster: Cluster<'m>,
     sessions: Sessions<'m>,
@@ -66,7 +68,8 @@ impl<'m> ShareConsumer<'m> {
         }
         Ok(ShareConsumer {
             is_held_back: false,
-            demand: Demand::NONE,
+            revision: OnHeap::NONE,
+            demand: Demand::new(config.may_grow()),
             member: Membership::new(&mut cluster.brokers.context),
             cluster,
             sessions,
@@ -243,7 +246,7 @@ impl<'m> ShareConsumer<'m> {
     #[inline]
     pub(super) fn round(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut Sessions<'m>)) -> u64 {
         self.cluster.begin(now);
-        self.sessions.fetcher.begin(&mut self.cluster.brokers, AssignedBy::Coordinator);
+        self.begin();
         first(&mut self.cluster.brokers, &mut self.sessions);
         self.receive();
         self.send();
@@ -258,11 +261,26 @@ impl<'m> ShareConsumer<'m> {
         &mut self.cluster.brokers
     }
 
+    fn begin(&mut self) {
+        let (brokers, sessions) = (&mut self.cluster.brokers, &mut self.sessions);
+        if self.revision.get().copied() != brokers.topics.revision() {
+            sessions.wake_all(); // leaders may have moved
+        }
+        sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
+        self.revision = OnHeap::new(|| brokers.topics.revision());
+        for slot in sessions.partitions.active() {
+            let _ = brokers.context.poll_timer(sessions.fetcher.cursors[slot].backoff.until()); // for the wake-up
+        }
+    }
+
     fn receive(&mut self) {
         let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
         demand.pace.update(brokers.context.now(), demand.wants_records());
+        if let Some(intake) = demand.intake.get_mut() {
+            intake.update(brokers.context.now(), sessions.fetcher.field.buffer.front().is_some());
+        }
         for socket in sessions.sockets.slots() {
-            self.responses.receive(brokers, sessions, socket);
+            self.responses.receive(brokers, sessions, demand, socket);
             sessions.check(brokers, demand, socket);
         }
     }
@@ -271,12 +289,22 @@ impl<'m> ShareConsumer<'m> {
         let intent = self.intent();
         let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
         heartbeat::advance(&mut self.member, brokers, sessions, intent);
-        sessions.slots().for_each(|slot| sessions.check_locks(&mut brokers.context, demand, slot));
+        let mut walk = sessions.partitions.walk();
+        while let Some(slot) = walk.next(&sessions.partitions) {
+            sessions.check_locks(&mut brokers.context, demand, slot);
+        }
+        let may_block = demand.intake.get().is_some() && sessions.fetcher.field.buffer.front().is_some();
         let _ = self.handover.poll_record(brokers, sessions, demand); // for the gaps and releases that it queues
+        if may_block && sessions.fetcher.field.buffer.front().is_none() {
+            brokers.context.wake(); // for a response that waits for an empty buffer
+        }
         if self.handover.is_flushed(sessions) {
             demand.flushed();
         }
-        sessions.slots().for_each(|slot| sessions.place(brokers, demand, slot));
+        let mut walk = sessions.partitions.walk();
+        while let Some(slot) = walk.next(&sessions.partitions) {
+            sessions.place(brokers, demand, slot);
+        }
         self.is_held_back = false;
         for socket in slots_from(demand.pace.next_socket(), sessions.sockets.len()) {
             request::send(brokers, sessions, demand, self.member.id(), socket);
@@ -285,6 +313,7 @@ impl<'m> ShareConsumer<'m> {
         if self.handover.has_result(sessions) {
             brokers.context.wake(); // work continues once the application has taken the results
         }
+        sessions.retire(brokers);
     }
 }
 

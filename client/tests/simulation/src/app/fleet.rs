@@ -8,6 +8,7 @@ use kafka_view_client::share::{ConsumeError, Memory, Receipt, ShareConfig, Share
 use kafka_view_client::{Config, Connection, Machine, Socket, Time};
 
 const SOCKETS: usize = 4;
+const HEAP_SOCKETS: usize = 8;
 
 pub struct Fleet<'a, 'm> {
     pub world: &'a mut World,
@@ -19,11 +20,15 @@ pub struct Fleet<'a, 'm> {
     /// The number of acknowledgements that have failed.
     pub failures: usize,
     workers: Workers<'m>,
+    /// When the sockets were last read at the end of a job.
+    read_at: u64,
 }
 
 /// All workers as one client. A worker is not called during a job, and its sockets are not served.
 struct Workers<'m> {
     all: Vec<Worker<'m>>,
+    /// Per worker.
+    sockets: usize,
     /// Takes the place of those sockets.
     closed: Connection<'m>,
 }
@@ -46,16 +51,45 @@ impl Fleet<'_, '_> {
         trace!("{count} workers, {config:?}, {:?}", Size { sockets: SOCKETS, buffer_len });
         let new_memory = |_| Memory::<_, SOCKETS, 6, 2, 3>::new(vec![0; config.memory_len(SOCKETS, buffer_len)]);
         let mut memories = Vec::from_iter((0..count).map(new_memory));
-        let all = memories
-            .iter_mut()
-            .map(|memory| Worker { consumer: ShareConsumer::new(config, memory, world.entropy()).unwrap(), job: None })
-            .collect();
-        let (mut unused, mut bytes) = (Config::new("unused"), [0; 256]);
+        let consumers = memories.iter_mut().map(|memory| ShareConsumer::new(config, memory, world.entropy()).unwrap());
+        Fleet::start(consumers.collect(), SOCKETS, &mut (Config::new("unused"), [0; 256]), world, script);
+    }
+
+    /// Like `with`, for members with `Memory::on_heap(len)`.
+    pub fn on_heap(
+        world: &mut World,
+        config: &ShareConfig<'_>,
+        count: usize,
+        len: usize,
+        script: impl FnOnce(&mut Fleet<'_, '_>),
+    ) {
+        trace!("{count} workers, {config:?}, {len} bytes on the heap");
+        let mut memories = Vec::from_iter((0..count).map(|_| Memory::on_heap(len)));
+        let consumers = memories.iter_mut().map(|memory| ShareConsumer::new(config, memory, world.entropy()).unwrap());
+        Fleet::start(consumers.collect(), HEAP_SOCKETS, &mut (Config::new("unused"), [0; 256]), world, script);
+    }
+
+    fn start<'m>(
+        consumers: Vec<ShareConsumer<'m>>,
+        sockets: usize,
+        (unused, bytes): &'m mut (Config<'m>, [u8; 256]),
+        world: &mut World,
+        script: impl FnOnce(&mut Fleet<'_, '_>),
+    ) {
+        let all = consumers.into_iter().map(|consumer| Worker { consumer, job: None }).collect();
         unused.request_buffer_len = 128;
-        let mut closed = Connection::new(&unused, &mut bytes, [0; 32]).unwrap();
+        let mut closed = Connection::new(unused, bytes, [0; 32]).unwrap();
         closed.socket(0).unwrap().closed();
-        let workers = Workers { all, closed };
-        script(&mut Fleet { world, job_ms: vec![0], jobs: Vec::new(), errors: Vec::new(), failures: 0, workers });
+        let workers = Workers { all, sockets, closed };
+        script(&mut Fleet {
+            world,
+            job_ms: vec![0],
+            jobs: Vec::new(),
+            errors: Vec::new(),
+            failures: 0,
+            workers,
+            read_at: 0,
+        });
     }
 
     /// Works until nothing is left to do, and checks that no record was missed.
@@ -100,7 +134,7 @@ impl App for Fleet<'_, '_> {
                 has_worked = true; // the poll below may ask for another round
             }
         }
-        if has_worked {
+        if has_worked && std::mem::replace(&mut self.read_at, now) < now {
             self.world.wait(&mut self.workers, now); // reads what has arrived during the job
         }
         self.world.advance(&mut self.workers);
@@ -142,8 +176,8 @@ impl<'m> Machine<'m> for Workers<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        match self.all.get_mut(index / SOCKETS)? {
-            Worker { consumer, job: None } => consumer.socket(index % SOCKETS),
+        match self.all.get_mut(index / self.sockets)? {
+            Worker { consumer, job: None } => consumer.socket(index % self.sockets),
             Worker { job: Some(_), .. } => self.closed.socket(0),
         }
     }

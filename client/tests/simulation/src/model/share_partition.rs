@@ -18,6 +18,8 @@ pub struct SharePartition {
     /// Every acknowledgement of a simulated member that succeeded.
     pub acknowledged: Vec<(i64, AcknowledgeType)>,
     pub expired_locks: usize,
+    /// The bytes of batches in ShareFetch responses.
+    pub transferred: usize,
     /// After this many deliveries, a record that is not finished is archived. By default there is no limit.
     pub delivery_limit: i16,
     pub archived: Vec<i64>,
@@ -40,6 +42,7 @@ impl Default for SharePartition {
             acquired: Vec::new(),
             acknowledged: Vec::new(),
             expired_locks: 0,
+            transferred: 0,
             delivery_limit: i16::MAX,
             archived: Vec::new(),
             allows_renewal: true,

@@ -272,11 +272,9 @@ impl Cluster {
         }
         let last = ranges.last()?.last_offset;
         trace!("  p{at}: acquires {:?}", each(&ranges, |it| (it.first_offset..=it.last_offset, it.delivery_count)));
-        Some(Read {
-            error: None,
-            records: transmit(request, &batches[..batches.partition_point(|it| it.first <= last)]),
-            ranges,
-        })
+        let records = transmit(request, &batches[..batches.partition_point(|it| it.first <= last)]);
+        share.transferred += records.len();
+        Some(Read { error: None, records, ranges })
     }
 }
 

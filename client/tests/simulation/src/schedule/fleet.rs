@@ -23,8 +23,12 @@ pub fn run(world: &mut World) {
     }
     let topics: Vec<_> = TOPICS.into_iter().filter(|topic| cluster.find(*topic, 0).is_ok()).collect();
     let mut config = ShareConfig::new(BOOTSTRAP, "group", &topics);
-    (config.max_records, config.max_wait_ms) = (rng.choose(&[16, 64]), rng.choose(&[500, 1500]));
-    (config.client.request_buffer_len, config.window_len) = (512, 512);
+    // With the manual's settings, quick jobs lead to whole batches.
+    let is_default = rng.one_in(3);
+    if !is_default {
+        (config.max_records, config.max_wait_ms) = (rng.choose(&[16, 64]), rng.choose(&[500, 1500]));
+        (config.client.request_buffer_len, config.window_len) = (512, 512);
+    }
     config.client.max_idle_ms = rng.choose(&[6000, 180_000]);
     let (workers, buffer_len, is_steady) = (1 + rng.below(4), rng.choose(&[280, 4000]), rng.one_in(2));
     let job_ms = if is_steady {
@@ -35,12 +39,19 @@ pub fn run(world: &mut World) {
     trace!("{:?}, delivery limit {delivery_limit}, jobs of {job_ms:?} ms", cluster.profile);
     let keeps_locks = is_steady && allows_renewal && cluster.profile == Profile::Current;
 
-    Fleet::with(world, &config, workers, buffer_len, |fleet| {
-        fleet.job_ms = job_ms;
+    let script = |fleet: &mut Fleet<'_, '_>| {
         let mut writer = Writer::new(Codec::None);
+        if is_default && (!is_steady || job_ms == [0]) {
+            // The workers learn a pace that the later jobs may not keep.
+            let partition = any_partition(fleet.world);
+            (0..workers).for_each(|_| writer.write(fleet.world, partition, 50));
+            fleet.finish();
+        }
+        fleet.job_ms = job_ms;
         for _ in 0..1 + fleet.world.rng.below(4) {
             let world = &mut *fleet.world;
-            let (partition, node, count) = (any_partition(world), any_node(world), 1 + world.rng.below(14) as i64);
+            let (partition, node, count) =
+                (any_partition(world), any_node(world), 1 + world.rng.below(if is_default { 50 } else { 14 }) as i64);
             writer.write(world, partition, count);
             let ms = world.rng.duration(2 * LOCK_MS);
             fleet.run_for(ms);
@@ -59,5 +70,10 @@ pub fn run(world: &mut World) {
             assert!(repeated <= fleet.jobs.len() / 20, "{repeated} steady jobs missed their first delivery");
             assert_eq!(fleet.failures, 0, "acknowledgements of steady jobs failed");
         }
-    });
+    };
+    if is_default {
+        Fleet::on_heap(world, &config, workers, 4 << 20, script);
+    } else {
+        Fleet::with(world, &config, workers, buffer_len, script);
+    }
 }

@@ -1,8 +1,9 @@
 //! Membership, sessions and acknowledgements.
 
 use super::{ROOMY, every_error, requests, world};
-use client_simulation::app::{ShareApp, Size};
+use client_simulation::app::{Fleet, ShareApp, Size};
 use client_simulation::model::{Fault, LOCK_MS, Profile, RIVAL, Topic};
+use client_simulation::writer::Writer;
 use client_simulation::{App, BOOTSTRAP, Incident, World};
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -364,5 +365,94 @@ fn a_partition_that_a_request_cannot_forget_costs_no_delivery() {
         app.world.sleep(6000);
         app.catch_up();
         assert!(app.received.contains(&(5, 60, 1)), "{:?}", app.received.last());
+    });
+}
+
+/// Has one worker with the manual's memory take `batches` of 1,000 records from each broker.
+/// Returns the most records that it has held at a time.
+fn work_off(world: &mut World, config: &ShareConfig<'_>, batches: usize, job_ms: u64) -> usize {
+    let (mut writer, mut most) = (Writer::new(Codec::None), 0);
+    for partition in 0..world.cluster.partitions.len() {
+        (0..batches).for_each(|_| writer.write(world, partition, 1000));
+    }
+    world.network.max_chunk = usize::MAX;
+    // The record buffer holds one batch, but not those of three brokers.
+    let batch_len = world.cluster.partitions[0].log.batches[0].bytes.len();
+    let len = 8 * (config.client.request_buffer_len + config.window_len) + 2 * batch_len;
+    Fleet::on_heap(world, config, 1, len.max(2 << 20), |fleet| {
+        fleet.job_ms = vec![job_ms];
+        while fleet.jobs.len() < writer.records.len() {
+            let done = fleet.jobs.len();
+            fleet.run_until("a job starts", |fleet| fleet.jobs.len() > done);
+            let acquired: usize = fleet.world.cluster.partitions.iter().map(|it| it.share.acquired.len()).sum();
+            most = most.max(acquired - done);
+        }
+        assert!(fleet.errors.is_empty() && fleet.failures == 0 && fleet.jobs.iter().all(|job| job.2 == 1));
+    });
+    most
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn quick_jobs_get_each_batch_once_as_soon_as_their_pace_is_known() {
+    for brokers in [1, 3] {
+        let mut world = world(brokers);
+        work_off(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 6, 0);
+        for partition in &world.cluster.partitions {
+            let lens = Vec::from_iter(partition.log.batches.iter().map(|batch| batch.bytes.len()));
+            assert!(partition.share.transferred <= lens.iter().sum::<usize>() + 2 * lens[0], "{brokers} brokers");
+        }
+        // Only the first records, which several brokers send at once, may have to be read again.
+        assert!(requests(&world, ApiKey::FETCH).len() <= 2 * (brokers as usize - 1), "{brokers} brokers");
+    }
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn only_the_default_limit_grows_and_only_for_quick_jobs() {
+    for (assigned, job_ms, most) in [(None, 0, 1000), (None, 1, 500), (Some(500), 0, 500), (Some(600), 0, 600)] {
+        let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+        config.max_records = assigned.unwrap_or(config.max_records);
+        assert_eq!(work_off(&mut world(1), &config, 2, job_ms), most, "{assigned:?}, {job_ms} ms");
+    }
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn a_whole_batch_of_scattered_last_deliveries_arrives_although_the_jobs_turn_slow() {
+    let (mut world, mut writer) = (world(1), Writer::new(Codec::None));
+    world.cluster.partitions[0].share.delivery_limit = 2;
+    Fleet::on_heap(&mut world, &ShareConfig::new(BOOTSTRAP, "group", &["t"]), 1, 4 << 20, |fleet| {
+        writer.write(fleet.world, 0, 100);
+        fleet.finish();
+        writer.write(fleet.world, 0, 1200);
+        let (now, share) = (fleet.world.now(), &mut fleet.world.cluster.partitions[0].share);
+        (100..1300).step_by(2).for_each(|offset| assert_eq!(share.acquire(RIVAL, offset, now), Some(1)));
+        share.release(RIVAL);
+        fleet.job_ms = vec![LOCK_MS / 200];
+        fleet.run_until("the first of them arrives", |fleet| fleet.jobs.len() > 100);
+        assert_eq!(fleet.world.cluster.partitions[0].share.acquired.len(), 1300);
+        fleet.finish();
+        assert!(fleet.errors.is_empty() && !fleet.world.cluster.partitions[0].share.archived.is_empty());
+    });
+}
+
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "for hosts")]
+fn a_large_assignment_joins_its_session_without_long_polls_and_follows_its_leaders() {
+    let (mut world, mut writer) = (World::new(0, 2), Writer::new(Codec::None));
+    world.cluster.create(Topic::new("t", 2000));
+    world.network.max_chunk = usize::MAX;
+    let mut config = ShareConfig::new(BOOTSTRAP, "group", &["t"]);
+    config.max_wait_ms = 5000;
+    Fleet::on_heap(&mut world, &config, 1, 4 << 20, |fleet| {
+        writer.write(fleet.world, 1999, 1);
+        assert!(fleet.run(10_000, |fleet| fleet.jobs == [(1999, 0, 1)]));
+        fleet.run_for(20_000);
+        let node = 1 - fleet.world.cluster.partitions[1000].leader;
+        fleet.world.cause(Incident::MoveLeader { partition: 1000, node, lag_ms: 0 });
+        [7, 1000].into_iter().for_each(|partition| writer.write(fleet.world, partition, 1));
+        fleet.finish();
+        assert_eq!((fleet.jobs.len(), fleet.failures), (3, 0));
     });
 }
