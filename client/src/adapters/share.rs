@@ -17,7 +17,7 @@ use kafka_view::compression::Decompressor;
 /// and [`close`](Self::close) it before you drop it. To see each result, add a handler `H` with
 /// [`on_acknowledged`](Self::on_acknowledged).
 pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
-    machine: share::ShareConsumer<'m>,
+    pub(crate) machine: share::ShareConsumer<'m>,
     network: N,
     handler: H,
     failures: Failures,
@@ -201,13 +201,24 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         &self.network
     }
 
+    /// Whether there is something to take, and no round is due first.
+    #[inline]
+    pub(crate) fn is_ready(&mut self) -> bool {
+        !self.needs_round() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
+    }
+
+    /// The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
+    #[inline]
+    fn needs_round(&mut self) -> bool {
+        self.network.now().uptime() > self.machine.context().now()
+    }
+
     /// Returns whether there is something to take.
     async fn wait(&mut self, timeout_ms: u64) -> bool {
         if self.machine.is_closing() {
             return false;
         }
-        // The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
-        if self.network.now().uptime() > self.machine.context().now() {
+        if self.needs_round() {
             self.machine.set_wants_records(true);
             self.run(0, |_| false).await;
         }

@@ -32,12 +32,13 @@ impl<'m, N: Network + Blocking> ShareConsumer<'m, N> {
 impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// Waits for the next record. See [`adapters::ShareConsumer::recv`].
     pub fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        block_on(self.0.recv())
+        // Moving a future costs about as much as a record.
+        if self.0.is_ready() { self.0.machine.take() } else { block_on(self.0.recv()) }
     }
 
     /// Waits for the next record for a time. See [`adapters::ShareConsumer::recv_timeout`].
     pub fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        block_on(self.0.recv_timeout(timeout))
+        if self.0.is_ready() { self.0.machine.take().map(Some) } else { block_on(self.0.recv_timeout(timeout)) }
     }
 
     /// Streams a record that is too large for the memory. See [`adapters::ShareConsumer::read_in_pieces`].
@@ -47,17 +48,17 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
 
     /// Marks a record as processed. See [`adapters::ShareConsumer::accept`].
     pub fn accept(&mut self, receipt: Receipt) -> Result<(), Error> {
-        block_on(self.0.accept(receipt))
+        self.acknowledge(receipt, AcknowledgeType::ACCEPT)
     }
 
     /// Gives a record back for another delivery. See [`adapters::ShareConsumer::release`].
     pub fn release(&mut self, receipt: Receipt) -> Result<(), Error> {
-        block_on(self.0.release(receipt))
+        self.acknowledge(receipt, AcknowledgeType::RELEASE)
     }
 
     /// Marks a record as impossible to process. See [`adapters::ShareConsumer::reject`].
     pub fn reject(&mut self, receipt: Receipt) -> Result<(), Error> {
-        block_on(self.0.reject(receipt))
+        self.acknowledge(receipt, AcknowledgeType::REJECT)
     }
 
     /// Starts the lock of a record again. See [`adapters::ShareConsumer::renew`].
@@ -67,7 +68,10 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
 
     /// Queues an acknowledgement. See [`adapters::ShareConsumer::acknowledge`].
     pub fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
-        block_on(self.0.acknowledge(receipt, kind))
+        match self.0.machine.acknowledge(receipt, kind) {
+            Err(Error::Full) => block_on(self.0.acknowledge(receipt, kind)),
+            result => result,
+        }
     }
 
     /// Waits until every acknowledgement has its result. See [`adapters::ShareConsumer::flush`].
