@@ -20,6 +20,7 @@ mod driver;
 mod embassy;
 #[cfg(feature = "embedded")]
 mod embedded;
+mod group;
 #[cfg(feature = "std")]
 mod host;
 mod network;
@@ -38,6 +39,7 @@ pub use driver::{block_on, drive};
 pub use embassy::{EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
+pub use group::GroupConsumer;
 pub use network::{Blocking, Network};
 pub use producer::Producer;
 pub use share::ShareConsumer;

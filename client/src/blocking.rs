@@ -7,11 +7,13 @@
 mod cluster;
 mod connection;
 mod consumer;
+mod group;
 mod producer;
 mod share;
 
 pub use cluster::Cluster;
 pub use connection::Connection;
 pub use consumer::Consumer;
+pub use group::GroupConsumer;
 pub use producer::Producer;
 pub use share::ShareConsumer;
