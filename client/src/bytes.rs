@@ -1,11 +1,33 @@
 //! Handling bytes without a path to a panic.
 
+use core::ops::Range;
+
 /// Copies as much of `from` as fits to the start of `to`.
 #[inline]
 pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
     let len = to.len().min(from.len());
     if let (Some(to), Some(from)) = (to.get_mut(..len), from.get(..len)) {
         to.copy_from_slice(from);
+    }
+}
+
+/// Copies some bytes to the position `to`, which may overlap them. This replaces `copy_within`, which contains a panic.
+#[inline(never)]
+pub(crate) fn shift(bytes: &mut [u8], mut from: Range<usize>, to: usize) {
+    let (distance, is_forward) = (from.start.abs_diff(to), to > from.start);
+    while !from.is_empty() && distance > 0 {
+        // The first piece to move is the one that the others would overwrite.
+        let len = from.len().min(distance);
+        let (source, target) = if is_forward {
+            from.end -= len;
+            (from.end, from.end + distance)
+        } else {
+            from.start += len;
+            (from.start - len, from.start - len - distance)
+        };
+        if let Ok([source, target]) = bytes.get_disjoint_mut([source..source + len, target..target + len]) {
+            copy(target, source);
+        }
     }
 }
 

@@ -78,8 +78,7 @@ impl<'a, 'm> Socket<'a, 'm> {
 
     /// The bytes to write, in pieces that are not empty.
     pub fn output(&self) -> impl Iterator<Item = &[u8]> {
-        let mut skip = 0;
-        core::iter::from_fn(move || self.connection.output(self.payload, skip).inspect(|piece| skip += piece.len()))
+        self.connection.output(self.payload)
     }
 
     /// Reports that the first `len` bytes of the output were written.

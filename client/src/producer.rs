@@ -3,7 +3,9 @@
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
 // `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
-// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence.
+// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, and `pool` the memory.
+mod agenda;
+mod arena;
 mod batch;
 mod block;
 mod config;

@@ -8,7 +8,7 @@ use crate::time::NEVER;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
-/// The number of pieces in one write. On a host, it covers the largest Produce request.
+/// The number of pieces in one write. A Produce request has two for each batch.
 pub(super) const MAX_PIECES: usize = if IS_HOST { 65 } else { 4 };
 
 /// The number of rounds after the deadline in which work that needs no waiting continues.

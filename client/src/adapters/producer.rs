@@ -2,14 +2,14 @@
 
 use super::driver::drive_within;
 use super::network::Network;
-use crate::error::{Error, Resource};
+use crate::error::Error;
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, Time, millis};
 use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
-/// How often a waiting record is offered again. It may also get a block because its leader has become reachable.
+/// How often a waiting record is offered again. It may also get memory because its leader has become reachable.
 const RETRY_MS: u64 = 1000;
 
 /// An async producer.
@@ -53,7 +53,7 @@ impl<'m, N: Network> Producer<'m, N> {
         config: &'m ProducerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B, Q>,
     ) -> Result<Self, Error> {
-        Resource::Sockets.check(N::SOCKETS, S)?;
+        memory.offer_sockets(N::SOCKETS)?;
         let machine = producer::Producer::new(config, memory, network.entropy())?;
         Ok(Producer { machine, network, outcomes: Outcomes { handler: None, undelivered: None } })
     }

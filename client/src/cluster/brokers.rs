@@ -37,6 +37,8 @@ pub(crate) struct Brokers<'m> {
     binding: Binding,
     /// Whether another cluster has replaced the previous one in this round.
     is_replaced: bool,
+    /// Whether part of a refresh has arrived in this round.
+    has_new_metadata: bool,
     /// Whether a broker has asked for a socket in this round. A host looks at its many brokers only then.
     has_waiting_node: bool,
     /// The broker that got the application's latest own request.
@@ -74,6 +76,7 @@ impl<'m> Brokers<'m> {
             refresh,
             binding,
             is_replaced: false,
+            has_new_metadata: false,
             has_waiting_node: false,
             routed: None,
             queue,
@@ -196,6 +199,15 @@ impl<'m> Brokers<'m> {
         self.is_replaced
     }
 
+    /// Whether leaders may have changed in this round.
+    pub fn has_new_metadata(&self) -> bool {
+        self.has_new_metadata
+    }
+
+    pub(super) fn note_new_metadata(&mut self) {
+        self.has_new_metadata = true;
+    }
+
     /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
     pub(super) fn bind(&mut self, id: u32) {
         debug_assert!(self.cluster_id().is_none_or(|bound| bound == id), "another cluster needs a new bootstrap");
@@ -310,7 +322,7 @@ impl<'m> Brokers<'m> {
 
     pub(super) fn begin(&mut self, now: u64) {
         self.context.begin(now);
-        self.is_replaced = false;
+        (self.is_replaced, self.has_new_metadata) = (false, false);
     }
 
     /// Puts a socket into use after its login.

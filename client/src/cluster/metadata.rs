@@ -143,6 +143,9 @@ impl Listing {
 
     fn read(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: Purpose) -> Poll<Result<(), Error>> {
         let is_refresh = purpose == Purpose::Refresh;
+        if is_refresh {
+            brokers.note_new_metadata();
+        }
         loop {
             let link = &mut brokers.links[ticket.socket()];
             // A broker that is starting may know no brokers, and then nothing that it says counts.

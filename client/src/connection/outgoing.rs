@@ -4,20 +4,33 @@ use crate::error::{Error, Invalid, Resource};
 use kafka_view::{ApiKey, EncodeError};
 
 /// Records that belong into a request, and are sent from where they are.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 pub(crate) struct Splice {
     /// The number of encoded bytes between the previous splice and this one.
     pub after: usize,
-    /// The position in [`Payload::bytes`].
+    /// The position in [`Payload::bytes`], whose two parts count as one.
     pub start: usize,
     pub len: usize,
+}
+
+impl Splice {
+    pub const EMPTY: Self = Splice { after: 0, start: 0, len: 0 };
 }
 
 /// The records of the latest request that had any.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Payload<'a> {
-    pub bytes: &'a [u8],
+    pub bytes: [&'a [u8]; 2],
     pub splices: &'a [Splice],
+}
+
+impl<'a> Payload<'a> {
+    pub fn records(&self, splice: &Splice) -> Option<&'a [u8]> {
+        let [first, second] = self.bytes;
+        let (part, start) =
+            splice.start.checked_sub(first.len()).map_or((first, splice.start), |start| (second, start));
+        part.get(start..)?.get(..splice.len)
+    }
 }
 
 pub(super) struct Outgoing<'m> {
@@ -51,23 +64,34 @@ impl<'m> Outgoing<'m> {
         self.written += len.min(self.len - self.written);
     }
 
-    /// The contiguous bytes that follow the first `skip` unwritten ones.
-    pub fn piece<'a>(&'a self, payload: Payload<'a>, skip: usize) -> Option<&'a [u8]> {
-        let mut position = self.written + skip;
-        let left = self.len.checked_sub(position).filter(|left| *left > 0)?;
-        let mut encoded = &*self.buffer;
-        for splice in if self.has_payload { payload.splices } else { &[] } {
-            if position < splice.after {
-                return encoded.get(position..splice.after);
+    pub fn has_unwritten_records(&self) -> bool {
+        self.has_payload && !self.is_empty()
+    }
+
+    /// The unwritten bytes, in pieces that are not empty.
+    pub fn pieces<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+        let mut splices = if self.has_payload { payload.splices } else { &[] }.iter();
+        let (mut encoded, mut records, mut skip, mut left) = (&*self.buffer, None, self.written, self.len);
+        core::iter::from_fn(move || {
+            while left > 0 {
+                let piece = match records.take() {
+                    Some(splice) => payload.records(splice)?,
+                    None => {
+                        records = splices.next().filter(|splice| splice.len > 0);
+                        let piece;
+                        (piece, encoded) = encoded.split_at_checked(records.map_or(left, |splice| splice.after))?;
+                        piece
+                    }
+                };
+                left = left.saturating_sub(piece.len());
+                let unwritten = piece.get(skip..).filter(|unwritten| !unwritten.is_empty());
+                skip = skip.saturating_sub(piece.len());
+                if unwritten.is_some() {
+                    return unwritten;
+                }
             }
-            position -= splice.after;
-            if position < splice.len {
-                return payload.bytes.get(splice.start + position..splice.start + splice.len);
-            }
-            position -= splice.len;
-            encoded = encoded.get(splice.after..)?;
-        }
-        encoded.get(position..position + left)
+            None
+        })
     }
 }
 
@@ -83,16 +107,14 @@ mod tests {
     #[test]
     fn records_are_spliced_in_wherever_a_write_stops() {
         let splices = [Splice { after: 2, start: 4, len: 2 }, Splice { after: 1, start: 0, len: 3 }];
-        let payload = Payload { bytes: b"XYZ-VW", splices: &splices };
+        let payload = Payload { bytes: [b"XYZ-", b"VW"], splices: &splices };
         for written in 0..=10 {
             let mut buffer = *b"abcde...";
-            let (mut outgoing, mut rest) = (Outgoing::new(&mut buffer), Vec::new());
+            let mut outgoing = Outgoing::new(&mut buffer);
             outgoing.start(10, true);
             outgoing.advance(written);
-            while let Some(piece) = outgoing.piece(payload, rest.len()) {
-                rest.extend_from_slice(piece);
-            }
-            assert_eq!(rest, b"abVWcXYZde"[written..]);
+            assert_eq!(outgoing.pieces(payload).collect::<Vec<_>>().concat(), b"abVWcXYZde"[written..]);
+            assert!(outgoing.pieces(payload).all(|piece| !piece.is_empty()));
         }
     }
 }

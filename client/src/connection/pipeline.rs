@@ -244,9 +244,12 @@ impl<'m> Pipeline<'m> {
         !self.outgoing.is_empty()
     }
 
-    /// The contiguous bytes that follow the first `skip` unwritten ones.
-    pub fn output<'a>(&'a self, payload: Payload<'a>, skip: usize) -> Option<&'a [u8]> {
-        self.outgoing.piece(payload, skip)
+    pub fn is_writing_records(&self) -> bool {
+        self.outgoing.has_unwritten_records()
+    }
+
+    pub fn output<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+        self.outgoing.pieces(payload)
     }
 
     pub fn written(&mut self, len: usize) {

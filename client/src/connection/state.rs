@@ -238,6 +238,11 @@ impl<'m> Connection<'m> {
         self.pipeline.send_spliced(request, version, splices)
     }
 
+    /// Whether the splices of the latest request are still needed.
+    pub(crate) fn is_writing_records(&self) -> bool {
+        self.pipeline.is_writing_records()
+    }
+
     fn check_ready(&self) -> Result<(), Error> {
         match self.is_ready() {
             true => Ok(()),
@@ -281,8 +286,8 @@ impl Connection<'_> {
         }
     }
 
-    pub(crate) fn output<'a>(&'a self, payload: Payload<'a>, skip: usize) -> Option<&'a [u8]> {
-        self.pipeline.output(payload, skip)
+    pub(crate) fn output<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+        self.pipeline.output(payload)
     }
 
     pub(crate) fn written(&mut self, len: usize) {

@@ -3,8 +3,7 @@
 //! Its memory holds the header and the records at the front, and the records' IDs at the back. The library's builder
 //! would need a second buffer to take records out, which a producer with full memory does not have.
 
-use crate::bytes::copy;
-use core::cell::Cell;
+use crate::bytes::shift;
 use core::ops::Range;
 use kafka_view::compression::Codec;
 use kafka_view::records::{HEADER_LEN, ProduceHeader, RecordBatch, RecordPrefix};
@@ -14,6 +13,9 @@ pub(super) const ID_LEN: usize = size_of::<u32>();
 
 /// The bytes of a batch with one record, apart from its key, value and headers, at most.
 pub(super) const OVERHEAD: usize = HEADER_LEN + 8 + ID_LEN;
+
+/// The bytes of a record before its content, at most: attributes, and three numbers.
+const MAX_PREFIX_LEN: usize = 1 + 5 + 10 + 5;
 
 /// Some or all records at the front of a batch.
 #[derive(Clone, Copy)]
@@ -56,18 +58,66 @@ pub(super) struct Batch {
     pub base_timestamp: i64,
 }
 
-/// A record in a batch.
-pub(super) struct Entry<'a> {
+/// What a batch needs to know of a record, apart from its content: the key, value and headers.
+#[derive(Clone, Copy)]
+pub(super) struct Head {
     pub id: u32,
     pub timestamp: i64,
-    /// Its key, value and headers.
-    pub content: &'a [u8],
+    pub content_len: usize,
 }
 
-impl<'a> Entry<'a> {
-    pub fn key(&self) -> Option<&'a [u8]> {
-        let (len, at) = varint::signed(self.content).ok()?;
-        self.content.get(at..)?.get(..usize::try_from(len).ok()?)
+/// A record in a batch.
+pub(super) struct Entry {
+    pub head: Head,
+    /// Where its content lies in the batch's memory.
+    pub content: Range<usize>,
+}
+
+impl Entry {
+    pub fn key<'a>(&self, memory: &'a [u8]) -> Option<&'a [u8]> {
+        let content = memory.get(self.content.clone())?;
+        let (len, at) = varint::signed(content).ok()?;
+        content.get(at..)?.get(..usize::try_from(len).ok()?)
+    }
+}
+
+/// Goes through all records of a batch, and makes a batch of those to keep, in the same memory.
+pub(super) struct Sieve {
+    kept: Batch,
+    at: usize,
+    indices: Range<usize>,
+}
+
+impl Sieve {
+    pub fn new(batch: &Batch) -> Self {
+        Sieve {
+            kept: Batch::new(batch.base_timestamp),
+            at: HEADER_LEN,
+            indices: 0..batch.front.count + batch.held_back,
+        }
+    }
+
+    #[inline(never)]
+    pub fn next(&mut self, memory: &[u8]) -> Option<Entry> {
+        let (id, (timestamp, content)) = (id(memory, self.indices.next()?), self.kept.read(memory, self.at));
+        self.at = content.end;
+        Some(Entry { head: Head { id, timestamp, content_len: content.len() }, content })
+    }
+
+    /// Whether the latest entry is the first, so that the batch is still as it was.
+    pub fn is_at_first(&self) -> bool {
+        self.indices.start == 1
+    }
+
+    /// Keeps the latest entry.
+    pub fn keep(&mut self, memory: &mut [u8], entry: &Entry) {
+        // The offset delta can only shrink, so the record's new start does not overwrite its content.
+        self.kept.push(memory, usize::MAX, &entry.head);
+        shift(memory, entry.content.clone(), self.kept.front.len.wrapping_sub(entry.head.content_len));
+    }
+
+    pub fn finish(self) -> Batch {
+        self.kept
     }
 }
 
@@ -76,11 +126,34 @@ impl Batch {
         Batch { front: Extent::EMPTY, held_back: 0, finished: None, base_timestamp }
     }
 
-    pub fn copy_of(batch: &RecordBatch<'_>, count: usize, id: u32, memory: &mut [u8]) -> Self {
-        copy(memory, batch.as_bytes());
-        set_id(memory, 0, id);
+    /// Describes a finished batch. [`copy`] writes its memory.
+    pub fn finished(batch: &RecordBatch<'_>, count: usize) -> Self {
         let front = Extent { len: batch.size(), count, max_timestamp: batch.max_timestamp() };
         Batch { front, held_back: 0, finished: Some(batch.codec()), base_timestamp: batch.base_timestamp() }
+    }
+
+    /// The bytes that its records and their IDs take, while none is held back.
+    pub fn memory_len(&self) -> usize {
+        debug_assert!(self.held_back == 0 && self.finished.is_none());
+        self.front.len + self.front.count * ID_LEN
+    }
+
+    /// Like `memory_len`, with one more record.
+    pub fn memory_len_with(&self, head: &Head) -> usize {
+        let prefix_len = self.prefix(head).and_then(|prefix| prefix.write(&mut [0; MAX_PREFIX_LEN]));
+        (self.memory_len() + ID_LEN).saturating_add(prefix_len.unwrap_or(usize::MAX)).saturating_add(head.content_len)
+    }
+
+    /// Moves the IDs from the back of a memory of one length to the back of one of another.
+    pub fn move_ids(&self, memory: &mut [u8], from_len: usize, to_len: usize) {
+        let len = self.front.count * ID_LEN;
+        shift(memory, from_len.wrapping_sub(len)..from_len, to_len.wrapping_sub(len));
+    }
+
+    #[inline]
+    fn prefix(&self, head: &Head) -> Option<RecordPrefix> {
+        let (timestamp_delta, content_len) = (head.timestamp.wrapping_sub(self.base_timestamp), head.content_len);
+        Some(RecordPrefix { timestamp_delta, offset_delta: self.front.count.try_into().ok()?, content_len })
     }
 
     pub fn can_split(&self) -> bool {
@@ -89,22 +162,13 @@ impl Batch {
 
     /// Adds a record if the batch stays within `limit`, and returns the place for its content.
     #[inline]
-    pub fn push<'b>(
-        &mut self,
-        memory: &'b mut [u8],
-        limit: usize,
-        id: u32,
-        timestamp: i64,
-        content_len: usize,
-    ) -> Option<&'b mut [u8]> {
+    pub fn push<'b>(&mut self, memory: &'b mut [u8], limit: usize, head: &Head) -> Option<&'b mut [u8]> {
         let Extent { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
-        let timestamp_delta = timestamp.wrapping_sub(self.base_timestamp);
-        let prefix = RecordPrefix { timestamp_delta, offset_delta: count.try_into().ok()?, content_len };
-        let start = len + prefix.write(memory.get_mut(len..limit)?)?;
-        let end = start.checked_add(content_len).filter(|end| *end <= limit)?;
-        set_id(memory, count, id);
-        self.front.add(end, timestamp);
+        let start = len + self.prefix(head)?.write(memory.get_mut(len..limit)?)?;
+        let end = start.checked_add(head.content_len).filter(|end| *end <= limit)?;
+        set_id(memory, count, head.id);
+        self.front.add(end, head.timestamp);
         memory.get_mut(start..end)
     }
 
@@ -124,27 +188,19 @@ impl Batch {
         self.held_back += count - self.front.count;
     }
 
-    /// Keeps the records for which `keep` is true, and puts all of them into the front.
-    pub fn retain(&mut self, memory: &mut [u8], keep: &mut dyn FnMut(&Entry<'_>) -> bool) {
-        let count = self.front.count + self.held_back;
-        *self = Batch::new(self.base_timestamp);
-        let mut at = HEADER_LEN;
-        for index in 0..count {
-            let ((timestamp, content), id) = (self.read(memory, at), id(memory, index));
-            at = content.end;
-            if keep(&Entry { id, timestamp, content: memory.get(content.clone()).unwrap_or_default() }) {
-                // The offset delta can only shrink, so the record's new start does not overwrite its content.
-                self.push(memory, usize::MAX, id, timestamp, content.len());
-                let cells = Cell::from_mut(&mut *memory).as_slice_of_cells();
-                let to = cells.get(self.front.len.wrapping_sub(content.len())..).unwrap_or_default();
-                to.iter().zip(cells.get(content).unwrap_or_default()).for_each(|(to, from)| to.set(from.get()));
+    /// Drops the front, and puts the records that were held back into its place.
+    pub fn drop_front(&mut self, memory: &mut [u8]) {
+        let (mut sieve, mut dropped) = (Sieve::new(self), 0..self.front.count);
+        while let Some(entry) = sieve.next(memory) {
+            if dropped.next().is_none() {
+                sieve.keep(memory, &entry);
             }
         }
+        *self = sieve.finish();
     }
 
-    pub fn first<'b>(&self, memory: &'b [u8]) -> Entry<'b> {
-        let (timestamp, content) = self.read(memory, HEADER_LEN);
-        Entry { id: id(memory, 0), timestamp, content: memory.get(content).unwrap_or_default() }
+    pub fn first_key<'b>(&self, memory: &'b [u8]) -> Option<&'b [u8]> {
+        Sieve::new(self).next(memory)?.key(memory)
     }
 
     /// The timestamp and the content of the record at a position.
@@ -167,6 +223,12 @@ impl Batch {
         // Only a batch above 2 GiB fails, and no request can carry that.
         let _ = header.seal(memory.get_mut(..self.front.len).unwrap_or_default());
     }
+}
+
+/// Writes the memory of a finished batch.
+pub(super) fn copy(batch: &RecordBatch<'_>, id: u32, memory: &mut [u8]) {
+    crate::bytes::copy(memory, batch.as_bytes());
+    set_id(memory, 0, id);
 }
 
 pub(super) fn id(memory: &[u8], index: usize) -> u32 {
@@ -211,8 +273,10 @@ mod tests {
     fn build(records: &[(Record<'_>, NewRecord<'_>)]) -> (Batch, Vec<u8>) {
         let (mut batch, mut memory) = (Batch::new(1000), vec![0; 30_000]);
         for (record, NewRecord { timestamp, .. }) in records {
-            let place = batch.push(&mut memory, usize::MAX, record.id, *timestamp, record.content_len()).unwrap();
-            record.write_content(&mut Writer::new(place));
+            let head = Head { id: record.id, timestamp: *timestamp, content_len: record.content_len() };
+            let expected = batch.memory_len_with(&head);
+            record.write_content(&mut Writer::new(batch.push(&mut memory, usize::MAX, &head).unwrap()));
+            assert_eq!(batch.memory_len(), expected);
         }
         (batch, memory)
     }
@@ -252,9 +316,15 @@ mod tests {
             assert!(len <= limit || count == 1);
             assert_front(&batch, &mut memory, &records[..count]);
 
-            let keep = |id: u32| id as usize >= count && id % 4 != 0;
-            batch.retain(&mut memory, &mut |entry| keep(entry.id));
-            records.retain(|(record, _)| keep(record.id));
+            batch.drop_front(&mut memory);
+            let mut sieve = Sieve::new(&batch);
+            while let Some(entry) = sieve.next(&memory) {
+                if entry.head.id % 4 != 0 {
+                    sieve.keep(&mut memory, &entry);
+                }
+            }
+            batch = sieve.finish();
+            records.retain(|(record, _)| record.id as usize >= count && record.id % 4 != 0);
             assert_front(&batch, &mut memory, &records);
         }
     }
@@ -262,7 +332,7 @@ mod tests {
     #[test]
     fn the_overhead_covers_any_single_record() {
         for len in [0, 60, 61, 8188, 8189, 1 << 20, 1 << 27] {
-            assert!(Batch::new(5).push(&mut vec![0; len + OVERHEAD], usize::MAX, 0, 5, len).is_some());
+            assert!(Batch::new(5).memory_len_with(&Head { id: 0, timestamp: 5, content_len: len }) <= len + OVERHEAD);
         }
     }
 }

@@ -52,8 +52,8 @@ impl Block {
     }
 
     /// A block for some of this one's records. It does not linger, because the others may need its memory.
-    pub fn split_off(&self, batch: Batch) -> Self {
-        Block { state: State::Flushed, had_grace: self.had_grace, ..Block::new(batch, None, self.since) }
+    pub fn split_off(&self, batch: Batch, partition: Option<i32>) -> Self {
+        Block { state: State::Flushed, had_grace: self.had_grace, ..Block::new(batch, partition, self.since) }
     }
 
     // Queued

@@ -18,10 +18,10 @@ pub struct ProducerConfig<'a> {
     pub idempotent: bool,
     /// Which replicas confirm a batch. Default: all.
     pub acks: Acks,
-    /// How long a batch waits for more records. Default: 5 ms.
+    /// How long a batch waits for more records, unless a request to its leader leaves earlier. Default: 5 ms.
     pub linger_ms: u32,
-    /// The most bytes in a batch of several records, before compression. A block of the [`Memory`](super::Memory) is
-    /// usually the tighter limit. Default: 1,000,000.
+    /// The most bytes in a batch of several records, before compression. A small [`Memory`](super::Memory) has a
+    /// tighter limit. Default: 1,000,000.
     pub batch_size: usize,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,

@@ -86,8 +86,7 @@ impl Drop for Delivery<'_, '_> {
         if self.is_sent_again {
             block.restart(self.now);
         } else if block.batch.held_back > 0 {
-            let mut delivered = 0..block.batch.front.count;
-            block.batch.retain(memory, &mut |_| delivered.next().is_none());
+            block.batch.drop_front(memory);
         } else {
             self.pool.pop(self.queue);
             self.pool.free(self.block);

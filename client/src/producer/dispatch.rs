@@ -2,78 +2,292 @@
 
 use super::batch::{Batch, Extent, ID_LEN, Numbers};
 use super::config::Compression;
+use super::identity::Identity;
 use super::partitions::Partitions;
 use super::pool::Pool;
 use super::sequencer::Clock;
 use crate::cluster::{Brokers, Channel, Lane, Ticket};
 use crate::config::IS_HOST;
-use crate::connection::Splice;
-use crate::slot::{BlockSlot, PartitionSlot, SocketSlot, Table, slots_from};
-use core::ops::Range;
+use crate::connection::{Payload, Splice};
+use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table, slots_from};
+use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::HEADER_LEN;
 
 /// The most partitions in one request.
-pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 32 } else { 4 };
+pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
 
-/// Upper bounds for the bytes of a request or response without client ID and topics, and of each partition in it.
+/// Upper bounds for the bytes of a request or response without client ID and topics, of each topic in it without its name,
+/// and of each partition.
 const MESSAGE_OVERHEAD: usize = 32;
-const PARTITION_OVERHEAD: usize = 48;
+const TOPIC_OVERHEAD: usize = 8;
+const PARTITION_OVERHEAD: usize = 40;
 
 /// The most bytes of records in a request with several batches, like `max.request.size` of the Java client.
-const MAX_PAYLOAD_LEN: usize = 1 << 20;
+pub(super) const MAX_PAYLOAD_LEN: usize = 1 << 20;
 
 /// Kafka's longest error message quotes three invalid records.
 const WINDOW_FOR_MESSAGES: usize = 4096;
 
-/// The batches of the request that a socket is writing. Unused entries are empty.
-pub(super) type Splices = [Splice; BATCHES_PER_REQUEST];
-
 pub(super) struct Dispatcher<'m> {
-    splices: Table<'m, SocketSlot, Splices>,
+    requests: Table<'m, SocketSlot, Request>,
+    /// With compression, room for one batch per socket. Splices count it as following the pool's bytes.
+    scratch: &'m mut [u8],
+}
+
+/// The batches of the latest request on a socket. Unused entries are empty.
+#[derive(Clone, Copy)]
+pub(super) struct Request {
+    splices: [Splice; BATCHES_PER_REQUEST],
+    blocks: [Option<BlockSlot>; BATCHES_PER_REQUEST],
+}
+
+impl Request {
+    pub const NONE: Self =
+        Request { splices: [Splice::EMPTY; BATCHES_PER_REQUEST], blocks: [None; BATCHES_PER_REQUEST] };
+}
+
+/// A request that is being filled.
+struct Draft {
+    socket: SocketSlot,
+    leader: i32,
+    /// Those of a topic are adjacent.
+    batches: heapless::Vec<Sealed, BATCHES_PER_REQUEST>,
+    message_len: usize,
+    payload_len: usize,
+    /// What is left of the socket's scratch, and what the previous batch took.
+    scratch: Range<usize>,
+    previous_len: usize,
 }
 
 /// A batch that is sealed for a request.
+#[derive(Clone, Copy)]
 struct Sealed {
     partition: PartitionSlot,
     block: BlockSlot,
     splice: Splice,
 }
 
-type Selection = heapless::Vec<Sealed, BATCHES_PER_REQUEST>;
-
 impl<'m> Dispatcher<'m> {
-    pub fn new(splices: Table<'m, SocketSlot, Splices>) -> Self {
-        Dispatcher { splices }
+    pub fn new(requests: Table<'m, SocketSlot, Request>, scratch: &'m mut [u8]) -> Self {
+        Dispatcher { requests, scratch }
     }
 
-    pub fn splices(&self, socket: SocketSlot) -> &[Splice] {
-        &self.splices[socket]
+    pub fn payload<'a>(&'a self, pool: &'a Pool<'_>, socket: SocketSlot) -> Payload<'a> {
+        Payload { bytes: [pool.bytes(), self.scratch], splices: &self.requests[socket].splices }
     }
 
-    /// Sends a request to a partition's leader, if the partition has a batch ready.
+    /// Finds the batches of the requests that are being written again, after they have moved.
+    pub fn follow(&mut self, brokers: &Brokers<'_>, pool: &Pool<'_>) {
+        for socket in brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records()) {
+            let Request { splices, blocks } = &mut self.requests[socket];
+            for (splice, block) in splices.iter_mut().zip(blocks) {
+                if let Some(block) = block.filter(|_| splice.start < pool.bytes().len()) {
+                    let len = pool[block].batch.front.len;
+                    splice.start = pool.range(block).start + if splice.len < len { len } else { 0 };
+                }
+            }
+        }
+    }
+
+    /// Sends a request to each leader for which a batch is due. It also takes the leader's batches that still linger.
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
         partitions: &mut Partitions<'_>,
-        slot: PartitionSlot,
+        identity: &mut Identity,
         clock: &Clock,
     ) {
-        if partitions.ready_batch(&mut brokers.context, slot, clock).is_none() {
+        for index in 0.. {
+            let (leader, due_at) = if partitions.agenda.is_kept() {
+                let Some(leader) = partitions.agenda.leader(index) else { return };
+                leader
+            } else if index < brokers.topics.partition_len() {
+                let Some(due_at) = partitions.due_at(Slot::at(index), clock) else { continue };
+                (brokers.topics[PartitionSlot::at(index)].leader, due_at)
+            } else {
+                return;
+            };
+            if brokers.context.poll_timer(due_at).is_ready() {
+                if let Some(channel) = open(brokers, partitions, leader) {
+                    let mut draft = Draft::new(partitions, channel.socket, leader);
+                    self.fill(brokers, partitions, &mut draft, index, identity, clock);
+                    self.send_draft(brokers, partitions, channel, &draft.batches);
+                }
+            }
+        }
+    }
+
+    /// Adds a batch of each of the leader's partitions, until the request is full. The agenda has the leader at `index`.
+    #[inline(never)]
+    fn fill(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        draft: &mut Draft,
+        index: usize,
+        identity: &mut Identity,
+        clock: &Clock,
+    ) {
+        if partitions.agenda.is_kept() {
+            while let Some(slot) = partitions.agenda.first_waiting(index) {
+                // The batch may have become too old for its numbers while it waited.
+                partitions.settle(brokers, slot, identity, clock);
+                if partitions.due_at(slot, clock).is_none() {
+                    partitions.agenda.push_changed(slot);
+                    brokers.context.wake();
+                } else if self.add(brokers, partitions, draft, slot, clock).is_break() {
+                    return;
+                }
+                partitions.agenda.pop_waiting(index);
+            }
+        } else {
+            // If not all fit, a random start keeps any partition from starving.
+            let count = brokers.topics.partition_len();
+            let mut slots = slots_from((brokers.context.random() as usize).checked_rem(count).unwrap_or(0), count);
+            let _ = slots.try_for_each(|slot| self.add(brokers, partitions, draft, slot, clock));
+        }
+    }
+
+    /// Seals a partition's next batch, if it belongs into the request. Breaks if it does not fit.
+    fn add(
+        &mut self,
+        brokers: &Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        draft: &mut Draft,
+        slot: PartitionSlot,
+        clock: &Clock,
+    ) -> ControlFlow<()> {
+        let (config, found) = (partitions.config(), &brokers.topics[slot]);
+        let (pool, sequencer) = (&mut partitions.pool, &mut partitions.sequencers[slot]);
+        let belongs = found.leader == draft.leader
+            && sequencer.backoff.until() <= brokers.context.now()
+            && sequencer.socket(pool).is_none_or(|used| used == draft.socket);
+        let next = belongs.then(|| sequencer.sendable(pool, config.max_in_flight, clock));
+        let Some(next) = next.flatten() else { return ControlFlow::Continue(()) };
+
+        let sibling = draft.batches.iter().rposition(|sealed| brokers.topics[sealed.partition].topic == found.topic);
+        draft.message_len += PARTITION_OVERHEAD;
+        if sibling.is_none() {
+            draft.message_len += TOPIC_OVERHEAD + brokers.topics.name(found.topic).len();
+        }
+        draft.payload_len += pool[next].batch.front.len;
+        let is_full = draft.message_len > config.client.request_buffer_len
+            || draft.payload_len > MAX_PAYLOAD_LEN
+            || draft.previous_len > draft.scratch.len();
+        if draft.batches.is_full() || is_full && !draft.batches.is_empty() {
+            return ControlFlow::Break(());
+        }
+
+        pool.close(next);
+        let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
+        let numbers = sequencer.number(block, memory, clock);
+        block.batch.seal(memory, &numbers);
+        let batch = block.batch;
+        let mut splice = Splice { after: 0, start: range.start, len: batch.front.len };
+        if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.finished) {
+            let (scratch_start, batch_len) = (pool.bytes().len() + draft.scratch.start, pool.batch_len());
+            let (_, memory) = pool.with_memory(next);
+            let (original, own) = memory.split_at_mut_checked(splice.len).unwrap_or_default();
+            // A large record has room for the copy in its own memory.
+            if let Some(own) =
+                own.split_last_chunk_mut::<ID_LEN>().map(|(own, _)| own).filter(|own| own.len() > batch_len)
+            {
+                if let Some(len) = compress(compression, &batch, &numbers, original, own) {
+                    splice = Splice { start: splice.start + splice.len, len, ..splice };
+                }
+            } else {
+                let room = self.scratch.get_mut(draft.scratch.clone()).unwrap_or_default();
+                match compress(compression, &batch, &numbers, original, room) {
+                    Some(len) => {
+                        splice = Splice { start: scratch_start, len, ..splice };
+                        (draft.scratch.start, draft.previous_len) = (draft.scratch.start + len, len);
+                    }
+                    // It gets the whole scratch when it comes first.
+                    None if room.len() < splice.len.min(batch_len) => return ControlFlow::Break(()),
+                    None => {}
+                }
+            }
+        }
+        draft.insert(sibling, Sealed { partition: slot, block: next, splice });
+        ControlFlow::Continue(())
+    }
+
+    #[inline(never)]
+    fn send_draft(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        channel: Channel,
+        batches: &[Sealed],
+    ) {
+        if batches.is_empty() {
             return;
         }
-        let leader = brokers.topics[slot].leader;
-        let Some(channel) = open(brokers, partitions, leader) else { return };
-        let mut selection = Selection::new();
-        select(brokers, partitions, leader, channel.socket, clock, &mut selection);
-        if selection.is_empty() {
-            return;
+        let ticket = self.encode(brokers, partitions, channel, batches);
+        for sealed in batches {
+            ticket.into_iter().for_each(|ticket| partitions.pool[sealed.block].send(ticket));
+            partitions.agenda.push_changed(sealed.partition);
         }
-        if let Some(ticket) = send(brokers, partitions, channel, &selection, &mut self.splices[channel.socket]) {
-            selection.iter().for_each(|sealed| partitions.pool[sealed.block].send(ticket));
+        ticket.into_iter().for_each(|ticket| partitions.agenda.sent(ticket, batches.len()));
+    }
+
+    fn encode(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &Partitions<'_>,
+        channel: Channel,
+        batches: &[Sealed],
+    ) -> Option<Ticket> {
+        let (known, config) = (&brokers.topics, partitions.config());
+        let payload = Payload { bytes: [partitions.pool.bytes(), self.scratch], splices: &[] };
+        let mut entries = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+        for Sealed { partition, splice, .. } in batches {
+            let (index, records) = (known[*partition].index, Some(payload.records(splice)?.into()));
+            entries.push(PartitionProduceData { index, records, ..Default::default() }).ok()?;
         }
+        let (mut topics, mut start) = (heapless::Vec::<_, BATCHES_PER_REQUEST>::new(), 0);
+        for (end, sealed) in (1..).zip(batches) {
+            let topic = known[sealed.partition].topic;
+            if batches.get(end).is_none_or(|next| known[next.partition].topic != topic) {
+                let (name, partition_data) = (known.name(topic).into(), entries.get(start..end)?.into());
+                topics.push(TopicProduceData { name, partition_data, ..Default::default() }).ok()?;
+                start = end;
+            }
+        }
+        let Request { splices, blocks } = &mut self.requests[channel.socket];
+        for (index, (splice, block)) in splices.iter_mut().zip(blocks).enumerate() {
+            (*splice, *block) = batches.get(index).map_or((Splice::EMPTY, None), |new| (new.splice, Some(new.block)));
+        }
+        // The broker should give up first, so that the other partitions of the request get their answers.
+        let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
+        let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
+        channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..batches.len())?)
+    }
+}
+
+impl Draft {
+    #[inline]
+    fn new(partitions: &Partitions<'_>, socket: SocketSlot, leader: i32) -> Self {
+        let scratch_len = partitions.pool.batch_len();
+        Draft {
+            socket,
+            leader,
+            batches: heapless::Vec::new(),
+            message_len: MESSAGE_OVERHEAD + partitions.config().client.client_id.len(),
+            payload_len: 0,
+            scratch: socket.index() * scratch_len..(socket.index() + 1) * scratch_len,
+            previous_len: 0,
+        }
+    }
+
+    /// Adds a batch after another one, or at the end.
+    fn insert(&mut self, after: Option<usize>, mut sealed: Sealed) {
+        let later = after.and_then(|index| self.batches.get_mut(index + 1..)).unwrap_or_default();
+        later.iter_mut().for_each(|later| core::mem::swap(later, &mut sealed));
+        let _ = self.batches.push(sealed); // it is not full
     }
 }
 
@@ -89,110 +303,20 @@ fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32) -> 
     Channel::open(&mut brokers.links, socket, ApiKey::PRODUCE, 3..=newest)
 }
 
-/// Seals a ready batch of each of the leader's partitions, until the request is full.
+/// Writes a compressed copy of a batch, and returns its length if that is shorter. The original stays, so that it can be
+/// split or handed back.
 #[inline(never)]
-fn select(
-    brokers: &mut Brokers<'_>,
-    partitions: &mut Partitions<'_>,
-    leader: i32,
-    socket: SocketSlot,
-    clock: &Clock,
-    selection: &mut Selection,
-) {
-    let (config, mut scratch) = (partitions.config(), partitions.pool.scratch(socket));
-    let (mut message_len, mut payload_len, mut previous_len) = (MESSAGE_OVERHEAD + config.client.client_id.len(), 0, 0);
-    // If not all fit, a random start keeps any partition from starving.
-    let count = brokers.topics.partition_len();
-    for slot in slots_from((brokers.context.random() as usize).checked_rem(count).unwrap_or(0), count) {
-        let found = &brokers.topics[slot];
-        if found.leader != leader
-            || partitions.sequencers[slot].socket(&partitions.pool).is_some_and(|used| used != socket)
-        {
-            continue;
-        }
-        let Some(next) = partitions.ready_batch(&mut brokers.context, slot, clock) else { continue };
-        let pool = &mut partitions.pool;
-        let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
-        message_len += PARTITION_OVERHEAD + brokers.topics.name(found.topic).len();
-        payload_len += block.batch.front.len;
-        let is_full = message_len > config.client.request_buffer_len
-            || payload_len > MAX_PAYLOAD_LEN
-            || previous_len > scratch.len();
-        if selection.is_full() || is_full && !selection.is_empty() {
-            break;
-        }
-        let numbers = partitions.sequencers[slot].number(block, memory, clock);
-        block.batch.seal(memory, &numbers);
-        let batch = block.batch;
-        let mut splice = Splice { after: 0, start: range.start, len: batch.front.len };
-        if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.finished) {
-            // A large record has room for the copy in its own blocks.
-            let mut own = splice.start + splice.len..range.end - ID_LEN;
-            let room = if own.len() > pool.block_len() { &mut own } else { &mut scratch };
-            match compress(pool, compression, &batch, &numbers, splice.start, room) {
-                Some(compressed) => (splice, previous_len) = (compressed, compressed.len),
-                // It gets the whole scratch block when it comes first.
-                None if scratch.len() < splice.len.min(pool.block_len()) => break,
-                None => {}
-            }
-        }
-        let _ = selection.push(Sealed { partition: slot, block: next, splice }); // it is not full
-    }
-}
-
-/// Compresses a batch into the front of `room`, if that makes it shorter. The original stays, so that it can be split or
-/// handed back.
 fn compress(
-    pool: &mut Pool<'_>,
     compression: &Compression,
     batch: &Batch,
     numbers: &Numbers,
-    start: usize,
-    room: &mut Range<usize>,
-) -> Option<Splice> {
-    let [records, out] = pool.pair([start + HEADER_LEN..start + batch.front.len, room.clone()]);
+    original: &[u8],
+    out: &mut [u8],
+) -> Option<usize> {
+    let records = original.get(HEADER_LEN..)?;
     let len =
         (compression.compress)(records, out.get_mut(HEADER_LEN..)?).filter(|len| *len < records.len())? + HEADER_LEN;
     let compressed = Batch { front: Extent { len, ..batch.front }, finished: Some(compression.codec), ..*batch };
     compressed.seal(out.get_mut(..len)?, numbers);
-    let start = room.start;
-    room.start += len;
-    Some(Splice { after: 0, start, len })
-}
-
-/// Groups the batches by topic, and puts them into `splices` in that order.
-#[inline(never)]
-fn send(
-    brokers: &mut Brokers<'_>,
-    partitions: &Partitions<'_>,
-    channel: Channel,
-    selection: &[Sealed],
-    splices: &mut Splices,
-) -> Option<Ticket> {
-    let (known, config) = (&brokers.topics, partitions.config());
-    let mut entries = [PartitionProduceData::default(); BATCHES_PER_REQUEST];
-    let mut topics = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
-    *splices = [Splice::default(); BATCHES_PER_REQUEST];
-    let (mut free, mut ordered) = (entries.as_mut_slice(), splices.iter_mut());
-    for topic in known.slots() {
-        let mut count = 0;
-        for Sealed { partition, splice, .. } in selection.iter().filter(|sealed| known[sealed.partition].topic == topic)
-        {
-            let entry = free.get_mut(count)?;
-            entry.index = known[*partition].index;
-            entry.records = Some(partitions.pool.bytes().get(splice.start..splice.start + splice.len)?.into());
-            *ordered.next()? = *splice;
-            count += 1;
-        }
-        let used;
-        (used, free) = free.split_at_mut_checked(count)?;
-        if count > 0 {
-            let name = known.name(topic).into();
-            topics.push(TopicProduceData { name, partition_data: (&*used).into(), ..Default::default() }).ok()?;
-        }
-    }
-    // The broker should give up first, so that the other partitions of the request get their answers.
-    let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
-    let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
-    channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..selection.len())?)
+    Some(len)
 }

@@ -60,20 +60,21 @@ impl Identity {
         }
     }
 
-    /// Reads the response, if it has arrived.
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>) {
+    /// Reads the response, if it has arrived. Returns whether it has a new ID.
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>) -> bool {
         let answer = self.call.poll(|ticket| {
             ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
                 (response.error_code, ProducerId { id: response.producer_id, first_epoch: response.producer_epoch })
             })
         });
-        let Poll::Ready((socket, answer)) = answer else { return };
+        let Poll::Ready((socket, answer)) = answer else { return false };
         match answer {
             Ok((ErrorCode::NONE, id @ ProducerId { id: 0.., first_epoch: 0.. })) => {
                 info!("the producer ID is {}", id.id);
                 self.state = State::Known(id);
                 // A producer that uses up its IDs must not ask for them in a busy loop.
-                return self.call.back_off(&mut brokers.context);
+                self.call.back_off(&mut brokers.context);
+                return true;
             }
             Ok((ErrorCode::NONE, _)) => {
                 let error = Error::from(ProtocolError::Malformed(API));
@@ -84,6 +85,7 @@ impl Identity {
             Err(_) => {}
         }
         self.call.retry_anywhere(brokers);
+        false
     }
 }
 

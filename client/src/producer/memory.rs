@@ -1,19 +1,28 @@
 //! The memory of a producer.
 
+use super::agenda::{self, Agenda};
 use super::config::ProducerConfig;
-use super::dispatch::{BATCHES_PER_REQUEST, Dispatcher, Splices};
+use super::dispatch::{Dispatcher, Request};
 use super::partitioner::{Partitioner, Topic};
 use super::partitions::Partitions;
-use super::pool::{Pool, Row};
+use super::pool::{Pool, Row, VACANT};
 use super::response::{NO_READINGS, Readings, Responses};
 use super::sequencer::Sequencer;
 use crate::bytes::take;
 use crate::cluster::{Cluster, Tables};
-use crate::connection::Splice;
 use crate::error::{Error, Resource};
-use crate::slot::{Rows, Table};
+use crate::slot::{OnHeap, Rows, SocketRows};
+#[cfg(feature = "alloc")]
+use crate::{
+    cluster::{on_heap_limits, set_max_sockets},
+    config::IS_HOST,
+    slot::limits,
+};
 
 const MIN_BLOCK_LEN: usize = 96;
+
+/// A batch takes at most this fraction of the memory, so that others can be filled while it is in flight.
+const BATCH_DIVISOR: usize = 4;
 
 /// The memory of one producer: bytes, and tables of these sizes.
 ///
@@ -23,12 +32,20 @@ const MIN_BLOCK_LEN: usize = 96;
 /// | `PARTITIONS` | the partitions of all topics; of a topic that does not fit, those that get records |
 /// | `TOPICS` | all topics that it ever sends to, except those that never existed |
 /// | `BROKERS` | the leaders of the partitions |
-/// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best more than the busy partitions |
+/// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best twice the busy partitions |
 ///
-/// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The rest is divided
-/// into `BATCHES` equal blocks, and with compression one more per socket. A batch fills one block. A larger record can
-/// take up to `BATCHES - 1`. With compression it takes twice its size, within that limit, for the compressed copy. It
-/// is sent uncompressed only if the copy fits neither there nor into one block.
+/// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The batches share the
+/// rest, and each takes what its records need. A *block* is their share when all are in use, and
+/// [`memory_len`](ProducerConfig::memory_len) counts in blocks.
+///
+/// | | without compression | with compression |
+/// |---|---|---|
+/// | each socket also takes | | one block |
+/// | a batch of several records grows to | a quarter of the rest, or one block if that is more | one block |
+/// | a larger record takes | its size | twice its size, for the compressed copy |
+///
+/// One block always stays free of a large record. If its copy then fits neither beside it nor into one block, it is sent
+/// uncompressed.
 ///
 /// ```
 /// use kafka_view_client::producer::Memory;
@@ -46,12 +63,20 @@ pub struct Memory<
     const BATCHES: usize = 6,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    blocks: [Row; BATCHES],
+    blocks: Rows<Row, BATCHES>,
     sequencers: Rows<Sequencer, PARTITIONS>,
     topics: Rows<Topic, TOPICS>,
-    splices: [Splices; SOCKETS],
-    readings: [Readings; SOCKETS],
+    requests: SocketRows<Request, SOCKETS>,
+    readings: SocketRows<Readings, SOCKETS>,
     bytes: B,
+    heap: OnHeap<Heap>,
+}
+
+/// What `on_heap` has beyond the const parameters and the bytes.
+struct Heap {
+    agenda: agenda::Memory,
+    #[cfg(feature = "alloc")]
+    scratch: alloc::vec::Vec<u8>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
@@ -63,23 +88,44 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         const { assert!(Q >= 2, "a producer needs two batches") };
         Memory {
             tables: Tables::new(),
-            blocks: [Row::FREE; Q],
+            blocks: Rows::filled(VACANT),
             sequencers: Rows::filled(Sequencer::NEW),
             topics: Rows::filled(Topic::NEW),
-            splices: [[Splice::default(); BATCHES_PER_REQUEST]; S],
-            readings: [NO_READINGS; S],
+            requests: SocketRows::new(|| Request::NONE),
+            readings: SocketRows::new(|| NO_READINGS),
             bytes,
+            heap: OnHeap::NONE,
         }
     }
 }
 
 #[cfg(feature = "alloc")]
 impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
-    /// Memory on the heap: tables for a host, and `len` bytes. The sockets take 512 KiB by default.
+    /// Memory on the heap: tables for a host, and `len` bytes for batches, of which there can be any number.
+    ///
+    /// The sockets' buffers come on top, unless you raise their size. So does, with compression, the room for one compressed
+    /// request per socket: a quarter of `len`, up to 1 MiB, which is then also the limit for a batch.
+    ///
+    #[doc = on_heap_limits!()]
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        alloc::boxed::Box::new(Self::new(alloc::vec![0; len]))
+        let for_sockets = if IS_HOST { ProducerConfig::new("").memory_len(16, 0, 0) } else { 0 };
+        let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len.saturating_add(for_sockets)]));
+        memory.tables.reserve();
+        // No batch is as short as its header.
+        memory.blocks.reserve(len / kafka_view::records::HEADER_LEN, || VACANT);
+        memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
+        memory.topics.reserve(limits::TOPICS, || Topic::NEW);
+        memory.requests.reserve(|| Request::NONE);
+        memory.readings.reserve(|| NO_READINGS);
+        memory.heap = OnHeap::new(|| Some(Heap { agenda: agenda::Memory::new(), scratch: alloc::vec::Vec::new() }));
+        memory
+    }
+
+    #[doc = set_max_sockets!()]
+    pub fn set_max_sockets(&mut self, sockets: usize) {
+        self.tables.set_max_sockets(sockets);
     }
 }
 
@@ -88,6 +134,12 @@ type Parts<'m> = (Cluster<'m>, Partitioner<'m>, Partitions<'m>, Dispatcher<'m>, 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
     Memory<'m, B, S, P, T, N, Q>
 {
+    /// Lets the client use the sockets of its network. It needs at least `S`.
+    #[inline]
+    pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
+        self.tables.offer_sockets(sockets)
+    }
+
     /// Divides the memory among the parts of a producer.
     #[inline]
     pub(super) fn divide(&'m mut self, config: &'m ProducerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
@@ -95,13 +147,29 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN))?;
         let for_sockets = take(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
-        let pool = Pool::new(Table::new(&mut self.blocks)?, bytes, block_len);
+        let mut batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
+        let (scratch, agenda) = match (self.heap.get_mut(), config.compression) {
+            (Some(heap), None) => (&mut [][..], Some(&mut heap.agenda)),
+            #[cfg(feature = "alloc")]
+            (Some(heap), Some(_)) => {
+                batch_len = batch_len.min(super::dispatch::MAX_PAYLOAD_LEN);
+                let len = batch_len * limits::SOCKETS;
+                heap.scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
+                (&mut heap.scratch[..], Some(&mut heap.agenda))
+            }
+            (_, Some(_)) => {
+                batch_len = block_len;
+                (take(&mut bytes, S * block_len), None)
+            }
+            (None, None) => (&mut [][..], None),
+        };
+        let pool = Pool::new(self.blocks.table()?, bytes, batch_len);
         Ok((
             Cluster::with_tables(&config.client, &mut self.tables, for_sockets, entropy)?,
             Partitioner::new(self.topics.table()?),
-            Partitions::new(config, pool, self.sequencers.table()?),
-            Dispatcher::new(Table::new(&mut self.splices)?),
-            Responses::new(Table::new(&mut self.readings)?),
+            Partitions::new(config, pool, self.sequencers.table()?, Agenda::new(agenda)?),
+            Dispatcher::new(self.requests.table()?, scratch),
+            Responses::new(self.readings.table()?),
         ))
     }
 }

@@ -23,6 +23,17 @@ pub enum Outcome {
     Unknown(Error),
 }
 
+impl fmt::Display for Outcome {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Outcome::Stored { base_offset: Some(offset) } => write!(f, "stored at offset {offset}"),
+            Outcome::Stored { base_offset: None } => f.write_str("stored"),
+            Outcome::Refused(error) => write!(f, "refused: {error}"),
+            Outcome::Unknown(error) => write!(f, "perhaps stored: {error}"),
+        }
+    }
+}
+
 /// Why a call to an async or blocking producer failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]

@@ -1,14 +1,17 @@
-//! Chooses partitions, also for the records that were accepted before their topic's metadata.
+//! Chooses a record's partition and batch, also for the records that were accepted before their topic's metadata.
 
-use super::batch::Batch;
-use super::partitions::Partitions;
+use super::batch::{Batch, Head, OVERHEAD, Sieve};
+use super::block::Block;
+use super::partitions::{Origin, Partitions};
 use super::pool::{Pool, Queue};
 use super::sticky::Sticky;
-use crate::bytes::copy;
-use crate::cluster::{Brokers, Coverage, Topics};
+use crate::bytes::shift;
+use crate::cluster::{Brokers, Coverage};
+use crate::config::IS_HOST;
 use crate::error::{Error, Invalid};
 use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot};
 use core::ops::ControlFlow::{self, Break, Continue};
+use kafka_view::compression::Codec;
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -16,6 +19,8 @@ const NO_SUCH_PARTITION: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKN
 
 pub(super) struct Partitioner<'m> {
     topics: Table<'m, TopicSlot, Topic>,
+    /// Whether a topic may have unassigned batches, or be one to retire. Only a host has enough topics to keep track.
+    is_waiting: [bool; IS_HOST as usize],
 }
 
 #[derive(Clone, Copy)]
@@ -36,16 +41,23 @@ pub(super) struct Destination {
     pub partition: Option<i32>,
     /// The partition's slot, unless the record has to wait for metadata.
     pub slot: Option<PartitionSlot>,
+    /// Whether any other partition would do as well.
+    is_sticky: bool,
 }
 
 impl<'m> Partitioner<'m> {
     pub fn new(topics: Table<'m, TopicSlot, Topic>) -> Self {
-        Partitioner { topics }
+        Partitioner { topics, is_waiting: [false; IS_HOST as usize] }
     }
 
     /// The batches that wait for a topic's metadata.
     pub fn unassigned(&mut self, topic: TopicSlot) -> &mut Queue {
         &mut self.topics[topic].unassigned
+    }
+
+    /// The topics that may have unassigned batches.
+    pub fn waiting(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> + use<> {
+        crate::slot::slots(if self.is_waiting.contains(&false) { 0 } else { brokers.topics.len() })
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
@@ -61,35 +73,50 @@ impl<'m> Partitioner<'m> {
             return Err(Invalid::Partition.into());
         }
         let topic = brokers.topics.add(name, Coverage::Whole)?;
-        let (count, state) = (brokers.topics.partition_count(topic), &mut self.topics[topic]);
-        if count == 0 {
-            return Ok(Destination { topic, partition, slot: None });
-        }
         // The record must not overtake those that waited for the metadata.
-        if !state.unassigned.is_empty() {
+        if brokers.topics.partition_count(topic) > 0 && !self.topics[topic].unassigned.is_empty() {
             return Err(Error::Full);
         }
+        self.choose(brokers, partitions, topic, partition, key)
+    }
+
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    #[cfg_attr(target_os = "none", inline(never))]
+    fn choose(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &Partitions<'_>,
+        topic: TopicSlot,
+        partition: Option<i32>,
+        key: Option<&[u8]>,
+    ) -> Result<Destination, Error> {
+        let (count, is_sticky) = (brokers.topics.partition_count(topic), partition.is_none() && key.is_none());
         let partition = partition.or_else(|| match key {
+            _ if count == 0 => None,
             Some(key) => partition_for_key(key, count),
-            None => state.sticky.current(count).or_else(|| state.sticky.advance(brokers, partitions, topic)),
+            None => self.topics[topic].sticky.choose(brokers, partitions, topic),
         });
-        Ok(Destination { topic, partition, slot: slot_for(&mut brokers.topics, topic, partition, count).transpose()? })
-    }
-
-    /// Moves a topic's records without a key to another partition.
-    pub fn move_on(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Destination {
-        let partition = self.topics[topic].sticky.advance(brokers, partitions, topic);
-        Destination { topic, partition, slot: partition.and_then(|index| brokers.topics.find_partition(topic, index)) }
-    }
-
-    pub fn leave_unhealthy_partitions(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>) {
-        for topic in brokers.topics.slots() {
-            self.topics[topic].sticky.leave_if_unhealthy(brokers, partitions, topic);
+        let index = partition.filter(|index| (*index as usize) < count);
+        let slot = index.map(|index| brokers.topics.add_partition(topic, index)).transpose()?;
+        if slot.is_none() {
+            self.is_waiting.fill(true);
         }
+        Ok(Destination { topic, partition, slot, is_sticky })
     }
 
-    /// The unassigned batch that a record may join. It may only pass batches that are certainly for other partitions.
-    pub fn joinable(&self, pool: &Pool<'_>, to: Destination) -> Option<BlockSlot> {
+    /// The open batch that a record may join, and the limit of its size.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub fn joinable(&self, partitions: &Partitions<'_>, to: Destination) -> Option<(BlockSlot, usize)> {
+        let (pool, batch_size) = (&partitions.pool, partitions.config().batch_size);
+        let (block, limit) = match to.slot.map(|slot| &partitions.sequencers[slot]) {
+            Some(sequencer) => (sequencer.queue.last()?, sequencer.max_len().min(batch_size)),
+            None => (self.joinable_unassigned(pool, to)?, batch_size),
+        };
+        pool[block].is_open().then_some((block, limit))
+    }
+
+    /// A record may only pass batches that are certainly for other partitions.
+    fn joinable_unassigned(&self, pool: &Pool<'_>, to: Destination) -> Option<BlockSlot> {
         let mut found = None;
         for (slot, block) in pool.iter(self.topics[to.topic].unassigned.first()) {
             if block.partition == to.partition {
@@ -101,22 +128,84 @@ impl<'m> Partitioner<'m> {
         found
     }
 
+    /// Returns a batch with room for a record: the open one, if need be a larger one, or else a new one.
+    #[inline(never)]
+    pub fn make_room(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        mut to: Destination,
+        head: &Head,
+        origin: Origin,
+    ) -> Result<BlockSlot, Error> {
+        loop {
+            if let Some((block, limit)) = self.joinable(partitions, to) {
+                if partitions.extend(brokers, to.slot, block, limit, head, origin)? {
+                    return Ok(block);
+                }
+            }
+            if !core::mem::take(&mut to.is_sticky) || to.slot.is_none() {
+                break;
+            }
+            to.partition = self.topics[to.topic].sticky.advance(brokers, partitions, to.topic);
+            to.slot = to.partition.and_then(|index| brokers.topics.find_partition(to.topic, index));
+        }
+        let len = head.content_len.saturating_add(OVERHEAD);
+        self.start_batch(brokers, partitions, to, Batch::new(head.timestamp), len, origin)
+    }
+
+    /// Queues a new batch of `len` bytes.
+    pub fn start_batch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        to: Destination,
+        batch: Batch,
+        mut len: usize,
+        origin: Origin,
+    ) -> Result<BlockSlot, Error> {
+        let mut block = match origin {
+            Origin::Application(now) => Block::new(batch, to.partition, now),
+            Origin::Unassigned(source) => partitions.pool[source].split_off(batch, to.partition),
+        };
+        let pool = &partitions.pool;
+        if len > pool.batch_len() || batch.finished.is_some() {
+            block.close();
+        }
+        // The compressed copy may not fit into a socket's scratch, and later there may be no free memory.
+        let is_plain = matches!(batch.finished, None | Some(Codec::None));
+        if partitions.config().compression.is_some() && is_plain && len > pool.batch_len() {
+            len = len.saturating_mul(2).min(pool.max_len()).max(len);
+        }
+        let slot = partitions.allocate(brokers, to.slot, &block, len, origin)?;
+        match to.slot {
+            Some(partition) => partitions.push(partition, slot),
+            None => {
+                brokers.refresh();
+                self.is_waiting.fill(true);
+                partitions.pool.push(self.unassigned(to.topic), slot);
+                partitions.hasten(block.since());
+            }
+        }
+        Ok(slot)
+    }
+
     /// Moves unassigned batches to their partitions, or refuses them.
     #[inline(never)]
     pub fn assign(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>) {
-        let is_current = !brokers.is_refreshing();
-        for topic in brokers.topics.slots() {
-            let state = &mut self.topics[topic];
-            while state.assign_first(brokers, partitions, topic, is_current).is_continue() {}
-            if state.unassigned.is_empty() {
+        let (is_current, mut is_waiting) = (!brokers.is_refreshing(), false);
+        for topic in self.waiting(brokers) {
+            while self.assign_first(brokers, partitions, topic, is_current).is_continue() {}
+            if self.topics[topic].unassigned.is_empty() {
                 brokers.topics.retire_if_unknown(topic);
+            } else {
+                is_waiting = true;
             }
         }
+        self.is_waiting.fill(is_waiting);
     }
-}
 
-impl Topic {
-    /// Moves the records of one partition. `is_current` says that no newer metadata is on its way.
+    /// Moves the records of a topic's oldest batch. `is_current` says that no newer metadata is on its way.
     fn assign_first(
         &mut self,
         brokers: &mut Brokers<'_>,
@@ -124,85 +213,98 @@ impl Topic {
         topic: TopicSlot,
         is_current: bool,
     ) -> ControlFlow<()> {
-        let Some(first) = self.unassigned.first().filter(|first| partitions.pool[*first].is_queued()) else {
-            return Break(());
-        };
-        let (count, (block, memory)) = (brokers.topics.partition_count(topic), partitions.pool.with_memory(first));
+        let first = self.topics[topic].unassigned.first();
+        let Some(first) = first.filter(|first| partitions.pool[*first].is_queued()) else { return Break(()) };
+        let block = &mut partitions.pool[first];
         if block.take_pause() {
             brokers.refresh(); // the same metadata would refuse it again
             brokers.context.wake();
             return Break(());
         }
-        let is_mixed = block.partition.is_none() && block.batch.can_split();
-        let partition = block.partition.or_else(|| partition_for_key(block.batch.first(memory).key()?, count));
-        let partition = partition.or_else(|| self.sticky.advance(brokers, partitions, topic));
-        let Some(slot) = slot_for(&mut brokers.topics, topic, partition, count) else {
-            let error = brokers.topics.error(topic).or((count > 0).then_some(NO_SUCH_PARTITION));
-            return wait_or_refuse(brokers, partitions, topic, first, error, is_current);
+        let (count, partition) = (brokers.topics.partition_count(topic), block.partition);
+        let result = if count > 0 && partition.is_none() && block.batch.can_split() {
+            self.sort(brokers, partitions, topic, first)
+        } else {
+            let key = partitions.pool[first].batch.first_key(partitions.pool.memory(first));
+            match self.choose(brokers, partitions, topic, partition, key) {
+                Ok(Destination { slot: Some(slot), partition, .. }) => {
+                    partitions.pool.pop(self.unassigned(topic));
+                    partitions.pool[first].partition = partition;
+                    partitions.push(slot, first);
+                    Ok(())
+                }
+                Ok(_) => {
+                    let error = brokers.topics.error(topic).or((count > 0).then_some(NO_SUCH_PARTITION));
+                    return wait_or_refuse(brokers, partitions, topic, first, error, is_current);
+                }
+                Err(error) => Err(error),
+            }
         };
+        match result {
+            Ok(()) => Continue(()),
+            Err(error) if error == Error::Full || !is_current => {
+                wait_or_refuse(brokers, partitions, topic, first, None, false)
+            }
+            Err(error) => wait_or_refuse(brokers, partitions, topic, first, Some(error), true),
+        }
+    }
+
+    /// Moves each record of an unassigned batch to its partition, and frees the batch.
+    ///
+    /// # Errors
+    ///
+    /// Records are left. They wait for memory ([`Error::Full`]), or else their partitions all lack a slot.
+    fn sort(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        topic: TopicSlot,
+        source: BlockSlot,
+    ) -> Result<(), Error> {
+        partitions.pool.close(source);
+        let (mut sieve, mut result, mut is_blocked) = (Sieve::new(&partitions.pool[source].batch), Ok(()), false);
+        while let Some(entry) = sieve.next(partitions.pool.memory(source)) {
+            let key = entry.key(partitions.pool.memory(source));
+            let to = if is_blocked { Err(Error::Full) } else { self.choose(brokers, partitions, topic, None, key) };
+            let target = to.and_then(|to| {
+                let target = self.make_room(brokers, partitions, to, &entry.head, Origin::Unassigned(source));
+                // Later records may pass this one only if those of its partition are sure to stay too.
+                let pool = &partitions.pool;
+                is_blocked = target.is_err()
+                    && (to.is_sticky || pool.len() < pool.capacity() || self.joinable(partitions, to).is_some());
+                target
+            });
+            let pool = &mut partitions.pool;
+            match target {
+                Ok(target) => {
+                    let (start, (block, memory)) = (pool.range(source).start, pool.with_memory(target));
+                    block.batch.push(memory, usize::MAX, &entry.head);
+                    let end = block.batch.front.len + pool.range(target).start;
+                    let content = start + entry.content.start..start + entry.content.end;
+                    shift(pool.bytes_mut(), content, end - entry.head.content_len);
+                }
+                Err(error) if is_blocked && sieve.is_at_first() => return Err(error),
+                Err(error) => {
+                    sieve.keep(pool.with_memory(source).1, &entry);
+                    if result != Err(Error::Full) {
+                        result = Err(error);
+                    }
+                }
+            }
+        }
         let pool = &mut partitions.pool;
-        let moved = match is_mixed {
-            _ if slot.is_err() && !is_current => None,
-            true => extract(pool, first, partition, count, slot.is_ok()),
-            false => Some(first),
-        };
-        let Some(moved) = moved else { return wait_or_refuse(brokers, partitions, topic, first, None, false) };
-        if moved == first || pool[first].batch.front.count == 0 {
-            pool.pop(&mut self.unassigned);
-            if moved != first {
-                pool.free(first);
-            }
+        pool[source].batch = sieve.finish();
+        if result.is_ok() {
+            pool.pop(self.unassigned(topic));
+            pool.free(source);
+        } else {
+            pool.shrink(source, 0);
         }
-        pool[moved].partition = partition;
-        match slot {
-            Ok(slot) => partitions.push(slot, moved),
-            Err(error) => {
-                pool.push_front(&mut self.unassigned, moved);
-                refuse(brokers, pool, topic, moved, error);
-            }
-        }
-        Continue(())
+        result
     }
 }
 
-/// Finds or takes the slot of a partition, if it is among the topic's `count`.
-#[inline]
-fn slot_for(
-    topics: &mut Topics<'_>,
-    topic: TopicSlot,
-    partition: Option<i32>,
-    count: usize,
-) -> Option<Result<PartitionSlot, Error>> {
-    partition.filter(|index| (*index as usize) < count).map(|index| topics.add_partition(topic, index))
-}
-
-/// Moves the records of one partition, and optionally those without a key, into a new batch.
-fn extract(
-    pool: &mut Pool<'_>,
-    from: BlockSlot,
-    partition: Option<i32>,
-    count: usize,
-    with_keyless: bool,
-) -> Option<BlockSlot> {
-    let (to, mut rest) = (pool.allocate(1, 0).ok()?, pool[from].batch);
-    // With the same base timestamp, no record grows, so all fit.
-    let mut moved = Batch::new(rest.base_timestamp);
-    let [source, target] = pool.pair([pool.range(from), pool.range(to)]);
-    // The first record always moves, so the new batch is not empty.
-    let with_keyless = with_keyless || rest.first(source).key().is_none();
-    rest.retain(source, &mut |entry| {
-        if entry.key().map_or(!with_keyless, |key| partition_for_key(key, count) != partition) {
-            return true;
-        }
-        let place = moved.push(target, usize::MAX, entry.id, entry.timestamp, entry.content.len());
-        place.map(|place| copy(place, entry.content)).is_none()
-    });
-    pool[from].batch = rest;
-    pool[to] = pool[from].split_off(moved);
-    Some(to)
-}
-
-/// Decides on a batch that has no partition yet. `error` is what the metadata says against it.
+/// Decides on a batch that has no partition yet. `error` is what speaks against it.
 fn wait_or_refuse(
     brokers: &mut Brokers<'_>,
     partitions: &mut Partitions<'_>,
@@ -216,21 +318,18 @@ fn wait_or_refuse(
     // A missing topic may be on its way, but is more likely a typo than an outage.
     let patience_ms =
         if is_current && error.is_some() { partitions.config().client.request_timeout_ms } else { u32::MAX };
-    if is_final || partitions.poll_expiry(&mut brokers.context, block, patience_ms).is_ready() {
-        refuse(brokers, &mut partitions.pool, topic, block, error.unwrap_or(brokers.context.cause()));
+    if is_final || brokers.context.poll_timer(partitions.expiry(block, patience_ms)).is_ready() {
+        let error = error.unwrap_or(brokers.context.cause());
+        warn_if!(
+            brokers.take_topic_warning(topic, error),
+            "giving up a batch for {}: {}",
+            brokers.topics.name(topic),
+            error
+        );
+        partitions.pool.give_up(block, error);
+        brokers.context.wake();
     } else if is_current {
         brokers.refresh();
     }
     Break(())
-}
-
-fn refuse(brokers: &mut Brokers<'_>, pool: &mut Pool<'_>, topic: TopicSlot, block: BlockSlot, error: Error) {
-    warn_if!(
-        brokers.take_topic_warning(topic, error),
-        "giving up a batch for {}: {}",
-        brokers.topics.name(topic),
-        error
-    );
-    pool.give_up(block, error);
-    brokers.context.wake();
 }

@@ -1,23 +1,42 @@
 //! The queued batches of all partitions: their memory, their timeouts, and which of them may be sent.
 
+use super::agenda::Agenda;
+use super::arena::Effort;
+use super::batch::{Head, ID_LEN};
 use super::block::Block;
 use super::config::ProducerConfig;
 use super::identity::Identity;
-use super::pool::Pool;
+use super::pool::{Claim, Pool};
 use super::sequencer::{Clock, Sequencer};
-use crate::cluster::{Brokers, Context, Refusal, Ticket};
+use crate::cluster::{Brokers, Refusal, Ticket};
+use crate::config::IS_HOST;
+use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
-use crate::slot::{BlockSlot, PartitionSlot, Table};
+use crate::slot::{BlockSlot, PartitionSlot, Table, slots};
 use crate::time::NEVER;
-use core::task::Poll;
 use kafka_view::{ApiKey, ErrorCode};
 
 const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
+
+/// Up to this many partitions, or batches, are cheap enough to look at for each new batch or round.
+const FEW: usize = 32;
 
 pub(super) struct Partitions<'m> {
     config: &'m ProducerConfig<'m>,
     pub pool: Pool<'m>,
     pub sequencers: Table<'m, PartitionSlot, Sequencer>,
+    pub agenda: Agenda<'m>,
+    /// The uptime at which the next round is due.
+    next_round: u64,
+}
+
+/// Where a record that needs memory comes from.
+#[derive(Clone, Copy)]
+pub(super) enum Origin {
+    /// It is being sent, at this uptime.
+    Application(u64),
+    /// It has waited for metadata in this batch, and may take the memory that was kept free for that.
+    Unassigned(BlockSlot),
 }
 
 /// What a Produce response says about a partition.
@@ -34,8 +53,9 @@ impl<'m> Partitions<'m> {
         config: &'m ProducerConfig<'m>,
         pool: Pool<'m>,
         sequencers: Table<'m, PartitionSlot, Sequencer>,
+        agenda: Agenda<'m>,
     ) -> Self {
-        Partitions { config, pool, sequencers }
+        Partitions { config, pool, sequencers, agenda, next_round: NEVER }
     }
 
     #[inline]
@@ -43,37 +63,195 @@ impl<'m> Partitions<'m> {
         self.config
     }
 
-    pub fn push(&mut self, slot: PartitionSlot, block: BlockSlot) {
-        self.pool.push(&mut self.sequencers[slot].queue, block);
+    #[inline]
+    pub fn next_round(&self) -> u64 {
+        self.next_round
     }
 
-    /// The blocks that a new batch has to leave free, so that stuck partitions cannot starve the others. Without a slot,
-    /// `is_first` says whether the batch is the first that waits for its topic's metadata.
+    pub fn end_round(&mut self, next_round: u64) {
+        self.next_round = next_round;
+    }
+
+    /// Makes the next round due by an uptime.
+    pub fn hasten(&mut self, time: u64) {
+        self.next_round = self.next_round.min(time);
+    }
+
+    pub fn push(&mut self, slot: PartitionSlot, block: BlockSlot) {
+        let queue = &mut self.sequencers[slot].queue;
+        // An earlier batch is due now, unless it has been sent.
+        let follows_unsent = queue.last().is_some_and(|last| self.pool[last].is_queued());
+        self.pool.push(queue, block);
+        let linger_ms = if self.pool[block].is_lingering() && !follows_unsent { self.config.linger_ms } else { 0 };
+        self.hasten(self.pool[block].since() + u64::from(linger_ms));
+        self.agenda.push_changed(slot);
+    }
+
+    /// Ends all lingering.
+    pub fn flush(&mut self) {
+        self.pool.flush();
+        self.agenda.flush();
+    }
+}
+
+/// Memory for records. `to` is their partition, unless they have to wait for metadata.
+impl Partitions<'_> {
+    /// Makes room for a record in an open batch. If that would exceed `limit`, it closes the batch and returns `false`.
+    pub fn extend(
+        &mut self,
+        brokers: &Brokers<'_>,
+        to: Option<PartitionSlot>,
+        block: BlockSlot,
+        limit: usize,
+        head: &Head,
+        origin: Origin,
+    ) -> Result<bool, Error> {
+        let (batch, pool) = (&self.pool[block].batch, &self.pool);
+        let len = batch.memory_len_with(head);
+        // Each record of an unassigned batch has to fit into the memory that stays free for sorting.
+        let max_len = pool.batch_len().min(if to.is_none() { pool.reserve(1) } else { usize::MAX });
+        if len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
+            self.pool.close(block);
+            to.into_iter().for_each(|slot| self.agenda.push_changed(slot));
+            return Ok(false);
+        }
+        let claim = self.claim(brokers, to, Some(block).filter(|_| len <= pool.ration()), origin);
+        let result = self.pool.grow(block, head, len, max_len, claim);
+        self.unless_full(result).map(|()| true)
+    }
+
+    /// Takes `len` bytes for a new batch.
+    pub fn allocate(
+        &mut self,
+        brokers: &Brokers<'_>,
+        to: Option<PartitionSlot>,
+        block: &Block,
+        len: usize,
+        origin: Origin,
+    ) -> Result<BlockSlot, Error> {
+        let result = self.pool.allocate(block, len, self.claim(brokers, to, None, origin));
+        self.unless_full(result)
+    }
+
+    /// Lingering must not hold up a caller that waits for memory.
+    fn unless_full<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+        if matches!(result, Err(Error::Full)) {
+            self.flush();
+        }
+        result
+    }
+
+    /// The terms for a new batch, or for the growth of a `small` one. They keep stuck partitions from starving the others.
     ///
-    /// Up to half of the blocks are kept for reachable partitions that have none. The first batch of a queue may take one
-    /// of them, but the last only if it can be sent. Unassigned records need that block to be sorted into partitions.
-    pub fn spare_blocks(&self, brokers: &Brokers<'_>, to: Option<PartitionSlot>, mut is_first: bool) -> usize {
-        let (mut idle, mut reachable, mut is_stuck) = (0, 0, false);
-        for (slot, found) in brokers.topics.partitions() {
-            let is_empty = self.sequencers[slot].queue.is_empty();
-            if to == Some(slot) {
-                (is_first, is_stuck) = (is_empty, !brokers.is_reachable(found.leader));
-            } else if is_empty && reachable < self.pool.capacity() / 2 {
-                idle += 1;
-                reachable += usize::from(brokers.is_reachable(found.leader));
+    /// Memory is kept for reachable partitions that have none, for up to half of the batches. The first batch of a queue may
+    /// take some of it, but the last only if it can be sent. Unassigned records need that to be sorted into partitions.
+    fn claim(
+        &self,
+        brokers: &Brokers<'_>,
+        to: Option<PartitionSlot>,
+        small: Option<BlockSlot>,
+        origin: Origin,
+    ) -> Claim {
+        let Origin::Application(now) = origin else { return Claim { spare: 0, effort: Effort::Compact } };
+        let (most, mut idle, mut reachable) = (self.pool.capacity() / 2, 0, 0);
+        if IS_HOST && brokers.topics.partition_len() > FEW && self.pool.len() < most {
+            (idle, reachable) = (1, 1);
+        } else {
+            for (slot, found) in brokers.topics.partitions() {
+                if to != Some(slot) && self.sequencers[slot].queue.is_empty() && reachable < most {
+                    idle += 1;
+                    reachable += usize::from(brokers.is_reachable(found.leader));
+                }
             }
         }
-        let spare = if is_first { usize::from(is_stuck && reachable > 0) } else { reachable.max(idle.min(1)) };
-        spare.max(usize::from(to.is_none()))
+        let spare = match to {
+            Some(slot) if self.sequencers[slot].queue.first() == small => {
+                usize::from(reachable > 0 && !brokers.is_reachable(brokers.topics[slot].leader))
+            }
+            Some(_) => reachable.max(idle.min(1)),
+            None if self.pool.is_empty() => 1,
+            None => reachable.max(1),
+        };
+        Claim { spare, effort: if self.agenda.is_flowing(now) { Effort::Wait } else { Effort::Compact } }
+    }
+}
+
+/// The steps of a round.
+impl Partitions<'_> {
+    /// Settles the partitions that may have changed, and tells the agenda what they wait for.
+    pub fn review(&mut self, brokers: &mut Brokers<'_>, identity: &mut Identity, clock: &Clock) {
+        if self.agenda.take_sweep(&brokers.links, brokers.context.now()) {
+            for slot in brokers.topics.partition_slots() {
+                self.settle(brokers, slot, identity, clock);
+                if !self.sequencers[slot].queue.is_empty() {
+                    self.agenda.push_changed(slot);
+                }
+            }
+            let (pool, sequencers, max_in_flight) = (&self.pool, &self.sequencers, self.config.max_in_flight);
+            self.agenda.retain_waiting(|slot, leader| {
+                brokers.topics[slot].leader == leader && sequencers[slot].sendable(pool, max_in_flight, clock).is_some()
+            });
+        }
+        while let Some(slot) = self.agenda.pop_changed() {
+            self.settle(brokers, slot, identity, clock);
+            self.schedule(brokers, slot, clock);
+        }
+        brokers.context.wake_at(self.agenda.next_sweep());
+        debug_assert!(brokers.topics.partition_slots().take(FEW).all(|slot| self.is_attended(brokers, slot, clock)));
     }
 
-    /// The partition's batch that may be sent now. If it has to linger or pause, the producer wakes when that is over.
-    pub fn ready_batch(&self, context: &mut Context<'_>, slot: PartitionSlot, clock: &Clock) -> Option<BlockSlot> {
+    fn schedule(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &Clock) {
+        let sequencer = &self.sequencers[slot];
+        if self.has_outcome(slot) {
+            self.agenda.push_finished(slot);
+        }
+        if let Some(head) = sequencer.unsettled_head(&self.pool) {
+            self.agenda.sweep_at(self.expiry(head, u32::MAX));
+        }
+        match self.due_at(slot, clock) {
+            Some(_) if sequencer.backoff.until() > brokers.context.now() => {
+                self.agenda.sweep_at(sequencer.backoff.until())
+            }
+            Some(due_at) => self.agenda.push_waiting(slot, brokers.topics[slot].leader, due_at),
+            None => {}
+        }
+    }
+
+    /// Whether the agenda has what a sweep would find.
+    fn is_attended(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &Clock) -> bool {
+        let (sequencer, pool) = (&self.sequencers[slot], &self.pool);
+        let mut tickets = pool.iter(sequencer.head(pool)).take(MAX_IN_FLIGHT).filter_map(|(_, block)| block.ticket());
+        let expiry = sequencer.unsettled_head(pool).map_or(NEVER, |head| self.expiry(head, u32::MAX));
+        let waits = sequencer.resting_head(pool).is_some() && self.due_at(slot, clock).is_some();
+        !tickets.any(|ticket| ticket.is_over(&brokers.links) && brokers.links[ticket.socket()].connection.is_open())
+            && (!self.agenda.is_kept() || self.agenda.next_sweep() <= expiry)
+            && (!waits || self.agenda.attends_to(slot, sequencer.backoff.until()))
+    }
+
+    /// When a partition's next batch is due, if it may be sent. Until then it lingers, or pauses after a failure.
+    pub fn due_at(&self, slot: PartitionSlot, clock: &Clock) -> Option<u64> {
         let sequencer = &self.sequencers[slot];
         let next = sequencer.sendable(&self.pool, self.config.max_in_flight, clock)?;
         let lingers = self.pool[next].is_lingering() && self.pool.next(next).is_none();
-        let ready_at = if lingers { self.pool[next].since() + u64::from(self.config.linger_ms) } else { 0 };
-        context.poll_timer(ready_at.max(sequencer.backoff.until())).is_ready().then_some(next)
+        let due_at = if lingers { self.pool[next].since() + u64::from(self.config.linger_ms) } else { 0 };
+        Some(due_at.max(sequencer.backoff.until()))
+    }
+
+    fn has_outcome(&self, slot: PartitionSlot) -> bool {
+        self.sequencers[slot].queue.first().is_some_and(|first| self.pool[first].outcome().is_some())
+    }
+
+    /// A partition whose oldest batch has its outcome, which the caller is going to take.
+    pub fn next_outcome(&mut self, brokers: &Brokers<'_>) -> Option<PartitionSlot> {
+        let mut all = slots(if self.agenda.is_kept() { 0 } else { brokers.topics.partition_len() });
+        loop {
+            let slot = all.next().or_else(|| self.agenda.pop_finished())?;
+            if self.has_outcome(slot) {
+                self.agenda.push_finished(slot);
+                self.agenda.push_changed(slot);
+                return Some(slot);
+            }
+        }
     }
 
     /// Takes the answer for a partition's batch in a request.
@@ -82,6 +260,7 @@ impl<'m> Partitions<'m> {
         let sequencer = &mut self.sequencers[slot];
         let sent = self.pool.iter(sequencer.queue.first()).find(|(_, block)| block.ticket() == Some(ticket));
         let Some((sent, block)) = sent else { return };
+        self.agenda.answered(ticket, slot, brokers.context.now());
         if self.config.log_append_time && answer.code.is_ok() && answer.has_create_time && !block.is_in_doubt() {
             brokers.context.report(Invalid::LogAppendTime.into());
         }
@@ -100,20 +279,21 @@ impl<'m> Partitions<'m> {
     /// Handles a partition's lost requests, and then gives up its head or prepares it for sending.
     pub fn settle(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, identity: &mut Identity, clock: &Clock) {
         let (pool, sequencer) = (&mut self.pool, &mut self.sequencers[slot]);
-        let mut next = sequencer.queue.first();
-        while let Some(block) = next {
+        let mut next = sequencer.head(pool);
+        for _ in 0..MAX_IN_FLIGHT {
+            let Some(block) = next else { break };
             if pool[block].ticket().is_some_and(|ticket| ticket.is_over(&brokers.links)) {
                 debug!("a batch for {} has no answer: {}", brokers.topics.describe(slot), brokers.context.cause());
                 sequencer.failed(pool, block, Err(brokers.context.cause()));
             }
             next = pool.next(block);
         }
-        let Some(head) = sequencer.head(pool).filter(|head| pool[*head].outcome().is_none()) else { return };
+        let Some(head) = sequencer.unsettled_head(pool) else { return };
         let is_resting = sequencer.resting_head(pool).is_some();
         if is_resting && pool[head].take_pause() {
             brokers.context.back_off(&mut sequencer.backoff);
         }
-        if self.poll_expiry(&mut brokers.context, head, u32::MAX).is_ready()
+        if brokers.context.poll_timer(self.expiry(head, u32::MAX)).is_ready()
             || is_resting && !Sequencer::is_safe(&self.pool, head, clock)
         {
             self.give_up(brokers, slot, head);
@@ -146,21 +326,25 @@ impl<'m> Partitions<'m> {
         brokers.context.wake();
     }
 
-    /// Ready once a batch has reached its delivery timeout, or `limit_ms` if that is shorter.
-    pub fn poll_expiry(&self, context: &mut Context<'_>, block: BlockSlot, limit_ms: u32) -> Poll<()> {
-        let Some(timeout_ms) = self.config.delivery_timeout_ms else { return Poll::Pending };
-        context.poll_timer(self.pool[block].since() + u64::from(timeout_ms.min(limit_ms)))
+    /// The uptime at which a batch reaches its delivery timeout, or `limit_ms` if that is shorter.
+    pub fn expiry(&self, block: BlockSlot, limit_ms: u32) -> u64 {
+        self.timeout_after(self.pool[block].since(), limit_ms)
     }
 
-    /// The uptime at which the last batch reaches its delivery timeout.
-    pub fn expires_at(&self) -> u64 {
-        let latest = self.pool.blocks().map(Block::since).max();
-        latest.zip(self.config.delivery_timeout_ms).map_or(NEVER, |(since, timeout)| since + u64::from(timeout))
+    /// An uptime by which the last batch reaches its delivery timeout. With few batches, it is the earliest.
+    pub fn expires_by(&self, now: u64) -> u64 {
+        let latest =
+            if IS_HOST && self.pool.len() > 2 * FEW { Some(now) } else { self.pool.blocks().map(Block::since).max() };
+        latest.map_or(NEVER, |since| self.timeout_after(since, u32::MAX))
+    }
+
+    fn timeout_after(&self, since: u64, limit_ms: u32) -> u64 {
+        self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| since + u64::from(timeout_ms.min(limit_ms)))
     }
 
     /// Drops all numbers, which in another cluster may be another producer's. Batches in doubt end as unknown.
     pub fn forget_numbers(&mut self) {
         self.sequencers.for_each(Sequencer::forget_numbers);
-        self.pool.for_each(Block::forget_sequence);
+        self.pool.for_each(&Block::forget_sequence);
     }
 }

@@ -1,31 +1,45 @@
-//! The memory for batches: equal blocks, linked into queues. A large record takes several adjacent blocks.
+//! The memory for batches. Each takes the bytes that its records need, and is linked into a queue.
+//!
+//! An open batch grows with some slack, so that it seldom has to move. It gives that back when it closes, or when the memory
+//! runs out.
 
-use super::batch::Batch;
+use super::arena::{self, Arena, Effort};
+use super::batch::{Batch, Head};
 use super::block::Block;
 use crate::error::{Error, Resource};
-use crate::slot::{BlockSlot, Slot, SocketSlot, Table};
+use crate::slot::{BlockSlot, Table};
 use core::ops::{Index, IndexMut, Range};
 
+/// An open batch may always keep this fraction of its length as slack.
+const SLACK_DIVISOR: usize = 8;
+
 pub(super) struct Pool<'m> {
-    rows: Table<'m, BlockSlot, Row>,
-    /// The bytes of the blocks. With compression, one more block's worth follows for each socket.
-    bytes: &'m mut [u8],
-    block_len: usize,
-    used: usize,
+    arena: Arena<'m, Queued>,
+    /// The most bytes that a batch of several records takes.
+    batch_len: usize,
     /// Counts the batches that have left a queue.
     dequeued: usize,
+    /// Whether `trim` and `flush` may find work. A full pool would otherwise search for it with each record.
+    has_slack: bool,
+    has_lingering: bool,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Row {
-    /// The number of blocks of the batch, or 0 if none starts here.
-    span: usize,
+pub(super) struct Queued {
     next: Option<BlockSlot>,
     block: Block,
 }
 
-impl Row {
-    pub const FREE: Self = Row { span: 0, next: None, block: Block::new(Batch::new(0), None, 0) };
+pub(super) type Row = arena::Row<Queued>;
+
+pub(super) const VACANT: Row = Row::vacant(Queued { next: None, block: Block::new(Batch::new(0), None, 0) });
+
+/// The terms on which a batch gets memory.
+#[derive(Clone, Copy)]
+pub(super) struct Claim {
+    /// The number of other batches for which memory has to stay free.
+    pub spare: usize,
+    pub effort: Effort,
 }
 
 /// Batches in the order in which they were accepted.
@@ -52,26 +66,48 @@ impl Queue {
 }
 
 impl<'m> Pool<'m> {
-    pub fn new(rows: Table<'m, BlockSlot, Row>, bytes: &'m mut [u8], block_len: usize) -> Self {
-        Pool { rows, bytes, block_len, used: 0, dequeued: 0 }
+    pub fn new(rows: Table<'m, BlockSlot, Row>, bytes: &'m mut [u8], batch_len: usize) -> Self {
+        Pool { arena: Arena::new(rows, bytes), batch_len, dequeued: 0, has_slack: false, has_lingering: false }
     }
 
     pub fn is_empty(&self) -> bool {
-        self.used == 0
+        self.len() == 0
     }
 
-    /// The number of blocks.
+    /// The number of batches.
+    pub fn len(&self) -> usize {
+        self.arena.count()
+    }
+
+    /// The most batches.
     pub fn capacity(&self) -> usize {
-        self.rows.len()
+        self.arena.capacity()
     }
 
-    pub fn block_len(&self) -> usize {
-        self.block_len
+    /// The most bytes that a batch of several records takes.
+    pub fn batch_len(&self) -> usize {
+        self.batch_len
     }
 
-    /// The most bytes that one batch can take.
+    /// The most bytes that any batch takes. Some stay free, so that it does not depend on whether metadata has arrived.
     pub fn max_len(&self) -> usize {
-        (self.capacity() - 1) * self.block_len
+        self.bytes().len() - self.share()
+    }
+
+    /// The bytes per batch when all batches are in use.
+    fn share(&self) -> usize {
+        self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
+    }
+
+    /// The bytes that stay free for `spare` batches: a share for each, but from an eighth to half.
+    pub fn reserve(&self, spare: usize) -> usize {
+        let (len, share) = (self.bytes().len(), self.share());
+        if spare == 0 || self.is_empty() { 0 } else { spare.saturating_mul(share).min(len / 2).max(len / 8) }
+    }
+
+    /// The bytes up to which a partition's only batch may grow into the reserve.
+    pub fn ration(&self) -> usize {
+        self.share().max(self.bytes().len() / 64)
     }
 
     /// A number that changes whenever a batch leaves a queue.
@@ -82,77 +118,140 @@ impl<'m> Pool<'m> {
     // Bytes
 
     pub fn bytes(&self) -> &[u8] {
-        self.bytes
+        self.arena.bytes()
     }
 
-    /// Where a batch lies in the [bytes](Self::bytes).
+    pub fn bytes_mut(&mut self) -> &mut [u8] {
+        self.arena.bytes_mut()
+    }
+
+    /// Where a batch lies in the [bytes](Self::bytes), until the next call that takes memory.
     #[inline]
     pub fn range(&self, slot: BlockSlot) -> Range<usize> {
-        slot.index() * self.block_len..(slot.index() + self.rows[slot].span) * self.block_len
+        self.arena.range(slot)
     }
 
-    /// Where a socket's compressed batches lie in the [bytes](Self::bytes).
-    pub fn scratch(&self, socket: SocketSlot) -> Range<usize> {
-        let start = (self.capacity() + socket.index()) * self.block_len;
-        start..start + self.block_len
+    /// Returns whether closed batches have moved since the last call.
+    #[inline]
+    pub fn take_moved(&mut self) -> bool {
+        self.arena.take_compacted()
     }
 
     pub fn memory(&self, slot: BlockSlot) -> &[u8] {
-        self.bytes.get(self.range(slot)).unwrap_or_default()
+        self.bytes().get(self.range(slot)).unwrap_or_default()
     }
 
-    #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
+    #[inline]
     pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut Block, &mut [u8]) {
-        let range = self.range(slot);
-        (&mut self.rows[slot].block, self.bytes.get_mut(range).unwrap_or_default())
+        let (queued, memory) = self.arena.with_bytes(slot);
+        (&mut queued.block, memory)
     }
 
-    /// Two parts of the bytes that do not overlap.
-    pub fn pair(&mut self, ranges: [Range<usize>; 2]) -> [&mut [u8]; 2] {
-        let pair = self.bytes.get_disjoint_mut(ranges);
-        debug_assert!(pair.is_ok(), "the ranges should lie apart, and in the pool");
-        pair.unwrap_or_default()
-    }
+    // Taking memory and giving it back
 
-    // Blocks
-
-    /// The batches of all queues.
-    pub fn blocks(&self) -> impl Iterator<Item = &Block> {
-        self.rows.iter().filter(|row| row.span > 0).map(|row| &row.block)
-    }
-
-    /// Changes the batches of all queues.
-    pub fn for_each(&mut self, change: impl Fn(&mut Block)) {
-        self.rows.for_each(|row| change(&mut row.block));
-    }
-
-    /// Takes the first free blocks that hold `len` bytes, if `spare` others stay free. The caller assigns their batch.
-    pub fn allocate(&mut self, len: usize, spare: usize) -> Result<BlockSlot, Error> {
-        let (span, capacity) = (len.div_ceil(self.block_len.max(1)), self.capacity());
-        // The limit always leaves a spare block, so that it does not depend on whether metadata has arrived.
-        if span >= capacity {
+    /// Takes `len` bytes for a new batch.
+    pub fn allocate(&mut self, block: &Block, len: usize, claim: Claim) -> Result<BlockSlot, Error> {
+        if len > self.max_len() {
+            let capacity = self.capacity();
             return Err(Resource::Batches.needs(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
         }
-        if self.used + span + spare > capacity {
+        if self.len() + claim.spare >= self.capacity() {
             return Err(Error::Full);
         }
-        let (mut start, mut end) = (0, 0);
-        while end - start < span {
-            match self.rows[self.rows.slot(end).ok_or(Error::Full)?].span {
-                0 => end += 1,
-                taken => (start, end) = (end + taken, end + taken),
-            }
+        self.available(len, claim)?;
+        let slot = self.arena.insert(len, claim.effort).ok_or(Error::Full)?;
+        (self[slot], self.has_lingering) = (*block, true);
+        Ok(slot)
+    }
+
+    /// Makes sure that an open batch has room for a record, after which it takes `len` bytes. Its slack ends at `max_len`.
+    pub fn grow(
+        &mut self,
+        slot: BlockSlot,
+        head: &Head,
+        len: usize,
+        max_len: usize,
+        claim: Claim,
+    ) -> Result<(), Error> {
+        if len <= self.range(slot).len() {
+            return Ok(());
         }
-        self.rows[Slot::at(start)].span = span;
-        self.used += span;
-        Ok(Slot::at(start))
+        self.shrink(slot, 0); // or `available` might
+        let old_len = self.range(slot).len();
+        let left = self.available(len - old_len, claim)?;
+        let share = left.checked_div(self.len()).unwrap_or(0);
+        let slack = share.min(len).max(len / SLACK_DIVISOR).min(left).min(max_len.saturating_sub(len));
+        let slack = if slack < head.content_len { 0 } else { slack };
+        if !self.arena.grow(slot, len, len + slack, claim.effort) {
+            return Err(Error::Full);
+        }
+        self.has_slack |= slack > len / SLACK_DIVISOR;
+        let (block, memory) = self.with_memory(slot);
+        block.batch.move_ids(memory, old_len, memory.len());
+        Ok(())
+    }
+
+    /// Checks that a claim can have `len` bytes, and returns how many more.
+    fn available(&mut self, len: usize, claim: Claim) -> Result<usize, Error> {
+        let needed = len + self.reserve(claim.spare);
+        if self.arena.free_len() < needed && claim.effort == Effort::Compact {
+            self.trim();
+        }
+        self.arena.free_len().checked_sub(needed).ok_or(Error::Full)
+    }
+
+    /// Takes back the slack that open batches got while memory was plentiful.
+    fn trim(&mut self) {
+        let mut next = core::mem::take(&mut self.has_slack).then(|| self.arena.after(None)).flatten();
+        while let Some(slot) = next {
+            if self[slot].is_open() {
+                let front = self[slot].batch.front;
+                self.shrink(slot, if front.count < SLACK_DIVISOR { 0 } else { front.len / SLACK_DIVISOR });
+            }
+            next = self.arena.after(next);
+        }
+    }
+
+    /// Gives back the bytes of an unsent batch beyond its records and some `slack`.
+    pub fn shrink(&mut self, slot: BlockSlot, slack: usize) {
+        let (block, memory) = self.with_memory(slot);
+        let len = memory.len().min(block.batch.memory_len() + slack);
+        block.batch.move_ids(memory, memory.len(), len);
+        self.arena.shrink(slot, len);
+    }
+
+    /// Makes a queued batch take no more records.
+    pub fn close(&mut self, slot: BlockSlot) {
+        if self[slot].is_open() {
+            self.shrink(slot, 0);
+        }
+        self[slot].close();
     }
 
     pub fn free(&mut self, slot: BlockSlot) {
-        let row = &mut self.rows[slot];
-        debug_assert!(row.span > 0 && row.next.is_none(), "the block should be in use, and in no queue");
-        self.used -= core::mem::take(&mut row.span);
+        debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
+        self.arena.remove(slot);
+    }
+
+    // The batches of all queues
+
+    pub fn blocks(&self) -> impl Iterator<Item = &Block> {
+        core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot))).map(|slot| &self[slot])
+    }
+
+    pub fn for_each(&mut self, change: &dyn Fn(&mut Block)) {
+        let mut at = None;
+        while let Some(slot) = self.arena.after(at) {
+            change(&mut self[slot]);
+            at = Some(slot);
+        }
+    }
+
+    /// Ends all lingering.
+    pub fn flush(&mut self) {
+        if core::mem::take(&mut self.has_lingering) {
+            self.for_each(&Block::flush);
+        }
     }
 
     pub fn give_up(&mut self, slot: BlockSlot, error: Error) {
@@ -164,33 +263,28 @@ impl<'m> Pool<'m> {
 
     /// The batch after this one in its queue.
     pub fn next(&self, slot: BlockSlot) -> Option<BlockSlot> {
-        self.rows[slot].next
+        self.arena[slot].next
     }
 
     /// A batch and those after it in its queue.
     pub fn iter(&self, mut next: Option<BlockSlot>) -> impl Iterator<Item = (BlockSlot, &Block)> {
         core::iter::from_fn(move || {
-            let (slot, row) = next.map(|slot| (slot, &self.rows[slot]))?;
-            next = row.next;
-            Some((slot, &row.block))
+            let (slot, queued) = next.map(|slot| (slot, &self.arena[slot]))?;
+            next = queued.next;
+            Some((slot, &queued.block))
         })
     }
 
     pub fn push(&mut self, queue: &mut Queue, slot: BlockSlot) {
-        *queue.last.map_or(&mut queue.first, |last| &mut self.rows[last].next) = Some(slot);
+        *queue.last.map_or(&mut queue.first, |last| &mut self.arena[last].next) = Some(slot);
         queue.last = Some(slot);
     }
 
-    pub fn push_front(&mut self, queue: &mut Queue, slot: BlockSlot) {
-        self.rows[slot].next = queue.first.replace(slot);
-        queue.last = queue.last.or(queue.first);
-    }
-
-    /// Takes the first batch out of a queue. Its blocks stay in use.
+    /// Takes the first batch out of a queue. Its memory stays in use.
     pub fn pop(&mut self, queue: &mut Queue) {
         debug_assert!(!queue.is_empty());
         self.dequeued = self.dequeued.wrapping_add(1);
-        queue.first = queue.first.and_then(|first| self.rows[first].next.take());
+        queue.first = queue.first.and_then(|first| self.arena[first].next.take());
         queue.last = queue.first.and(queue.last);
     }
 }
@@ -200,49 +294,75 @@ impl Index<BlockSlot> for Pool<'_> {
 
     #[inline]
     fn index(&self, slot: BlockSlot) -> &Block {
-        debug_assert!(self.rows[slot].span > 0, "no batch starts in block {slot:?}");
-        &self.rows[slot].block
+        &self.arena[slot].block
     }
 }
 
 impl IndexMut<BlockSlot> for Pool<'_> {
     #[inline]
     fn index_mut(&mut self, slot: BlockSlot) -> &mut Block {
-        debug_assert!(self.rows[slot].span > 0, "no batch starts in block {slot:?}");
-        &mut self.rows[slot].block
+        &mut self.arena[slot].block
     }
 }
 
-/// Runs a unit test with four blocks of 100 bytes.
+/// Runs a unit test with 4,000 bytes for four batches.
 #[cfg(test)]
 pub(super) fn with_pool(test: impl FnOnce(&mut Pool<'_>)) {
-    test(&mut Pool::new(Table::new(&mut [Row::FREE; 4]).unwrap(), &mut [0; 400], 100));
+    test(&mut Pool::new(Table::new(&mut [VACANT; 4]).unwrap(), &mut [0; 4000], 2000));
+}
+
+#[cfg(test)]
+impl Claim {
+    pub const ANY: Self = Claim { spare: 0, effort: Effort::Compact };
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::batch::{OVERHEAD, id};
     use super::*;
 
+    const BLOCK: Block = Block::new(Batch::new(0), None, 0);
+
+    /// Adds a record of 100 bytes whose ID is its place in the batch.
+    fn add(pool: &mut Pool<'_>, slot: BlockSlot) -> Result<(), Error> {
+        let head = Head { id: pool[slot].batch.front.count as u32, timestamp: 0, content_len: 100 };
+        pool.grow(slot, &head, pool[slot].batch.memory_len_with(&head), usize::MAX, Claim::ANY)?;
+        let (block, memory) = pool.with_memory(slot);
+        block.batch.push(memory, usize::MAX, &head).unwrap().fill(head.id as u8);
+        Ok(())
+    }
+
     #[test]
-    fn a_large_batch_needs_adjacent_blocks_and_never_gets_all() {
+    fn a_batch_never_gets_all_and_leaves_the_reserve() {
         with_pool(|pool| {
-            assert_eq!(pool.allocate(301, 0), Err(Resource::Batches.needs(404)));
-            let slots = [(); 3].map(|()| pool.allocate(1, 0).unwrap());
-            pool.free(slots[1]);
-            assert_eq!((pool.allocate(101, 0), pool.allocate(1, 2)), (Err(Error::Full), Err(Error::Full)));
-            pool.free(slots[0]);
-            assert_eq!(pool.allocate(101, 1).map(|slot| pool.range(slot)), Ok(0..200));
+            let sparing = Claim { spare: 1, ..Claim::ANY };
+            assert_eq!(pool.allocate(&BLOCK, 3001, Claim::ANY), Err(Resource::Batches.needs(4004)));
+            pool.allocate(&BLOCK, 2900, sparing).unwrap();
+            assert_eq!(pool.allocate(&BLOCK, 101, sparing), Err(Error::Full));
+            assert!(pool.allocate(&BLOCK, 100, sparing).is_ok() && pool.allocate(&BLOCK, 1000, Claim::ANY).is_ok());
+        });
+    }
+
+    #[test]
+    fn batches_that_grow_in_turn_fill_the_pool_and_keep_their_ids() {
+        with_pool(|pool| {
+            let slots = [(); 3].map(|()| pool.allocate(&BLOCK, OVERHEAD, Claim::ANY).unwrap());
+            let added = [0, 0, 1, 0, 2].iter().cycle().take_while(|at| add(pool, slots[**at]).is_ok()).count();
+            assert!(added >= 31, "{added}");
+            for slot in slots {
+                pool.close(slot);
+                assert_eq!(pool.range(slot).len(), pool[slot].batch.memory_len());
+                assert!((0..pool[slot].batch.front.count).all(|index| id(pool.memory(slot), index) == index as u32));
+            }
         });
     }
 
     #[test]
     fn a_queue_keeps_its_order() {
         with_pool(|pool| {
-            let ([a, b, c], mut queue) = ([(); 3].map(|()| pool.allocate(1, 0).unwrap()), Queue::EMPTY);
-            pool.push_front(&mut queue, b);
-            pool.push(&mut queue, c);
-            pool.push_front(&mut queue, a);
-            assert!(pool.iter(queue.first()).map(|(slot, _)| slot).eq([a, b, c]));
+            let (slots, mut queue) = ([(); 3].map(|()| pool.allocate(&BLOCK, 1, Claim::ANY).unwrap()), Queue::EMPTY);
+            slots.iter().for_each(|slot| pool.push(&mut queue, *slot));
+            assert!(pool.iter(queue.first()).map(|(slot, _)| slot).eq(slots));
             (0..3).for_each(|_| pool.pop(&mut queue));
             assert_eq!((queue.first(), queue.last()), (None, None));
         });

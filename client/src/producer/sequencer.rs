@@ -18,6 +18,7 @@ use super::identity::Identity;
 use super::numbering::{Numbering, Renewal};
 use super::pool::{Pool, Queue};
 use crate::cluster::{Backoff, Refusal};
+use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BlockSlot, SocketSlot};
 use crate::time::Time;
@@ -96,6 +97,11 @@ impl Sequencer {
         pool.iter(self.queue.first()).find(|(_, block)| !block.is_stored()).map(|(slot, _)| slot)
     }
 
+    /// The head, unless it has failed and waits for its outcome to be taken.
+    pub fn unsettled_head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
+        self.head(pool).filter(|head| pool[*head].outcome().is_none())
+    }
+
     /// The head, if it is queued and nothing is in flight.
     pub fn resting_head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
         self.head(pool).filter(|head| pool[*head].is_queued() && self.socket(pool).is_none())
@@ -103,12 +109,12 @@ impl Sequencer {
 
     /// The socket of the batches in flight. Another one would not keep the order.
     pub fn socket(&self, pool: &Pool<'_>) -> Option<SocketSlot> {
-        pool.iter(self.queue.first()).find_map(|(_, block)| block.ticket()).map(|ticket| ticket.socket())
+        window(pool, self.head(pool)).find_map(Block::ticket).map(|ticket| ticket.socket())
     }
 
     /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
     fn is_remembered(pool: &Pool<'_>, first: BlockSlot, clock: &Clock) -> bool {
-        pool.iter(Some(first)).all(|(_, block)| block.stamp().is_none_or(|stamp| stamp > clock.horizon))
+        window(pool, Some(first)).all(|block| block.stamp().is_none_or(|stamp| stamp > clock.horizon))
     }
 
     /// Whether the resting head can be sent without the risk of a duplicate or a wrong order.
@@ -118,7 +124,7 @@ impl Sequencer {
             is_numbered && Self::is_remembered(pool, head, clock)
         } else {
             // Only a broker that forgot the producer too early lets a later batch pass.
-            !(is_numbered && pool.iter(Some(head)).any(|(_, block)| block.is_stored()))
+            !(is_numbered && window(pool, Some(head)).any(Block::is_stored))
         }
     }
 
@@ -137,7 +143,8 @@ impl Sequencer {
             }
         }
         let mut next = self.numbering.renew(identity).then_some(head);
-        while let Some(slot) = next {
+        for _ in 0..MAX_IN_FLIGHT {
+            let Some(slot) = next else { break };
             pool[slot].forget_sequence();
             next = pool.next(slot);
         }
@@ -164,9 +171,8 @@ impl Sequencer {
         (block.is_queued() && is_regular && clock.stamp(block) > clock.horizon).then_some(slot)
     }
 
-    /// Closes a batch, and numbers it unless it has numbers.
+    /// Numbers a closed batch, unless it has numbers.
     pub fn number(&mut self, block: &mut Block, memory: &[u8], clock: &Clock) -> Numbers {
-        block.close();
         if block.is_in_doubt() {
             self.numbering.repeat();
         }
@@ -226,6 +232,11 @@ impl Sequencer {
     }
 }
 
+/// The batches from a head on that can have been sent. A queue may hold thousands more.
+fn window<'p>(pool: &'p Pool<'_>, head: Option<BlockSlot>) -> impl Iterator<Item = &'p Block> {
+    pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, block)| block)
+}
+
 /// Whether a broker returns this error only before it appends.
 ///
 /// `NOT_LEADER_OR_FOLLOWER`, `UNKNOWN_TOPIC_OR_PARTITION` and `KAFKA_STORAGE_ERROR` are not among them: they also end a
@@ -258,8 +269,8 @@ fn precedes_append(code: ErrorCode) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::batch::Batch;
-    use super::super::pool::with_pool;
+    use super::super::batch::{Batch, Head};
+    use super::super::pool::{Claim, with_pool};
     use super::*;
     use crate::cluster::Ticket;
     use kafka_view::ApiKey;
@@ -274,10 +285,9 @@ mod tests {
     fn sequencer(pool: &mut Pool<'_>) -> (Sequencer, [BlockSlot; 3]) {
         let mut sequencer = Sequencer::NEW;
         let slots = [(); 3].map(|()| {
-            let slot = pool.allocate(1, 0).unwrap();
+            let slot = pool.allocate(&Block::new(Batch::new(NOW), Some(0), 0), 100, Claim::ANY).unwrap();
             let (block, memory) = pool.with_memory(slot);
-            *block = Block::new(Batch::new(NOW), Some(0), 0);
-            block.batch.push(memory, usize::MAX, 0, NOW, 1).unwrap();
+            block.batch.push(memory, usize::MAX, &Head { id: 0, timestamp: NOW, content_len: 1 }).unwrap();
             pool.push(&mut sequencer.queue, slot);
             slot
         });
@@ -290,6 +300,7 @@ mod tests {
             sequencer.prepare(pool, head, &mut Identity::known(1), &clock(NOW));
         }
         let slot = sequencer.sendable(pool, 5, &clock(NOW))?;
+        pool.close(slot);
         let (block, memory) = pool.with_memory(slot);
         let numbers = sequencer.number(block, memory, &clock(NOW));
         block.send(Ticket::new(SocketSlot::FIRST, 0));

@@ -1,24 +1,25 @@
 //! The public face of the producer, how it accepts records, and its round.
 
-use super::batch::{Batch, ID_LEN, OVERHEAD};
-use super::block::Block;
+use super::batch::{self, Batch, Head, ID_LEN};
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::Dispatcher;
 use super::identity::Identity;
 use super::memory::Memory;
-use super::partitioner::{Destination, Partitioner};
-use super::partitions::Partitions;
+use super::partitioner::Partitioner;
+use super::partitions::{Origin, Partitions};
+use super::pool::Pool;
 use super::record::Record;
 use super::response::Responses;
 use super::sequencer::Clock;
 use crate::bytes::Writer;
 use crate::cluster::{Brokers, Cluster};
-use crate::connection::{LoginFailure, Payload};
+use crate::config::IS_HOST;
+use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
 use crate::slot::BlockSlot;
-use crate::time::{LATE_MS, NEVER, Time};
+use crate::time::{LATE_MS, Time};
 use core::fmt;
 use kafka_view::Str;
 use kafka_view::compression::Codec;
@@ -26,8 +27,6 @@ use kafka_view::records::RecordBatch;
 
 /// A sans-IO producer. Drive it as a [`Machine`], and take each [`delivery`](Self::delivery).
 pub struct Producer<'m> {
-    /// The uptime at which `advance` should be called.
-    due_at: u64,
     /// Whether a `flush` is waiting, so that a late call is the network's doing and not the application's.
     is_awaited: bool,
     partitions: Partitions<'m>,
@@ -54,16 +53,7 @@ impl<'m> Producer<'m> {
         let (mut cluster, partitioner, partitions, dispatcher, responses) = memory.divide(config, entropy)?;
         cluster.brokers.topics.allow_sparse();
         let identity = Identity::new(config.idempotent);
-        Ok(Producer {
-            due_at: NEVER,
-            is_awaited: false,
-            partitions,
-            partitioner,
-            dispatcher,
-            identity,
-            cluster,
-            responses,
-        })
+        Ok(Producer { is_awaited: false, partitions, partitioner, dispatcher, identity, cluster, responses })
     }
 
     /// Accepts a record, with or without a connection.
@@ -77,25 +67,20 @@ impl<'m> Producer<'m> {
         if timestamp < -1 {
             return Err(Invalid::Timestamp.into());
         }
-        let brokers = &mut self.cluster.brokers;
+        let (brokers, partitions, partitioner) =
+            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
         brokers.expire_partition_counts(now.uptime());
-        let mut to =
-            self.partitioner.destination(brokers, &self.partitions, record.topic, record.partition, record.key)?;
-        let len = record.content_len();
-        let mut may_move = record.partition.is_none() && record.key.is_none() && to.slot.is_some();
-        loop {
-            if self.joinable(to).is_some_and(|(block, limit)| self.append(block, limit, record, timestamp, len)) {
+        let to = partitioner.destination(brokers, partitions, record.topic, record.partition, record.key)?;
+        let head = Head { id: record.id, timestamp, content_len: record.content_len() };
+        // A host takes the usual case without the checks for memory.
+        if let Some((block, limit)) = IS_HOST.then(|| partitioner.joinable(partitions, to)).flatten() {
+            if append(&mut partitions.pool, block, limit, &head, record) {
                 return Ok(());
             }
-            if !core::mem::take(&mut may_move) {
-                break;
-            }
-            to = self.partitioner.move_on(&mut self.cluster.brokers, &self.partitions, to.topic);
         }
-        let block = self.allocate(len.saturating_add(OVERHEAD), Codec::None, to)?;
-        self.enqueue(to, block, Batch::new(timestamp), now);
-        let has_fitted = self.append(block, usize::MAX, record, timestamp, len);
-        debug_assert!(has_fitted, "the blocks were allocated for this record");
+        let block = partitioner.make_room(brokers, partitions, to, &head, Origin::Application(now.uptime()))?;
+        let has_fitted = append(&mut partitions.pool, block, usize::MAX, &head, record);
+        debug_assert!(has_fitted, "the room was made for this record");
         Ok(())
     }
 
@@ -117,37 +102,36 @@ impl<'m> Producer<'m> {
         let count =
             batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
         let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
-        let to =
-            self.partitioner.destination(&mut self.cluster.brokers, &self.partitions, topic, Some(partition), None)?;
-        let block = self.allocate(batch.size() + ID_LEN, batch.codec(), to)?;
-        let batch = Batch::copy_of(&batch, count as usize, id, self.partitions.pool.with_memory(block).1);
-        self.enqueue(to, block, batch, now);
-        self.partitions.pool[block].close();
+        let (brokers, partitions, partitioner) =
+            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
+        let to = partitioner.destination(brokers, partitions, topic, Some(partition), None)?;
+        let (finished, origin) = (Batch::finished(&batch, count as usize), Origin::Application(now.uptime()));
+        let block = partitioner.start_batch(brokers, partitions, to, finished, batch.size() + ID_LEN, origin)?;
+        batch::copy(&batch, id, partitions.pool.with_memory(block).1);
         Ok(())
     }
 
     /// Makes the accepted records stop waiting for more.
     pub fn flush(&mut self) {
-        self.partitions.pool.for_each(Block::flush);
+        self.partitions.flush();
     }
 
     /// The next outcome. Those of a partition come in the order of its records.
     ///
     /// Records keep their memory until it is taken. After a failure, their partition also waits for that.
     pub fn delivery(&mut self) -> Option<Delivery<'_, 'm>> {
-        let (topics, now) = (&self.cluster.brokers.topics, self.cluster.brokers.context.now());
-        let (pool, sequencers) = (&mut self.partitions.pool, &mut self.partitions.sequencers);
-        let assigned =
-            topics.partitions().find(|(slot, _)| Delivery::waiting_in(pool, &sequencers[*slot].queue).is_some());
-        let (topic, queue) = match assigned {
-            Some((slot, found)) => (found.topic, &mut sequencers[slot].queue),
+        let (brokers, partitions, partitioner) =
+            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
+        let (topic, queue) = match partitions.next_outcome(brokers) {
+            Some(slot) => (brokers.topics[slot].topic, &mut partitions.sequencers[slot].queue),
             None => {
-                let has_outcome = |topic: &_| Delivery::waiting_in(pool, self.partitioner.unassigned(*topic)).is_some();
-                let topic = topics.slots().find(has_outcome)?;
-                (topic, self.partitioner.unassigned(topic))
+                let mut topics = partitioner.waiting(brokers);
+                let topic = topics
+                    .find(|topic| Delivery::waiting_in(&partitions.pool, partitioner.unassigned(*topic)).is_some())?;
+                (topic, partitioner.unassigned(topic))
             }
         };
-        Delivery::new(pool, queue, topics.name(topic), now)
+        Delivery::new(&mut partitions.pool, queue, brokers.topics.name(topic), brokers.context.now())
     }
 
     /// Whether the delivery of every accepted record has been taken.
@@ -188,10 +172,10 @@ impl<'m> Producer<'m> {
         &mut self.cluster.brokers
     }
 
-    /// Whether a round should come before the next record: after each new batch, and once per millisecond.
+    /// Whether a round should come before the next record: after each full batch, and once per millisecond.
     #[inline]
     pub(crate) fn is_due(&self, now: Time) -> bool {
-        now.uptime() >= self.due_at || now.uptime() != self.cluster.brokers.context.now()
+        now.uptime() >= self.partitions.next_round() || now.uptime() != self.cluster.brokers.context.now()
     }
 
     /// Says whether a `flush` is waiting, so that a late round is the network's doing and not the application's.
@@ -204,76 +188,28 @@ impl<'m> Producer<'m> {
         self.partitions.pool.dequeued()
     }
 
-    /// The uptime at which the last batch reaches its delivery timeout.
+    /// An uptime by which the last batch reaches its delivery timeout.
     pub(crate) fn expires_at(&self) -> u64 {
-        self.partitions.expires_at()
+        self.partitions.expires_by(self.cluster.brokers.context.now())
     }
 }
 
-/// Accepting records.
 impl Producer<'_> {
-    /// The batch that a record may join, and the limit of its size.
-    #[inline]
-    fn joinable(&self, to: Destination) -> Option<(BlockSlot, usize)> {
-        let batch_size = self.partitions.config().batch_size;
-        match to.slot.map(|slot| &self.partitions.sequencers[slot]) {
-            Some(sequencer) => Some((sequencer.queue.last()?, sequencer.max_len().min(batch_size))),
-            None => Some((self.partitioner.joinable(&self.partitions.pool, to)?, batch_size)),
-        }
-    }
-
-    /// Returns whether the batch took the record.
-    #[cfg_attr(target_pointer_width = "64", inline(always))]
-    fn append(&mut self, block: BlockSlot, limit: usize, record: &Record<'_>, timestamp: i64, len: usize) -> bool {
-        let block_len = self.partitions.pool.block_len();
-        let (block, memory) = self.partitions.pool.with_memory(block);
-        if !block.is_open() {
-            return false;
-        }
-        let is_large = memory.len() > block_len;
-        let place = block.batch.push(memory, limit, record.id, timestamp, len);
-        if is_large || place.is_none() {
-            block.close();
-        }
-        place.map(|place| record.write_content(&mut Writer::new(place))).is_some()
-    }
-
-    /// Takes the blocks for a batch of `len` bytes that has a `codec` already, or none.
-    fn allocate(&mut self, mut len: usize, codec: Codec, to: Destination) -> Result<BlockSlot, Error> {
-        let (pool, config) = (&self.partitions.pool, self.partitions.config());
-        // The compressed copy may not fit into a socket's scratch block, and later there may be no free blocks.
-        if config.compression.is_some() && matches!(codec, Codec::None) && len > pool.block_len() {
-            len = len.saturating_mul(2).min(pool.max_len()).max(len);
-        }
-        let is_first = self.partitioner.unassigned(to.topic).is_empty();
-        let spare = self.partitions.spare_blocks(&self.cluster.brokers, to.slot, is_first);
-        let result = self.partitions.pool.allocate(len, spare);
-        // Lingering must not hold up the caller. While a response is about to make room, batches are better left to grow.
-        if matches!(result, Err(Error::Full)) && self.partitions.pool.blocks().all(Block::is_queued) {
-            self.flush();
-        }
-        result
-    }
-
-    fn enqueue(&mut self, to: Destination, block: BlockSlot, batch: Batch, now: Time) {
-        self.partitions.pool[block] = Block::new(batch, to.partition, now.uptime());
-        match to.slot {
-            Some(slot) => self.partitions.push(slot, block),
-            None => {
-                self.cluster.refresh();
-                self.partitions.pool.push(self.partitioner.unassigned(to.topic), block);
-            }
-        }
-        self.due_at = self.due_at.min(now.uptime());
-    }
-
     /// Restarts the delivery timeout, once, of batches that spent much of it while the application was away.
     fn excuse_absence(&mut self, now: u64) {
         let half_timeout = u64::from(self.partitions.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if !self.is_awaited && now.saturating_sub(self.due_at) > half_timeout.max(LATE_MS) {
-            self.partitions.pool.for_each(|block| block.excuse(now));
+        if !self.is_awaited && now.saturating_sub(self.partitions.next_round()) > half_timeout.max(LATE_MS) {
+            self.partitions.pool.for_each(&|block| block.excuse(now));
+            self.partitions.agenda.sweep_at(now);
         }
     }
+}
+
+/// Returns whether the batch took the record.
+#[cfg_attr(target_pointer_width = "64", inline(always))]
+fn append(pool: &mut Pool<'_>, block: BlockSlot, limit: usize, head: &Head, record: &Record<'_>) -> bool {
+    let (block, memory) = pool.with_memory(block);
+    block.batch.push(memory, limit, head).map(|place| record.write_content(&mut Writer::new(place))).is_some()
 }
 
 impl<'m> Machine<'m> for Producer<'m> {
@@ -286,25 +222,26 @@ impl<'m> Machine<'m> for Producer<'m> {
             partitions.forget_numbers();
         }
         self.partitioner.assign(brokers, partitions);
-        self.identity.receive(brokers);
+        if self.identity.receive(brokers) || brokers.has_new_metadata() {
+            partitions.agenda.sweep_at(now.uptime());
+        }
         brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
         if !partitions.pool.is_empty() {
             let clock = Clock::new(partitions.config(), now);
-            brokers
-                .topics
-                .partition_slots()
-                .for_each(|slot| partitions.settle(brokers, slot, &mut self.identity, &clock));
-            self.partitioner.leave_unhealthy_partitions(brokers, partitions);
+            partitions.review(brokers, &mut self.identity, &clock);
             self.identity.send(brokers);
-            brokers.topics.partition_slots().for_each(|slot| self.dispatcher.send(brokers, partitions, slot, &clock));
+            self.dispatcher.send(brokers, partitions, &mut self.identity, &clock);
         }
-        self.due_at = self.cluster.end();
-        self.due_at
+        self.partitions.end_round(self.cluster.end());
+        self.partitions.next_round()
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        let splices = self.dispatcher.splices(self.cluster.brokers.links.slot(index)?);
-        Some(self.cluster.socket(index)?.with_payload(Payload { bytes: self.partitions.pool.bytes(), splices }))
+        if self.partitions.pool.take_moved() {
+            self.dispatcher.follow(&self.cluster.brokers, &self.partitions.pool);
+        }
+        let payload = self.dispatcher.payload(&self.partitions.pool, self.cluster.brokers.links.slot(index)?);
+        Some(self.cluster.socket(index)?.with_payload(payload))
     }
 }
 

@@ -1,15 +1,24 @@
 //! Chooses the partition for records without a key. They stay with it until its batch is closed, or it becomes unhealthy.
 
 use super::partitions::Partitions;
-use crate::cluster::{Brokers, Lane};
+use crate::cluster::{Brokers, Lane, Partition};
+use crate::config::IS_HOST;
 use crate::slot::{PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
 
+/// In a topic with more partitions, a good one among the next so many will do.
+const SAMPLE: usize = 16;
+
 /// The current partition of one topic.
 #[derive(Clone, Copy)]
-pub(super) struct Sticky(Option<i32>);
+pub(super) struct Sticky {
+    /// Negative until one is chosen.
+    index: i32,
+    /// The low bits of the time of the round in which its health was last checked.
+    checked_at: u16,
+}
 
 /// The prospects of a partition, best first.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -22,57 +31,68 @@ enum Health {
 }
 
 impl Sticky {
-    pub const NONE: Self = Sticky(None);
+    pub const NONE: Self = Sticky { index: -1, checked_at: 0 };
 
-    /// The current partition, if it is among the topic's `count`.
+    /// The partition for the next record.
     #[inline]
-    pub fn current(self, count: usize) -> Option<i32> {
-        self.0.filter(|index| (*index as usize) < count)
+    pub fn choose(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<i32> {
+        let [low, high, ..] = brokers.context.now().to_le_bytes();
+        let now = u16::from_le_bytes([low, high]);
+        if usize::try_from(self.index).map_or(true, |index| index >= brokers.topics.partition_count(topic)) {
+            return self.advance(brokers, partitions, topic);
+        }
+        if core::mem::replace(&mut self.checked_at, now) != now {
+            self.leave_if_unhealthy(brokers, partitions, topic);
+        }
+        Some(self.index)
     }
 
     /// Moves to the next of the topic's best partitions.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<i32> {
-        let count = brokers.topics.partition_count(topic);
-        let start =
-            self.0.map_or_else(|| brokers.context.random() as usize, |index| index as usize + 1).checked_rem(count)?;
+        let (count, previous) = (brokers.topics.partition_count(topic), usize::try_from(self.index).ok());
+        let start = previous.map_or_else(|| brokers.context.random() as usize, |index| index + 1).checked_rem(count)?;
         // Another leader costs the only socket a new connection. But the first choice is free, or a whole fleet would
         // stay with its bootstrap broker.
-        let avoids_turns = brokers.links.len() == 1 && self.0.is_some();
+        let avoids_turns = brokers.links.len() == 1 && previous.is_some();
         // This one gets a slot if the topic has none.
-        self.0 = start.try_into().ok();
-        let mut best = (u32::MAX, 0);
-        for (slot, partition) in brokers.topics.partitions() {
-            let index = partition.index as usize;
-            if partition.topic == topic && index < count {
-                let needs_turn = avoids_turns && brokers.links.to_node(partition.leader, Lane::Data).is_none();
-                // Each criterion outweighs those after it.
-                let cost = (health(brokers, partitions, slot) as u32) << 28
-                    | u32::from(needs_turn) << 27
-                    | load(partitions, slot);
-                let rank = (cost, index.wrapping_sub(start));
-                if rank < best {
-                    (best, self.0) = (rank, Some(partition.index));
-                }
+        self.index = start.try_into().ok()?;
+        let (topics, mut best) = (&brokers.topics, (u32::MAX, 0));
+        let mut consider = |slot| {
+            let Partition { index, leader, .. } = topics[slot];
+            let needs_turn = avoids_turns && brokers.links.to_node(leader, Lane::Data).is_none();
+            // Each criterion outweighs those after it.
+            let cost =
+                (health(brokers, partitions, slot) as u32) << 28 | u32::from(needs_turn) << 27 | load(partitions, slot);
+            let rank = (cost, (index as usize).wrapping_sub(start));
+            if rank < best && (index as usize) < count {
+                (best, self.index) = (rank, index);
             }
+            best.0 >> 27 == 0
+        };
+        let sample = (start..count).chain(0..start).take(if IS_HOST && count > SAMPLE { SAMPLE } else { 0 });
+        let sample = sample.filter_map(|index| topics.find_partition(topic, index.try_into().ok()?));
+        if !sample.fold(false, |_, slot| consider(slot)) {
+            topics.partitions_of(topic).for_each(|(slot, _)| _ = consider(slot));
         }
-        self.0
+        Some(self.index)
     }
 
     /// Leaves the partition if a healthier one exists. Its batch cannot leave, and so would not close.
-    pub fn leave_if_unhealthy(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) {
+    #[inline(never)]
+    fn leave_if_unhealthy(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) {
         let current = *self;
         let Some(health) = current.health(brokers, partitions, topic).filter(|health| *health != Health::Good) else {
             return;
         };
         self.advance(brokers, partitions, topic);
-        // In an outage of all partitions, moving would fill the memory with nearly empty batches.
+        // In an outage of all partitions, moving would leave nearly empty batches behind.
         if self.health(brokers, partitions, topic).is_some_and(|next| next >= health) {
             *self = current;
         }
     }
 
     fn health(self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<Health> {
-        Some(health(brokers, partitions, brokers.topics.find_partition(topic, self.0?)?))
+        Some(health(brokers, partitions, brokers.topics.find_partition(topic, self.index)?))
     }
 }
 
@@ -92,5 +112,7 @@ fn health(brokers: &Brokers<'_>, partitions: &Partitions<'_>, slot: PartitionSlo
 /// Grows with the closed batches of a partition. It is one less if a record can join an open batch.
 fn load(partitions: &Partitions<'_>, slot: PartitionSlot) -> u32 {
     let queue = partitions.pool.iter(partitions.sequencers[slot].queue.first());
-    queue.fold(1, |load, (_, block)| if block.is_open() { load & !1 } else { (load | 1) + 2 })
+    queue
+        .take(if IS_HOST { 64 } else { usize::MAX })
+        .fold(1, |load, (_, block)| if block.is_open() { load & !1 } else { (load | 1) + 2 })
 }

@@ -70,13 +70,36 @@ impl ProducerApp<'_, '_> {
         let bytes = vec![0xAA; config.memory_len(SOCKETS, BATCHES, size.buffer_len)];
         let mut memory = Memory::<_, SOCKETS, 6, 2, 3, BATCHES>::new(bytes);
         let producer = Producer::new(config, &mut memory, world.entropy()).unwrap();
+        Self::run_script(world, config, producer, (size.buffer_len, BATCHES), script);
+    }
+
+    /// Like `with`, in the memory of `on_heap`. That counts as eight blocks.
+    pub fn on_heap(
+        world: &mut World,
+        config: &ProducerConfig<'_>,
+        len: usize,
+        script: impl FnOnce(&mut ProducerApp<'_, '_>),
+    ) {
+        trace!("{config:?}, {len} bytes on the heap");
+        let mut memory = Memory::on_heap(len);
+        let producer = Producer::new(config, &mut memory, world.entropy()).unwrap();
+        Self::run_script(world, config, producer, (len / 8, 8), script);
+    }
+
+    fn run_script<'m>(
+        world: &mut World,
+        config: &'m ProducerConfig<'m>,
+        producer: Producer<'m>,
+        blocks: (usize, usize),
+        script: impl FnOnce(&mut ProducerApp<'_, '_>),
+    ) {
         let mut app = ProducerApp {
             world,
             producer,
             sent: Vec::new(),
             errors: Vec::new(),
             repeats: 0,
-            blocks: (size.buffer_len, BATCHES),
+            blocks,
             config,
             accepted_at: Vec::new(),
             restarted_at: 0,

@@ -4,9 +4,10 @@ use super::setting::{self, any_partition};
 use crate::app::{App, ProducerApp, Sent};
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::{DAY, Entry, HOUR, Partition};
+use crate::model::{DAY, Entry, HOUR, Partition, Topic};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
+use kafka_view::IS_MICROCONTROLLER;
 use kafka_view::compression::Codec;
 use kafka_view_client::Error;
 use kafka_view_client::producer::{Compression, ProducerConfig};
@@ -41,7 +42,19 @@ pub fn run(world: &mut World) {
         && world.rng.one_in(2);
     world.cluster.faults.only_retriable = is_patient;
 
-    ProducerApp::with(world, &config, size, |app| {
+    // The tables of `on_heap` grow, and its producer keeps an agenda. A microcontroller has neither.
+    let heap_len = (!IS_MICROCONTROLLER && world.rng.one_in(3)).then(|| world.rng.choose(&[8000, 8000, 20_000, 160_000]));
+    let is_wide = heap_len.is_some() && world.rng.one_in(30);
+    if heap_len.is_some() {
+        config.client.request_buffer_len = ProducerConfig::new("").client.request_buffer_len;
+    }
+    if is_wide {
+        event!("500 partitions", "");
+        world.cluster.create(Topic { log_append_time: config.log_append_time, ..Topic::new("wide", 500) });
+        world.network.max_chunk = world.network.max_chunk.max(300);
+    }
+
+    let script = |app: &mut ProducerApp<'_, '_>| {
         app.repeats = app.world.rng.choose(&[0, 0, 3]);
         for _ in 0..10 + app.world.rng.below(50) {
             let partition = any_partition(app.world);
@@ -55,6 +68,7 @@ pub fn run(world: &mut World) {
                 5 => offer(app, |app| app.try_send_batch(partition, 3)),
                 6..13 => (0..app.world.rng.choose(&[1, 1, 3, 7])).for_each(|_| send(app, partition, backdates)),
                 13 if app.blocks.1 >= 8 && app.world.rng.one_in(3) => send_large(app, partition),
+                14 if is_wide => send_burst(app),
                 _ => setting::pass_time(app),
             }
         }
@@ -68,7 +82,9 @@ pub fn run(world: &mut World) {
             assert_eq!(failed, None, "a record failed without a cause");
         }
         if is_stormy {
-            (0..app.world.cluster.partitions.len()).for_each(|partition| check_recovery(app, partition));
+            (0..app.world.cluster.partitions.len())
+                .step_by(if is_wide { 97 } else { 1 })
+                .for_each(|partition| check_recovery(app, partition));
         } else {
             assert_eq!(app.errors, []);
             match app.world.rng.below(8) {
@@ -77,7 +93,23 @@ pub fn run(world: &mut World) {
                 _ => {}
             }
         }
-    });
+    };
+    match heap_len {
+        Some(len) => ProducerApp::on_heap(world, &config, len, script),
+        None => ProducerApp::with(world, &config, size, script),
+    }
+}
+
+/// Sends keyed records to all partitions of the last topic, until the memory is full.
+fn send_burst(app: &mut ProducerApp<'_, '_>) {
+    for _ in 0..app.world.rng.choose(&[30, 700]) {
+        let len = app.world.rng.choose(&[20, 200]);
+        let mut sent = Sent { partition: None, ..app.record(app.world.cluster.partitions.len() - 1, len) };
+        sent.entry.key = Some(app.sent.len().to_be_bytes().into());
+        if app.try_send(&sent).is_err() {
+            return;
+        }
+    }
 }
 
 fn send(app: &mut ProducerApp<'_, '_>, partition: usize, backdates: bool) {
