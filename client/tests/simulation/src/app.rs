@@ -2,12 +2,14 @@
 
 mod consumer;
 mod fleet;
+mod group;
 mod producer;
 mod run;
 mod share;
 
 pub use consumer::ConsumerApp;
 pub use fleet::Fleet;
+pub use group::{Change, GroupApp};
 pub use producer::{ProducerApp, Sent};
 pub use run::{App, Size};
 pub use share::ShareApp;

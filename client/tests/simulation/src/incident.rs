@@ -58,6 +58,10 @@ pub enum Incident {
     EvictMembers,
     /// Revokes a partition from the member, or assigns it again.
     Rebalance(usize),
+    /// A consumer group's assignor moves every partition to the next member.
+    Reassign,
+    /// Takes a partition from a consumer group's members, or gives it back.
+    Withhold(usize),
     /// Another member acquires an offset, and accepts it or lets the lock expire.
     Rival {
         partition: usize,
@@ -118,7 +122,15 @@ impl Incident {
             Incident::SweepProducers => cluster.sweep_producers(),
             Incident::Limit { partition, bytes } => cluster.partitions[partition].topic.max_message_bytes = bytes,
             Incident::EvictShareSessions => cluster.share_sessions.clear(),
-            Incident::EvictMembers => cluster.group.members.clear(),
+            Incident::EvictMembers => {
+                cluster.group.members.clear();
+                cluster.consumer_group.members.clear();
+            }
+            Incident::Reassign => cluster.consumer_group.rotation += 1,
+            Incident::Withhold(partition) if cluster.consumer_group.withheld.contains(&partition) => {
+                cluster.consumer_group.withheld.retain(|withheld| *withheld != partition);
+            }
+            Incident::Withhold(partition) => cluster.consumer_group.withheld.push(partition),
             Incident::Rebalance(partition) if cluster.group.withheld.contains(&partition) => {
                 cluster.group.withheld.retain(|withheld| *withheld != partition);
             }

@@ -3,6 +3,7 @@
 
 mod cluster;
 mod connection;
+mod consumer_group;
 mod fault;
 mod fetch;
 mod log;

@@ -3,6 +3,7 @@
 
 mod consumer;
 mod fleet;
+mod group;
 pub mod hostile;
 mod producer;
 mod runner;

@@ -1,5 +1,6 @@
 //! The state that all nodes share.
 
+use super::consumer_group::ConsumerGroup;
 use super::fault::{Fault, Faults};
 use super::fetch::Fetches;
 use super::log::{Batch, Log};
@@ -33,6 +34,7 @@ pub struct Cluster {
     /// Whether expired producers are swept before every append, which is the worst case.
     pub sweeps_eagerly: bool,
     pub fetches: Fetches,
+    pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
     /// Every request, with its node and the time at which it was read.
@@ -107,6 +109,7 @@ impl Cluster {
             sasl_lifetime_ms: None,
             sweeps_eagerly: true,
             fetches: Fetches::default(),
+            consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
             requests: Vec::new(),

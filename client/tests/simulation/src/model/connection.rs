@@ -80,6 +80,7 @@ impl Connection {
             ApiKey::LIST_OFFSETS => cluster.list_offsets(&request),
             ApiKey::OFFSET_FETCH => cluster.offset_fetch(&request),
             ApiKey::OFFSET_COMMIT => cluster.offset_commit(&request),
+            ApiKey::CONSUMER_GROUP_HEARTBEAT => cluster.consumer_group_heartbeat(&request),
             ApiKey::SHARE_GROUP_HEARTBEAT => cluster.heartbeat(&request),
             ApiKey::SHARE_FETCH => cluster.share_fetch(&request, &mut current.acknowledged),
             ApiKey::SHARE_ACKNOWLEDGE => cluster.share_acknowledge(&request),

@@ -1,6 +1,7 @@
-//! ListOffsets, and the committed offsets of one group without members.
+//! ListOffsets, and the committed offsets of one group.
 
 use super::cluster::Cluster;
+use super::consumer_group::Commit;
 use super::request::{Reply, Request, code, each, require};
 use kafka_view::ErrorCode;
 use kafka_view::messages::{list_offsets::*, offset_commit::*, offset_fetch::*};
@@ -54,7 +55,11 @@ impl Cluster {
     }
 
     pub(super) fn offset_fetch(&self, request: &Request<'_>) -> Reply {
-        let wanted = request.decode::<OffsetFetchRequestView>().topics.expect("a client should name its topics");
+        let view: OffsetFetchRequestView = request.decode();
+        if let Some(group) = view.groups.iter().next() {
+            return self.offset_fetch_for_member(request, &group);
+        }
+        let wanted = view.topics.expect("a client should name its topics");
         if let Err(error_code) = self.check_coordinator(request) {
             return request.reply(&OffsetFetchResponse { error_code, ..Default::default() });
         }
@@ -85,13 +90,64 @@ impl Cluster {
         })
     }
 
+    fn offset_fetch_for_member(&self, request: &Request<'_>, group: &OffsetFetchRequestGroupView<'_>) -> Reply {
+        let id = group.member_id.expect("a member should name itself");
+        let status = self.check_coordinator(request).and_then(|()| self.check_member(id, group.member_epoch));
+        trace!("  member {id} in epoch {}: {status:?}", group.member_epoch);
+        let wanted =
+            each(group.topics.expect("a client should name its topics").iter().filter(|_| status.is_ok()), |it| it);
+        let partitions = each(&wanted, |topic| {
+            each(topic.partition_indexes, |partition_index| {
+                let result = self
+                    .find_either(topic.name, topic.topic_id, partition_index)
+                    .and_then(|at| request.check_partition(at).map(|()| self.partitions[at].commits.last().copied()));
+                let (committed_offset, committed_leader_epoch) = result.ok().flatten().unwrap_or((-1, -1));
+                OffsetFetchResponsePartitions {
+                    partition_index,
+                    committed_offset,
+                    committed_leader_epoch,
+                    error_code: code(&result),
+                    ..Default::default()
+                }
+            })
+        });
+        let topics = each(wanted.iter().zip(&partitions), |(topic, partitions)| OffsetFetchResponseTopics {
+            name: topic.name,
+            topic_id: topic.topic_id,
+            partitions: partitions.into(),
+            ..Default::default()
+        });
+        let groups = [OffsetFetchResponseGroup {
+            group_id: group.group_id,
+            topics: (&topics).into(),
+            error_code: code(&status),
+            ..Default::default()
+        }];
+        request.reply(&OffsetFetchResponse {
+            throttle_time_ms: request.throttle_ms(),
+            groups: (&groups).into(),
+            ..Default::default()
+        })
+    }
+
     pub(super) fn offset_commit(&mut self, request: &Request<'_>) -> Reply {
         let view: OffsetCommitRequestView = request.decode();
         let partitions = each(view.topics, |topic| {
             each(topic.partitions, |commit| {
                 let result = self.find_either(topic.name, topic.topic_id, commit.partition_index).and_then(|at| {
                     self.check_coordinator(request).and(request.check_partition(at))?;
-                    require(view.generation_id_or_member_epoch < 0, ErrorCode::ILLEGAL_GENERATION)?;
+                    if view.member_id.is_empty() {
+                        require(view.generation_id_or_member_epoch < 0, ErrorCode::ILLEGAL_GENERATION)?;
+                    } else {
+                        assert!(request.version >= 9, "a member should commit with version 9 or later");
+                        self.check_member(view.member_id, view.generation_id_or_member_epoch)?;
+                        let is_by_owner = self.is_owner(&view.member_id.to_string(), at);
+                        self.consumer_group.commits.push(Commit {
+                            partition: at,
+                            offset: commit.committed_offset,
+                            is_by_owner,
+                        });
+                    }
                     self.partitions[at].commits.push((commit.committed_offset, commit.committed_leader_epoch));
                     Ok(())
                 });

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 pub enum Profile {
     /// Kafka 4.4.
     Current,
-    /// ShareFetch 1, as in Kafka 4.1: no record limit and no renewal.
+    /// Kafka 4.1: ShareFetch 1 has no record limit and no renewal, and a group's offsets have no topic IDs.
     EarlyShareGroups,
     /// No topic IDs and no leader epochs, with the versions that users of Azure Event Hubs report.
     EventHubs,
@@ -22,6 +22,7 @@ impl Profile {
             ApiKey::FETCH => (4..=18, Some(6), 12),
             ApiKey::LIST_OFFSETS => (1..=11, Some(2), 6),
             ApiKey::METADATA => (0..=13, Some(5), 9),
+            ApiKey::OFFSET_COMMIT | ApiKey::OFFSET_FETCH if self == Profile::EarlyShareGroups => return Some(2..=9),
             ApiKey::OFFSET_COMMIT => (2..=10, Some(3), 8),
             ApiKey::OFFSET_FETCH => (1..=10, Some(3), 6),
             ApiKey::FIND_COORDINATOR => (0..=6, Some(1), 3),
@@ -29,6 +30,7 @@ impl Profile {
             ApiKey::API_VERSIONS => (0..=5, Some(1), 0),
             ApiKey::INIT_PRODUCER_ID => (0..=5, Some(1), 2),
             ApiKey::SASL_AUTHENTICATE => (0..=2, Some(1), 0),
+            ApiKey::CONSUMER_GROUP_HEARTBEAT => (0..=1, None, 0),
             ApiKey::SHARE_GROUP_HEARTBEAT => (1..=1, None, 1),
             ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE if self == Profile::EarlyShareGroups => return Some(1..=1),
             ApiKey::SHARE_FETCH | ApiKey::SHARE_ACKNOWLEDGE => (1..=2, None, 1),

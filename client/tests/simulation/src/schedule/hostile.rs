@@ -3,7 +3,7 @@
 //! The first byte of the input selects a client, and the next two a schedule. The rest edits the model's responses, up to
 //! replacing them. Whatever arrives, a client must not panic, spin, send a malformed request or report a record twice.
 
-use super::{consumer, producer, setting, share};
+use super::{consumer, group, producer, setting, share};
 use crate::model::{PASSWORD, USER};
 use crate::tamper::Tamper;
 use crate::world::World;
@@ -17,7 +17,7 @@ pub fn run(input: &[u8]) {
     match client {
         // Rare, because SCRAM is slow on purpose.
         255 => meet_impostor(&mut world),
-        _ => [producer::run, consumer::run, share::run][usize::from(client % 3)](&mut world),
+        _ => [producer::run, consumer::run, share::run, group::run][usize::from(client % 4)](&mut world),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, fleet, hostile, producer, setting, share};
+use super::{consumer, fleet, group, hostile, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -13,6 +13,7 @@ pub enum Client {
     Producer,
     Consumer,
     Share,
+    Group,
     /// Any of them, in the fuzz target with random input.
     Hostile,
 }
@@ -24,10 +25,10 @@ pub struct Failure {
 }
 
 impl Client {
-    pub const HONEST: [Client; 3] = [Client::Producer, Client::Consumer, Client::Share];
+    pub const HONEST: [Client; 4] = [Client::Producer, Client::Consumer, Client::Share, Client::Group];
 
     pub fn name(self) -> &'static str {
-        ["producer", "consumer", "share", "hostile"][self as usize]
+        ["producer", "consumer", "share", "group", "hostile"][self as usize]
     }
 
     /// Runs one schedule, and panics if it fails.
@@ -38,6 +39,7 @@ impl Client {
             Client::Consumer => consumer::run(world),
             Client::Share if world.rng.one_in(8) => fleet::run(world),
             Client::Share => share::run(world),
+            Client::Group => group::run(world),
             Client::Hostile => hostile::run(&hostile::random_input(&mut world.rng)),
         }
         world.check_other_clusters();

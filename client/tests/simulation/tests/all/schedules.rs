@@ -43,6 +43,12 @@ fn share_consumer() {
     );
 }
 
+#[test]
+fn group_consumer() {
+    let members = ["member left", "member crashed", "member stalled", "member expired", "stale epoch", "clean group"];
+    run(Client::Group, &[&members[..], &["record", "commit", "assigned", "revoked", "lost"]].concat());
+}
+
 /// Runs the fuzz target on random input.
 #[test]
 fn hostile_broker() {
