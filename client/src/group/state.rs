@@ -190,7 +190,7 @@ impl GroupConsumer<'_> {
     }
 
     #[inline]
-    fn has_change(&self) -> bool {
+    pub(crate) fn has_change(&self) -> bool {
         self.ownership.has_event() && self.intent == Intent::Stay
     }
 
