@@ -76,10 +76,8 @@ impl NextError {
                 if topics.is_retired(slot) {
                     continue;
                 }
-                let chosen = topics.partitions().take_while(|_| assigned_by == AssignedBy::Application);
-                let mut partitions = chosen.map(|(_, found)| found);
-                let beyond =
-                    partitions.find(|found| found.topic == slot && (1..=found.index as usize).contains(&count));
+                let chosen = topics.partitions_of(slot).take_while(|_| assigned_by == AssignedBy::Application);
+                let beyond = chosen.map(|(_, found)| found).find(|found| (1..=found.index as usize).contains(&count));
                 missing = beyond.map(|found| (slot, found.index)).or(missing);
             }
             if let Some(error) = error {

@@ -54,8 +54,7 @@ impl Cluster {
     }
 
     fn find_by_id(&self, topic: Uuid, index: i32) -> Result<usize, ErrorCode> {
-        let found = self.partitions.iter().position(|it| it.topic_id == topic && it.index == index);
-        found.ok_or(ErrorCode::UNKNOWN_TOPIC_ID)
+        self.find_id(topic, index)
     }
 
     pub(super) fn share_fetch(&mut self, request: &Request<'_>, results: &mut Option<AcknowledgeResults>) -> Reply {
