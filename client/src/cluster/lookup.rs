@@ -60,16 +60,10 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     /// The position of a row that `has_key`.
     #[inline]
     pub fn position<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
-        if self.index.get().is_some() && rows.len() > SEARCHED_LEN {
-            self.look_up(key, rows, has_key)
-        } else {
-            rows.iter().position(has_key)
+        match self.index.get() {
+            Some(_) => self.candidates(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key)),
+            None => rows.iter().position(has_key),
         }
-    }
-
-    #[inline(never)] // it would lengthen the path of each record of a client with one topic
-    fn look_up<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
-        self.candidates(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key))
     }
 }
 

@@ -19,6 +19,8 @@ pub(crate) struct Topics<'m> {
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
     revision: OnHeap<u64>,
+    /// The row that `add` has found last. The next record is likely to be for the same topic.
+    latest: OnHeap<usize>,
     // Of the topics:
     by_name: Lookup<'m, [u8]>,
     by_id: Lookup<'m, Uuid>,
@@ -94,6 +96,11 @@ impl Partition {
     const fn new(topic: TopicSlot, index: i32) -> Self {
         Partition { topic, index, leader: -1, leader_epoch: -1 }
     }
+
+    #[inline]
+    fn is(&self, topic: TopicSlot, index: i32) -> bool {
+        self.topic == topic && self.index == index
+    }
 }
 
 impl<'m> Topics<'m> {
@@ -103,6 +110,7 @@ impl<'m> Topics<'m> {
             partitions: List::new(partitions),
             allows_sparse: false,
             revision: OnHeap::new(|| Some(0)),
+            latest: OnHeap::new(|| Some(0)),
             by_name: Lookup::SEARCH,
             by_id: Lookup::SEARCH,
             by_index: Lookup::SEARCH,
@@ -232,7 +240,17 @@ impl<'m> Topics<'m> {
     /// Finds or adds a topic. The cluster asks for the metadata of a new one, unless it takes the slot of a retired one.
     #[inline]
     pub fn add(&mut self, name: &str, coverage: Coverage) -> Result<TopicSlot, Error> {
+        let is_in_use = |topic: &Topic| topic.name.as_str() == name && !topic.is_retired;
+        match self.latest.get() {
+            Some(row) if self.topics.get(*row).is_some_and(is_in_use) => Ok(Slot::at(*row)),
+            _ => self.add_another(name, coverage),
+        }
+    }
+
+    #[cfg_attr(not(target_os = "none"), inline(never))]
+    fn add_another(&mut self, name: &str, coverage: Coverage) -> Result<TopicSlot, Error> {
         let Some(slot) = self.find(name.as_bytes()) else { return self.push(name, coverage) };
+        self.latest = OnHeap::new(|| Some(slot.index()));
         self.change(slot, |topic| {
             if core::mem::take(&mut topic.is_retired) {
                 topic.error = None; // no refresh has asked about it since
@@ -363,15 +381,18 @@ impl<'m> Topics<'m> {
     #[cfg_attr(target_os = "none", inline(never))]
     #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
-        let matches = |partition: &Partition| partition.topic == topic && partition.index == index;
         let guess = Slot::at(self.topic(topic)?.first_slot.wrapping_add(index as usize));
-        if self.partition(guess).is_some_and(matches) {
+        if self.partition(guess).is_some_and(|partition| partition.is(topic, index)) {
             Some(guess)
         } else {
-            self.by_index
-                .position(&(topic, index), &self.partitions, |row| row.as_ref().is_some_and(matches))
-                .map(Slot::at)
+            self.look_up_partition(topic, index)
         }
+    }
+
+    #[cfg_attr(not(target_os = "none"), inline(never))]
+    fn look_up_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
+        let has_key = |row: &Option<Partition>| row.is_some_and(|partition| partition.is(topic, index));
+        self.by_index.position(&(topic, index), &self.partitions, has_key).map(Slot::at)
     }
 
     /// Finds or adds a partition.
