@@ -13,21 +13,17 @@ pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
 
 /// Copies some bytes to the position `to`, which may overlap them. This replaces `copy_within`, which contains a panic.
 #[inline(never)]
-pub(crate) fn shift(bytes: &mut [u8], mut from: Range<usize>, to: usize) {
-    let (distance, is_forward) = (from.start.abs_diff(to), to > from.start);
-    while !from.is_empty() && distance > 0 {
+pub(crate) fn shift(bytes: &mut [u8], from: Range<usize>, to: usize) {
+    let (distance, mut left) = (from.start.abs_diff(to), from.len());
+    while left.min(distance) > 0 {
+        let len = left.min(distance);
         // The first piece to move is the one that the others would overwrite.
-        let len = from.len().min(distance);
-        let (source, target) = if is_forward {
-            from.end -= len;
-            (from.end, from.end + distance)
-        } else {
-            from.start += len;
-            (from.start - len, from.start - len - distance)
-        };
-        if let Ok([source, target]) = bytes.get_disjoint_mut([source..source + len, target..target + len]) {
-            copy(target, source);
-        }
+        let at = if to > from.start { left - len } else { from.len() - left };
+        let span = bytes.get_mut(from.start.min(to) + at..).and_then(|span| span.split_at_mut_checked(distance));
+        let Some((low, high)) = span else { return };
+        let (target, source) = if to > from.start { (high, low) } else { (low, high) };
+        copy(target, source.get(..len).unwrap_or_default());
+        left -= len;
     }
 }
 

@@ -5,10 +5,11 @@
 //! all of them.
 
 use crate::bytes::shift;
+use crate::config::IS_HOST;
 use crate::slot::{BlockSlot, Slot, Table};
 use core::ops::{Index, IndexMut, Range};
 
-/// Up to this many bytes, compaction costs too little to avoid it.
+/// Up to this many bytes, and on a device, compaction costs too little to avoid it.
 const SMALL_LEN: usize = 64 << 10;
 
 /// Beyond that, it has to join at least one free byte for this many that it moves.
@@ -164,7 +165,7 @@ impl<'m, T> Arena<'m, T> {
 
     fn find_gap(&self, len: usize) -> Option<Gap> {
         // A ring through all bytes would make them resident, however few are in use.
-        let has_strayed = self.gap(self.latest).start / 4 > self.used + SMALL_LEN;
+        let has_strayed = IS_HOST && self.gap(self.latest).start / 4 > self.used + SMALL_LEN;
         let mut gap = if has_strayed { Gap(None) } else { self.latest };
         for _ in 0..=self.count {
             if self.gap(gap).len() >= len {
@@ -177,7 +178,8 @@ impl<'m, T> Arena<'m, T> {
 
     /// Moves the regions to both ends, so that all free bytes are in one gap.
     fn compact(&mut self, gap: Gap, effort: Effort) -> Option<Gap> {
-        if self.used > SMALL_LEN && (effort == Effort::Wait || self.free_len() < self.used / MOVES_PER_BYTE) {
+        if IS_HOST && self.used > SMALL_LEN && (effort == Effort::Wait || self.free_len() < self.used / MOVES_PER_BYTE)
+        {
             return None;
         }
         // The walk up moves the regions before the gap, and the walk down the others.
@@ -283,6 +285,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(not(kafka_view_small))]
     fn a_large_arena_is_compacted_only_on_request_and_if_that_pays() {
         let (mut rows, mut bytes) = ([Row::vacant(()); 64], vec![0; 64 * SMALL_LEN]);
         let mut arena = Arena::new(Table::new(&mut rows).unwrap(), &mut bytes);
@@ -295,6 +298,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg(not(kafka_view_small))]
     fn a_light_load_stays_at_the_front() {
         let (mut rows, mut bytes) = ([Row::vacant(()); 2], vec![0; 64 * SMALL_LEN]);
         let mut arena = Arena::new(Table::new(&mut rows).unwrap(), &mut bytes);

@@ -4,15 +4,18 @@ use super::batch::{Batch, Numbers};
 use super::outcome::Outcome;
 use crate::cluster::Ticket;
 use crate::error::Error;
+use crate::slot::BlockSlot;
+use core::num::NonZeroU32;
 
 #[derive(Clone, Copy)]
 pub(super) struct Block {
     state: State,
     pub batch: Batch,
-    /// The partition, unless it depends on metadata that has not arrived.
-    pub partition: Option<i32>,
+    /// The batch after this one in its queue. Only the pool changes it.
+    pub next: Option<BlockSlot>,
+    partition: Option<Unsigned>,
     /// The first sequence number in the partition's current epoch.
-    sequence: Option<i32>,
+    sequence: Option<Unsigned>,
     /// Whether an attempt may have stored the batch.
     is_in_doubt: bool,
     /// Whether it has just been queued again, so that a pause has to come first.
@@ -23,6 +26,21 @@ pub(super) struct Block {
     since: u64,
     /// The time by which a broker that stores the numbered batch expires the producer. See `Clock`.
     stamp: i64,
+}
+
+/// An `i32` that is not negative. An `Option` of it takes half as much, which saves a device eight bytes per batch.
+#[derive(Clone, Copy)]
+struct Unsigned(NonZeroU32);
+
+impl Unsigned {
+    const fn new(value: i32) -> Self {
+        debug_assert!(value >= 0);
+        Unsigned(NonZeroU32::MIN.saturating_add(value as u32))
+    }
+
+    fn get(self) -> i32 {
+        (self.0.get() - 1) as i32
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -37,11 +55,12 @@ enum State {
 }
 
 impl Block {
-    pub const fn new(batch: Batch, partition: Option<i32>, since: u64) -> Self {
+    pub const fn new(batch: Batch, since: u64) -> Self {
         Block {
             state: State::Lingering,
             batch,
-            partition,
+            next: None,
+            partition: None,
             sequence: None,
             is_in_doubt: false,
             needs_pause: false,
@@ -51,9 +70,18 @@ impl Block {
         }
     }
 
-    /// A block for some of this one's records. It does not linger, because the others may need its memory.
-    pub fn split_off(&self, batch: Batch, partition: Option<i32>) -> Self {
-        Block { state: State::Flushed, had_grace: self.had_grace, ..Block::new(batch, partition, self.since) }
+    /// Takes records from another block, and so its timeout. It does not linger, because the other may need its memory.
+    pub fn inherit(&mut self, other: &Block) {
+        (self.state, self.since, self.had_grace) = (State::Flushed, other.since, other.had_grace);
+    }
+
+    /// The partition, unless it depends on metadata that has not arrived.
+    pub fn partition(&self) -> Option<i32> {
+        self.partition.map(Unsigned::get)
+    }
+
+    pub fn set_partition(&mut self, partition: Option<i32>) {
+        self.partition = partition.map(Unsigned::new);
     }
 
     // Queued
@@ -109,7 +137,7 @@ impl Block {
 
     /// The first sequence number in the partition's current epoch.
     pub fn sequence(&self) -> Option<i32> {
-        self.sequence
+        self.sequence.map(Unsigned::get)
     }
 
     /// The time by which a broker that stores the batch expires the producer, once the batch has numbers.
@@ -119,7 +147,7 @@ impl Block {
 
     pub fn number(&mut self, sequence: i32, stamp: i64) {
         debug_assert!(self.sequence.is_none() && !self.is_in_doubt, "renumbering could duplicate the batch");
-        (self.sequence, self.stamp) = (Some(sequence), stamp);
+        (self.sequence, self.stamp) = (Some(Unsigned::new(sequence)), stamp);
     }
 
     pub fn forget_sequence(&mut self) {
@@ -190,7 +218,7 @@ mod tests {
 
     /// The outcome of a batch that is given up after these attempts, of which `None` is still in flight.
     fn outcome(attempts: &[Option<bool>]) -> Option<Outcome> {
-        let mut block = Block::new(Batch::new(0), None, 0);
+        let mut block = Block::new(Batch::new(0), 0);
         block.close();
         block.number(0, 0);
         for may_be_stored in attempts {

@@ -49,7 +49,7 @@ impl<'a, 'm> Delivery<'a, 'm> {
     /// Their partition, unless they were refused before it was chosen.
     #[must_use]
     pub fn partition(&self) -> Option<i32> {
-        self.pool[self.block].partition
+        self.pool[self.block].partition()
     }
 
     /// The number of records.

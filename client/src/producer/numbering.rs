@@ -5,8 +5,10 @@ use super::identity::Identity;
 
 #[derive(Clone, Copy)]
 pub(super) struct Numbering {
-    /// The numbers of the next new batch.
-    next: Numbers,
+    producer_id: i64,
+    epoch: i16,
+    /// The first sequence number of the next new batch.
+    sequence: i32,
     renewal: Option<Renewal>,
     /// Whether a batch in doubt has been repeated with this producer ID.
     has_repeated: bool,
@@ -21,7 +23,8 @@ pub(super) enum Renewal {
 }
 
 impl Numbering {
-    pub const NEW: Self = Numbering { next: Numbers::NONE, renewal: Some(Renewal::Epoch), has_repeated: false };
+    pub const NEW: Self =
+        Numbering { producer_id: -1, epoch: -1, sequence: -1, renewal: Some(Renewal::Epoch), has_repeated: false };
 
     pub fn needs_renewal(&self) -> bool {
         self.renewal.is_some()
@@ -29,7 +32,7 @@ impl Numbering {
 
     pub fn require(&mut self, renewal: Renewal, cause: &'static str) {
         if self.renewal < Some(renewal) {
-            debug!("producer {} needs a new {:?}, because {}", self.next.producer_id, renewal, cause);
+            debug!("producer {} needs a new {:?}, because {}", self.producer_id, renewal, cause);
             self.renewal = Some(renewal);
         }
     }
@@ -37,14 +40,14 @@ impl Numbering {
     /// Drops the numbers, which in another cluster may be another producer's.
     pub fn forget(&mut self) {
         self.require(Renewal::Epoch, "the cluster has changed");
-        self.next = Numbers::NONE;
+        (self.producer_id, self.epoch) = (-1, -1);
     }
 
     /// Starts the required epoch, and returns whether it has. It discards the `identity` if that is used up.
     pub fn renew(&mut self, identity: &mut Identity) -> bool {
         let (Some(renewal), Some(current)) = (self.renewal, identity.current()) else { return false };
-        let is_same_id = current.id == self.next.producer_id;
-        let epoch = match self.next.epoch.checked_add(1) {
+        let is_same_id = current.id == self.producer_id;
+        let epoch = match self.epoch.checked_add(1) {
             _ if !is_same_id || current.id < 0 => current.first_epoch,
             Some(epoch) if renewal == Renewal::Epoch => epoch,
             _ => {
@@ -52,21 +55,22 @@ impl Numbering {
                 return false;
             }
         };
-        let next = Numbers { producer_id: current.id, epoch, sequence: 0 };
-        *self = Numbering { next, renewal: None, has_repeated: self.has_repeated && is_same_id };
+        let has_repeated = self.has_repeated && is_same_id;
+        *self = Numbering { producer_id: current.id, epoch, sequence: 0, renewal: None, has_repeated };
         true
     }
 
     /// Takes the sequence numbers for `count` records, and returns the first.
     pub fn take(&mut self, count: usize) -> i32 {
         debug_assert!(!self.needs_renewal(), "sequence numbers are never reused");
-        let next = self.next.sequence.wrapping_add(i32::try_from(count).unwrap_or(i32::MAX)) & i32::MAX;
-        core::mem::replace(&mut self.next.sequence, next)
+        let next = self.sequence.wrapping_add(i32::try_from(count).unwrap_or(i32::MAX)) & i32::MAX;
+        core::mem::replace(&mut self.sequence, next)
     }
 
     /// The numbers in the header of a batch of this epoch.
     pub fn numbers(&self, sequence: i32) -> Numbers {
-        Numbers { sequence: if self.next.producer_id < 0 { -1 } else { sequence }, ..self.next }
+        let Numbering { producer_id, epoch, .. } = *self;
+        Numbers { producer_id, epoch, sequence: if producer_id < 0 { -1 } else { sequence } }
     }
 
     pub fn repeat(&mut self) {
@@ -84,7 +88,7 @@ mod tests {
     use super::*;
 
     fn numbering(epoch: i16, sequence: i32) -> Numbering {
-        Numbering { next: Numbers { producer_id: 1, epoch, sequence }, renewal: None, has_repeated: true }
+        Numbering { producer_id: 1, epoch, sequence, renewal: None, has_repeated: true }
     }
 
     #[test]
@@ -100,7 +104,7 @@ mod tests {
         let mut numbering = numbering(4, 9);
         numbering.require(Renewal::Epoch, "");
         assert!(numbering.renew(&mut Identity::known(1)) && numbering.has_repeated());
-        assert!(matches!(numbering.next, Numbers { producer_id: 1, epoch: 5, sequence: 0 }));
+        assert!(matches!(numbering, Numbering { producer_id: 1, epoch: 5, sequence: 0, .. }));
     }
 
     #[test]
@@ -111,7 +115,7 @@ mod tests {
             numbering.require(Renewal::Epoch, "");
             assert!(!numbering.renew(&mut identity) && identity.current().is_none());
             assert!(numbering.renew(&mut Identity::known(2)) && !numbering.has_repeated());
-            assert!(matches!(numbering.next, Numbers { producer_id: 2, epoch: 0, sequence: 0 }));
+            assert!(matches!(numbering, Numbering { producer_id: 2, epoch: 0, sequence: 0, .. }));
         }
     }
 

@@ -119,9 +119,9 @@ impl<'m> Partitioner<'m> {
     fn joinable_unassigned(&self, pool: &Pool<'_>, to: Destination) -> Option<BlockSlot> {
         let mut found = None;
         for (slot, block) in pool.iter(self.topics[to.topic].unassigned.first()) {
-            if block.partition == to.partition {
+            if block.partition() == to.partition {
                 found = Some(slot);
-            } else if block.partition.is_none() || to.partition.is_none() {
+            } else if block.partition().is_none() || to.partition.is_none() {
                 found = None;
             }
         }
@@ -136,7 +136,7 @@ impl<'m> Partitioner<'m> {
         partitions: &mut Partitions<'_>,
         mut to: Destination,
         head: &Head,
-        origin: Origin,
+        origin: &Origin,
     ) -> Result<BlockSlot, Error> {
         loop {
             if let Some((block, limit)) = self.joinable(partitions, to) {
@@ -162,13 +162,13 @@ impl<'m> Partitioner<'m> {
         to: Destination,
         batch: Batch,
         mut len: usize,
-        origin: Origin,
+        origin: &Origin,
     ) -> Result<BlockSlot, Error> {
-        let mut block = match origin {
-            Origin::Application(now) => Block::new(batch, to.partition, now),
-            Origin::Unassigned(source) => partitions.pool[source].split_off(batch, to.partition),
-        };
-        let pool = &partitions.pool;
+        let (pool, mut block) = (&partitions.pool, Block::new(batch, origin.now));
+        block.set_partition(to.partition);
+        if let Some(source) = origin.source {
+            block.inherit(&pool[source]);
+        }
         if len > pool.batch_len() || batch.finished.is_some() {
             block.close();
         }
@@ -221,7 +221,7 @@ impl<'m> Partitioner<'m> {
             brokers.context.wake();
             return Break(());
         }
-        let (count, partition) = (brokers.topics.partition_count(topic), block.partition);
+        let (count, partition) = (brokers.topics.partition_count(topic), block.partition());
         let result = if count > 0 && partition.is_none() && block.batch.can_split() {
             self.sort(brokers, partitions, topic, first)
         } else {
@@ -229,7 +229,7 @@ impl<'m> Partitioner<'m> {
             match self.choose(brokers, partitions, topic, partition, key) {
                 Ok(Destination { slot: Some(slot), partition, .. }) => {
                     partitions.pool.pop(self.unassigned(topic));
-                    partitions.pool[first].partition = partition;
+                    partitions.pool[first].set_partition(partition);
                     partitions.push(slot, first);
                     Ok(())
                 }
@@ -262,12 +262,13 @@ impl<'m> Partitioner<'m> {
         source: BlockSlot,
     ) -> Result<(), Error> {
         partitions.pool.close(source);
+        let origin = Origin { now: brokers.context.now(), source: Some(source) };
         let (mut sieve, mut result, mut is_blocked) = (Sieve::new(&partitions.pool[source].batch), Ok(()), false);
         while let Some(entry) = sieve.next(partitions.pool.memory(source)) {
             let key = entry.key(partitions.pool.memory(source));
             let to = if is_blocked { Err(Error::Full) } else { self.choose(brokers, partitions, topic, None, key) };
             let target = to.and_then(|to| {
-                let target = self.make_room(brokers, partitions, to, &entry.head, Origin::Unassigned(source));
+                let target = self.make_room(brokers, partitions, to, &entry.head, &origin);
                 // Later records may pass this one only if those of its partition are sure to stay too.
                 let pool = &partitions.pool;
                 is_blocked = target.is_err()

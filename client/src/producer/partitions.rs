@@ -30,13 +30,11 @@ pub(super) struct Partitions<'m> {
     next_round: u64,
 }
 
-/// Where a record that needs memory comes from.
-#[derive(Clone, Copy)]
-pub(super) enum Origin {
-    /// It is being sent, at this uptime.
-    Application(u64),
-    /// It has waited for metadata in this batch, and may take the memory that was kept free for that.
-    Unassigned(BlockSlot),
+/// When a record needs memory, and where it comes from.
+pub(super) struct Origin {
+    pub now: u64,
+    /// The batch in which it has waited for metadata. It may take the memory that was kept free for sorting.
+    pub source: Option<BlockSlot>,
 }
 
 /// What a Produce response says about a partition.
@@ -104,7 +102,7 @@ impl Partitions<'_> {
         block: BlockSlot,
         limit: usize,
         head: &Head,
-        origin: Origin,
+        origin: &Origin,
     ) -> Result<bool, Error> {
         let (batch, pool) = (&self.pool[block].batch, &self.pool);
         let len = batch.memory_len_with(head);
@@ -127,7 +125,7 @@ impl Partitions<'_> {
         to: Option<PartitionSlot>,
         block: &Block,
         len: usize,
-        origin: Origin,
+        origin: &Origin,
     ) -> Result<BlockSlot, Error> {
         let result = self.pool.allocate(block, len, self.claim(brokers, to, None, origin));
         self.unless_full(result)
@@ -150,9 +148,11 @@ impl Partitions<'_> {
         brokers: &Brokers<'_>,
         to: Option<PartitionSlot>,
         small: Option<BlockSlot>,
-        origin: Origin,
+        origin: &Origin,
     ) -> Claim {
-        let Origin::Application(now) = origin else { return Claim { spare: 0, effort: Effort::Compact } };
+        if origin.source.is_some() {
+            return Claim { spare: 0, effort: Effort::Compact };
+        }
         let (most, mut idle, mut reachable) = (self.pool.capacity() / 2, 0, 0);
         if IS_HOST && brokers.topics.partition_len() > FEW && self.pool.len() < most {
             (idle, reachable) = (1, 1);
@@ -172,7 +172,7 @@ impl Partitions<'_> {
             None if self.pool.is_empty() => 1,
             None => reachable.max(1),
         };
-        Claim { spare, effort: if self.agenda.is_flowing(now) { Effort::Wait } else { Effort::Compact } }
+        Claim { spare, effort: if self.agenda.is_flowing(origin.now) { Effort::Wait } else { Effort::Compact } }
     }
 }
 

@@ -6,6 +6,7 @@
 use super::arena::{self, Arena, Effort};
 use super::batch::{Batch, Head};
 use super::block::Block;
+use crate::config::IS_HOST;
 use crate::error::{Error, Resource};
 use crate::slot::{BlockSlot, Table};
 use core::ops::{Index, IndexMut, Range};
@@ -14,7 +15,7 @@ use core::ops::{Index, IndexMut, Range};
 const SLACK_DIVISOR: usize = 8;
 
 pub(super) struct Pool<'m> {
-    arena: Arena<'m, Queued>,
+    arena: Arena<'m, Block>,
     /// The most bytes that a batch of several records takes.
     batch_len: usize,
     /// Counts the batches that have left a queue.
@@ -24,15 +25,9 @@ pub(super) struct Pool<'m> {
     has_lingering: bool,
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Queued {
-    next: Option<BlockSlot>,
-    block: Block,
-}
+pub(super) type Row = arena::Row<Block>;
 
-pub(super) type Row = arena::Row<Queued>;
-
-pub(super) const VACANT: Row = Row::vacant(Queued { next: None, block: Block::new(Batch::new(0), None, 0) });
+pub(super) const VACANT: Row = Row::vacant(Block::new(Batch::new(0), 0));
 
 /// The terms on which a batch gets memory.
 #[derive(Clone, Copy)]
@@ -143,8 +138,7 @@ impl<'m> Pool<'m> {
 
     #[inline]
     pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut Block, &mut [u8]) {
-        let (queued, memory) = self.arena.with_bytes(slot);
-        (&mut queued.block, memory)
+        self.arena.with_bytes(slot)
     }
 
     // Taking memory and giving it back
@@ -176,16 +170,19 @@ impl<'m> Pool<'m> {
         if len <= self.range(slot).len() {
             return Ok(());
         }
-        self.shrink(slot, 0); // or `available` might
+        if IS_HOST {
+            self.shrink(slot, 0); // or `available` might
+        }
         let old_len = self.range(slot).len();
         let left = self.available(len - old_len, claim)?;
-        let share = left.checked_div(self.len()).unwrap_or(0);
+        // A device takes only the slack that it may keep. Moving its batches costs little.
+        let share = if IS_HOST { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
         let slack = share.min(len).max(len / SLACK_DIVISOR).min(left).min(max_len.saturating_sub(len));
         let slack = if slack < head.content_len { 0 } else { slack };
         if !self.arena.grow(slot, len, len + slack, claim.effort) {
             return Err(Error::Full);
         }
-        self.has_slack |= slack > len / SLACK_DIVISOR;
+        self.has_slack |= IS_HOST && slack > len / SLACK_DIVISOR;
         let (block, memory) = self.with_memory(slot);
         block.batch.move_ids(memory, old_len, memory.len());
         Ok(())
@@ -194,7 +191,7 @@ impl<'m> Pool<'m> {
     /// Checks that a claim can have `len` bytes, and returns how many more.
     fn available(&mut self, len: usize, claim: Claim) -> Result<usize, Error> {
         let needed = len + self.reserve(claim.spare);
-        if self.arena.free_len() < needed && claim.effort == Effort::Compact {
+        if IS_HOST && self.arena.free_len() < needed && claim.effort == Effort::Compact {
             self.trim();
         }
         self.arena.free_len().checked_sub(needed).ok_or(Error::Full)
@@ -249,7 +246,7 @@ impl<'m> Pool<'m> {
 
     /// Ends all lingering.
     pub fn flush(&mut self) {
-        if core::mem::take(&mut self.has_lingering) {
+        if !IS_HOST || core::mem::take(&mut self.has_lingering) {
             self.for_each(&Block::flush);
         }
     }
@@ -269,9 +266,9 @@ impl<'m> Pool<'m> {
     /// A batch and those after it in its queue.
     pub fn iter(&self, mut next: Option<BlockSlot>) -> impl Iterator<Item = (BlockSlot, &Block)> {
         core::iter::from_fn(move || {
-            let (slot, queued) = next.map(|slot| (slot, &self.arena[slot]))?;
-            next = queued.next;
-            Some((slot, &queued.block))
+            let (slot, block) = next.map(|slot| (slot, &self[slot]))?;
+            next = block.next;
+            Some((slot, block))
         })
     }
 
@@ -294,14 +291,14 @@ impl Index<BlockSlot> for Pool<'_> {
 
     #[inline]
     fn index(&self, slot: BlockSlot) -> &Block {
-        &self.arena[slot].block
+        &self.arena[slot]
     }
 }
 
 impl IndexMut<BlockSlot> for Pool<'_> {
     #[inline]
     fn index_mut(&mut self, slot: BlockSlot) -> &mut Block {
-        &mut self.arena[slot].block
+        &mut self.arena[slot]
     }
 }
 
@@ -321,7 +318,7 @@ mod tests {
     use super::super::batch::{OVERHEAD, id};
     use super::*;
 
-    const BLOCK: Block = Block::new(Batch::new(0), None, 0);
+    const BLOCK: Block = Block::new(Batch::new(0), 0);
 
     /// Adds a record of 100 bytes whose ID is its place in the batch.
     fn add(pool: &mut Pool<'_>, slot: BlockSlot) -> Result<(), Error> {

@@ -17,7 +17,7 @@ use super::config::ProducerConfig;
 use super::identity::Identity;
 use super::numbering::{Numbering, Renewal};
 use super::pool::{Pool, Queue};
-use crate::cluster::{Backoff, Refusal};
+use crate::cluster::{Backoff, Refusal, Ticket};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BlockSlot, SocketSlot};
@@ -109,12 +109,12 @@ impl Sequencer {
 
     /// The socket of the batches in flight. Another one would not keep the order.
     pub fn socket(&self, pool: &Pool<'_>) -> Option<SocketSlot> {
-        window(pool, self.head(pool)).find_map(Block::ticket).map(|ticket| ticket.socket())
+        find_sent(pool, self.head(pool), &|block| block.ticket().is_some())?.ticket().map(Ticket::socket)
     }
 
     /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
     fn is_remembered(pool: &Pool<'_>, first: BlockSlot, clock: &Clock) -> bool {
-        window(pool, Some(first)).all(|block| block.stamp().is_none_or(|stamp| stamp > clock.horizon))
+        find_sent(pool, Some(first), &|block| block.stamp().is_some_and(|stamp| stamp <= clock.horizon)).is_none()
     }
 
     /// Whether the resting head can be sent without the risk of a duplicate or a wrong order.
@@ -124,7 +124,7 @@ impl Sequencer {
             is_numbered && Self::is_remembered(pool, head, clock)
         } else {
             // Only a broker that forgot the producer too early lets a later batch pass.
-            !(is_numbered && window(pool, Some(head)).any(Block::is_stored))
+            !(is_numbered && find_sent(pool, Some(head), &Block::is_stored).is_some())
         }
     }
 
@@ -232,9 +232,10 @@ impl Sequencer {
     }
 }
 
-/// The batches from a head on that can have been sent. A queue may hold thousands more.
-fn window<'p>(pool: &'p Pool<'_>, head: Option<BlockSlot>) -> impl Iterator<Item = &'p Block> {
-    pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, block)| block)
+/// Searches the batches from a head on that can have been sent. A queue may hold thousands more.
+#[cfg_attr(not(target_os = "none"), inline(always))]
+fn find_sent<'p>(pool: &'p Pool<'_>, head: Option<BlockSlot>, matches: &dyn Fn(&Block) -> bool) -> Option<&'p Block> {
+    pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, block)| block).find(|block| matches(block))
 }
 
 /// Whether a broker returns this error only before it appends.
@@ -272,7 +273,6 @@ mod tests {
     use super::super::batch::{Batch, Head};
     use super::super::pool::{Claim, with_pool};
     use super::*;
-    use crate::cluster::Ticket;
     use kafka_view::ApiKey;
 
     const NOW: i64 = 2 * MIN_UNIX_MS;
@@ -285,7 +285,7 @@ mod tests {
     fn sequencer(pool: &mut Pool<'_>) -> (Sequencer, [BlockSlot; 3]) {
         let mut sequencer = Sequencer::NEW;
         let slots = [(); 3].map(|()| {
-            let slot = pool.allocate(&Block::new(Batch::new(NOW), Some(0), 0), 100, Claim::ANY).unwrap();
+            let slot = pool.allocate(&Block::new(Batch::new(NOW), 0), 100, Claim::ANY).unwrap();
             let (block, memory) = pool.with_memory(slot);
             block.batch.push(memory, usize::MAX, &Head { id: 0, timestamp: NOW, content_len: 1 }).unwrap();
             pool.push(&mut sequencer.queue, slot);

@@ -78,7 +78,8 @@ impl<'m> Producer<'m> {
                 return Ok(());
             }
         }
-        let block = partitioner.make_room(brokers, partitions, to, &head, Origin::Application(now.uptime()))?;
+        let block =
+            partitioner.make_room(brokers, partitions, to, &head, &Origin { now: now.uptime(), source: None })?;
         let has_fitted = append(&mut partitions.pool, block, usize::MAX, &head, record);
         debug_assert!(has_fitted, "the room was made for this record");
         Ok(())
@@ -105,8 +106,8 @@ impl<'m> Producer<'m> {
         let (brokers, partitions, partitioner) =
             (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
         let to = partitioner.destination(brokers, partitions, topic, Some(partition), None)?;
-        let (finished, origin) = (Batch::finished(&batch, count as usize), Origin::Application(now.uptime()));
-        let block = partitioner.start_batch(brokers, partitions, to, finished, batch.size() + ID_LEN, origin)?;
+        let (finished, origin) = (Batch::finished(&batch, count as usize), Origin { now: now.uptime(), source: None });
+        let block = partitioner.start_batch(brokers, partitions, to, finished, batch.size() + ID_LEN, &origin)?;
         batch::copy(&batch, id, partitions.pool.with_memory(block).1);
         Ok(())
     }
