@@ -23,11 +23,17 @@ mod embedded;
 mod group;
 #[cfg(feature = "std")]
 mod host;
+#[cfg(feature = "tokio")]
+mod jobs;
 mod network;
 mod producer;
 mod share;
 #[cfg(feature = "std")]
 mod std_network;
+#[cfg(feature = "rustls")]
+mod tls;
+#[cfg(feature = "rustls")]
+mod tls_session;
 #[cfg(feature = "tokio")]
 mod tokio_network;
 
@@ -40,10 +46,16 @@ pub use embassy::{EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
 pub use group::GroupConsumer;
+#[cfg(feature = "tokio")]
+pub(crate) use host::HostClock;
 pub use network::{Blocking, Network};
 pub use producer::Producer;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};
+#[cfg(feature = "rustls")]
+pub use tls::Tls;
+#[cfg(feature = "properties")]
+pub(crate) use tls::read as read_file;
 #[cfg(feature = "tokio")]
 pub use tokio_network::TokioNetwork;

@@ -25,11 +25,13 @@
 //! | `embedded` | `EmbeddedNetwork`, for `embedded-nal-async` and `embedded-io-async` |
 //! | `embassy-net` | `embedded`, and `EmbassyConnector` for embassy-net 0.9; it needs Rust 1.91 |
 //! | `std` | `StdNetwork` |
-//! | `tokio` | `TokioNetwork` |
+//! | `tokio` | `TokioNetwork`, `owned::SharedProducer`, and `serve` for the jobs of a share group |
+//! | `rustls` | `Tls` for both; it needs a C compiler |
+//! | `properties` | `rustls`, and `Properties`, which reads the settings of Java and librdkafka clients |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
 //! | `native` | for hosts: all codecs with their fastest decompressors, and the hardware CRC; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
-//! | `alloc` | `Memory::on_heap`, and compression with gzip |
+//! | `alloc` | `Memory::on_heap`, the clients in `owned`, and compression with gzip |
 //! | `log` | tracing through the `log` crate |
 //! | `defmt` | tracing through `defmt`, and `defmt::Format` for configurations, errors and outcomes |
 
@@ -69,7 +71,11 @@ mod error;
 mod fetched;
 pub mod group;
 mod machine;
+#[cfg(feature = "alloc")]
+pub mod owned;
 pub mod producer;
+#[cfg(feature = "properties")]
+mod properties;
 mod sasl;
 pub mod share;
 mod slot;
@@ -82,5 +88,7 @@ pub use error::{AuthError, Error, Invalid, NetworkError, ProtocolError, Resource
 /// The protocol library, whose types appear in this API.
 pub use kafka_view;
 pub use machine::{Action, Machine, Socket};
+#[cfg(feature = "properties")]
+pub use properties::{Properties, PropertyError};
 pub use sasl::{Sasl, TokenSource};
 pub use time::Time;

@@ -10,6 +10,8 @@ mod tests;
 
 use crate::bytes::Writer;
 use crate::error::AuthError;
+#[cfg(feature = "alloc")]
+use alloc::{boxed::Box, string::String};
 use core::fmt;
 pub use exchange::TokenSource;
 use exchange::{Credentials, Respond};
@@ -71,6 +73,37 @@ impl<'a> Sasl<'a> {
         let step = (self.respond)(&self.credentials, exchange, challenge, out);
         exchange.round = exchange.round.saturating_add(1);
         step
+    }
+}
+
+/// A [`Sasl`] that owns its credentials.
+#[cfg(feature = "alloc")]
+pub(crate) struct OwnedSasl {
+    mechanism: &'static str,
+    respond: Respond,
+    user: String,
+    password: String,
+    token: Option<Box<dyn TokenSource + Send>>,
+}
+
+#[cfg(feature = "alloc")]
+impl OwnedSasl {
+    /// Returns `None` if the token source cannot be cloned.
+    pub fn new(&Sasl { mechanism, respond, credentials }: &Sasl<'_>) -> Option<Self> {
+        let token = credentials.token.map_or(Some(None), |source| source.clone_boxed().map(Some))?;
+        Some(OwnedSasl {
+            mechanism,
+            respond,
+            user: credentials.user.into(),
+            password: credentials.password.into(),
+            token,
+        })
+    }
+
+    pub fn borrow(&self) -> Sasl<'_> {
+        let token = self.token.as_deref().map(|source| source as &dyn TokenSource);
+        let credentials = Credentials { user: &self.user, password: &self.password, token };
+        Sasl { mechanism: self.mechanism, respond: self.respond, credentials }
     }
 }
 

@@ -1,6 +1,8 @@
-//! What the networks of hosts share: clocks, entropy, errors, and the order of addresses.
+//! What the networks of hosts share: clocks, entropy, TLS, errors, and the order of addresses.
 
 use super::driver::MAX_PIECES;
+#[cfg(feature = "rustls")]
+pub(super) use super::tls_session::Session;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
@@ -19,13 +21,36 @@ const PROVEN_MS: u64 = 60_000;
 const MAX_SUSPECTS: usize = 64;
 
 pub(super) struct Host {
+    pub clock: HostClock,
+    #[cfg(feature = "rustls")]
+    pub tls: Option<super::tls::Tls>,
+    entropy: [u8; 32],
+    pub last_error: Option<io::Error>,
+    pub suspects: Suspects,
+}
+
+/// The clocks of a network. A clone has the same uptime.
+#[derive(Clone)]
+pub(crate) struct HostClock {
     start: Instant,
     latest: Time,
     /// The millisecond of the wall clock in which `latest` was read.
     valid: core::ops::Range<SystemTime>,
-    entropy: [u8; 32],
-    pub last_error: Option<io::Error>,
-    pub suspects: Suspects,
+}
+
+/// Without rustls, no connection has a TLS session.
+#[cfg(not(feature = "rustls"))]
+pub(super) enum Session {}
+
+#[cfg(not(feature = "rustls"))]
+impl Session {
+    pub fn read(&mut self, _: &mut impl io::Read, _: &mut [u8]) -> io::Result<usize> {
+        match *self {}
+    }
+
+    pub fn write(&mut self, _: &mut impl io::Write, _: &[IoSlice<'_>]) -> io::Result<usize> {
+        match *self {}
+    }
 }
 
 /// The IP addresses whose connections came to nothing, the latest last.
@@ -52,21 +77,7 @@ impl Suspects {
     }
 }
 
-impl Host {
-    pub fn new() -> io::Result<Self> {
-        let mut entropy = [0; 32];
-        getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
-        let valid = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
-        Ok(Host {
-            start: Instant::now(),
-            latest: Time::new(0, None),
-            valid,
-            entropy,
-            last_error: None,
-            suspects: Suspects::default(),
-        })
-    }
-
+impl HostClock {
     /// Reads the wall clock, and the monotonic one only once per millisecond.
     #[inline]
     pub fn now(&mut self) -> Time {
@@ -91,6 +102,32 @@ impl Host {
         self.valid.end = self.valid.start; // the wait has to show, even if the wall clock is stopped
         Duration::from_millis(deadline_ms.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
     }
+}
+
+impl Host {
+    pub fn new() -> io::Result<Self> {
+        let mut entropy = [0; 32];
+        getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
+        let valid = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
+        Ok(Host {
+            clock: HostClock { start: Instant::now(), latest: Time::new(0, None), valid },
+            #[cfg(feature = "rustls")]
+            tls: None,
+            entropy,
+            last_error: None,
+            suspects: Suspects::default(),
+        })
+    }
+
+    /// The TLS session for a new connection to `name`, if the network uses TLS.
+    #[cfg_attr(not(feature = "rustls"), expect(unused_variables))]
+    pub fn session(&self, name: &str) -> io::Result<Option<Session>> {
+        #[cfg(feature = "rustls")]
+        if let Some(tls) = &self.tls {
+            return tls.connect(name).map(|connection| Some(Session::new(connection)));
+        }
+        Ok(None)
+    }
 
     pub fn entropy(&mut self) -> [u8; 32] {
         let entropy = self.entropy;
@@ -104,7 +141,7 @@ impl Host {
     /// Judges the address of a connection that has ended.
     pub fn closed(&mut self, trial: &Trial) {
         let Some(address) = trial.address else { return };
-        let is_proven = trial.has_received && self.now().uptime_ms >= trial.started_at + PROVEN_MS;
+        let is_proven = trial.has_received && self.clock.now().uptime_ms >= trial.started_at + PROVEN_MS;
         let suspects = &mut self.suspects.0;
         suspects.retain(|suspect| *suspect != address);
         suspects.extend((!is_proven).then_some(address));

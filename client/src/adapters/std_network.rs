@@ -1,11 +1,14 @@
 //! Non-blocking `std` sockets, served by the calling thread.
 
-use super::host::{Host, Trial, io_slices, nonzero, put, unresolved};
+use super::host::{Host, Session, Trial, io_slices, nonzero, put, unresolved};
 use super::network::{Blocking, Network};
+#[cfg(feature = "rustls")]
+use super::tls::Tls;
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
+use core::time::Duration;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use std::boxed::Box;
@@ -24,7 +27,21 @@ pub struct StdNetwork<S = StdStream> {
     poll: Poll,
     events: Events,
     wrap: Wrap<S>,
+    /// Whether a drained stream has nothing to read until its socket has an event. A wrapped one might.
+    trusts_events: bool,
+    /// The number of times that events were collected.
+    polls: u64,
+    /// Whether a read has collected events that `wait` would otherwise miss.
+    has_events: bool,
     links: Vec<Option<Link<S>>>,
+}
+
+/// Whether a socket may have something to read. A round asks every socket, and most have nothing.
+#[derive(Clone, Copy, PartialEq)]
+enum Input {
+    Possible,
+    /// It had nothing when it was last asked, after this number of polls.
+    Drained(u64),
 }
 
 struct Link<S> {
@@ -38,6 +55,8 @@ struct Link<S> {
     next_address_at: u64,
     ms_per_address: u64,
     needs_flush: bool,
+    input: Input,
+    session: Option<Session>,
     trial: Trial,
 }
 
@@ -48,12 +67,12 @@ impl StdNetwork {
     ///
     /// The system has no entropy or file descriptors.
     pub fn new() -> io::Result<Self> {
-        Self::with_streams(|_, tcp| Ok(tcp))
+        Ok(StdNetwork { trusts_events: true, ..Self::with_streams(|_, tcp| Ok(tcp))? })
     }
 }
 
 impl<S: Read + Write> StdNetwork<S> {
-    /// A network that passes each host name and connected socket to `wrap`, for TLS.
+    /// A network that passes each host name and connected socket to `wrap`, for a tunnel or your own TLS.
     ///
     /// The socket is non-blocking, and the stream has to pass on `WouldBlock`, as `rustls::StreamOwned` does.
     ///
@@ -64,10 +83,21 @@ impl<S: Read + Write> StdNetwork<S> {
         Ok(StdNetwork {
             host: Host::new()?,
             poll: Poll::new()?,
-            events: Events::with_capacity(64),
+            events: Events::with_capacity(256),
             wrap: Box::new(wrap),
+            trusts_events: false,
+            polls: 0,
+            has_events: false,
             links: Vec::new(),
         })
+    }
+
+    /// Encrypts the connections that it opens from now on. `None` turns TLS off, so that you can choose at run time.
+    #[cfg(feature = "rustls")]
+    #[must_use]
+    pub fn with_tls(mut self, tls: impl Into<Option<Tls>>) -> Self {
+        self.host.tls = tls.into();
+        self
     }
 
     /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
@@ -77,40 +107,77 @@ impl<S: Read + Write> StdNetwork<S> {
         self.host.last_error.as_ref()
     }
 
-    /// Takes over a connected socket, which is non-blocking.
+    /// Takes over a connected socket, which is non-blocking. One that `with_tls` encrypts cannot be taken.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        self.links.get_mut(socket)?.take()?.stream
+        self.links.get_mut(socket)?.take_if(|link| link.session.is_none())?.stream
     }
 
     /// Starts to connect to one of the IP addresses that `address` has `resolved` to.
-    fn start(&mut self, address: Address<'_>, resolved: IntoIter<SocketAddr>, deadline_ms: u64) -> io::Result<Link<S>> {
+    fn start(
+        &mut self,
+        socket: usize,
+        address: Address<'_>,
+        resolved: IntoIter<SocketAddr>,
+        deadline_ms: u64,
+    ) -> io::Result<Link<S>> {
         let mut addresses = self.host.suspects.sort(resolved).into_iter();
-        let now = self.host.now().uptime_ms;
+        let now = self.host.clock.now().uptime_ms;
         let ms_per_address = deadline_ms.saturating_sub(now) / addresses.len().max(1) as u64;
         Ok(Link {
             name: address.host.into(),
             peer: address.to_string(),
-            attempt: Some(connect_next(&self.poll, &mut addresses, ErrorKind::NotFound.into())?),
+            attempt: Some(connect_next(&self.poll, socket, &mut addresses, ErrorKind::NotFound.into())?),
             stream: None,
             other_addresses: addresses,
             next_address_at: now + ms_per_address,
             ms_per_address,
             needs_flush: false,
+            input: Input::Possible,
+            session: self.host.session(address.host)?,
             trial: Trial { started_at: now, ..Trial::default() },
         })
+    }
+
+    /// Collects the events of all sockets. Returns whether there were any.
+    fn collect_events(&mut self, timeout: Duration) -> bool {
+        // After an interruption, the events come with the next poll.
+        let _ = self.poll.poll(&mut self.events, Some(timeout));
+        self.polls += 1;
+        for event in &self.events {
+            if let Some(Some(link)) = self.links.get_mut(event.token().0) {
+                link.input = Input::Possible;
+            }
+        }
+        !self.events.is_empty()
+    }
+
+    fn input(&mut self, socket: usize) -> Option<&mut Input> {
+        self.links.get_mut(socket)?.as_mut().filter(|link| link.stream.is_some()).map(|link| &mut link.input)
+    }
+
+    /// Whether a read would find nothing. One poll answers that for all sockets of a round.
+    fn is_drained(&mut self, socket: usize) -> bool {
+        if self.input(socket).copied() == Some(Input::Drained(self.polls)) {
+            self.has_events |= self.collect_events(Duration::ZERO);
+        }
+        self.input(socket).is_some_and(|input| *input != Input::Possible)
     }
 
     /// Reads or writes, if the socket is connected and ready.
     fn transfer(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(&mut S, &mut bool, &mut Trial) -> io::Result<usize>,
+        mut transfer: impl FnMut(&mut S, Option<&mut Session>, &mut bool, &mut Trial) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
         let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         loop {
             let result = match &mut link.stream {
-                Some(stream) => transfer(stream, &mut link.needs_flush, &mut link.trial).map(Some),
-                None => link.establish(&self.poll, &mut self.wrap, self.host.now().uptime_ms).map(|()| None),
+                Some(stream) => {
+                    transfer(stream, link.session.as_mut(), &mut link.needs_flush, &mut link.trial).map(Some)
+                }
+                None => {
+                    link.establish(&self.poll, socket, &mut self.wrap, self.host.clock.now().uptime_ms).map(|()| None)
+                }
             };
             match result {
                 Ok(Some(len)) => return Ok(len),
@@ -126,7 +193,7 @@ impl<S: Read + Write> StdNetwork<S> {
 
 impl<S> Link<S> {
     /// Creates the stream, moves on to the next address, or fails with `WouldBlock`.
-    fn establish(&mut self, poll: &Poll, wrap: &mut Wrap<S>, now: u64) -> io::Result<()> {
+    fn establish(&mut self, poll: &Poll, socket: usize, wrap: &mut Wrap<S>, now: u64) -> io::Result<()> {
         let tcp = self.attempt.take().ok_or(ErrorKind::NotConnected)?;
         let error = match tcp.take_error()? {
             Some(error) => error,
@@ -142,7 +209,7 @@ impl<S> Link<S> {
                 return Err(ErrorKind::WouldBlock.into());
             }
         };
-        self.attempt = Some(connect_next(poll, &mut self.other_addresses, error)?);
+        self.attempt = Some(connect_next(poll, socket, &mut self.other_addresses, error)?);
         self.next_address_at = now.saturating_add(self.ms_per_address);
         Ok(())
     }
@@ -155,7 +222,7 @@ impl<S> Link<S> {
 impl<S: Read + Write> Network for StdNetwork<S> {
     #[inline]
     fn now(&mut self) -> Time {
-        self.host.now()
+        self.host.clock.now()
     }
 
     fn entropy(&mut self) -> [u8; 32] {
@@ -164,26 +231,39 @@ impl<S: Read + Write> Network for StdNetwork<S> {
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let resolved = (address.host, address.port).to_socket_addrs().map_err(unresolved);
-        let link = resolved.and_then(|resolved| self.start(address, resolved, deadline_ms));
+        let link = resolved.and_then(|resolved| self.start(socket, address, resolved, deadline_ms));
         let link = link.map_err(|error| self.host.failure(&address.to_string(), error))?;
         put(&mut self.links, socket, link);
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, needs_flush, _| {
+        self.transfer(socket, |stream, session, needs_flush, _| {
             flush(stream, needs_flush)?;
-            let len = nonzero(stream.write_vectored(&io_slices(pieces))?)?;
+            let len = nonzero(match session {
+                Some(session) => session.write(stream, &io_slices(pieces))?,
+                None => stream.write_vectored(&io_slices(pieces))?,
+            })?;
             *needs_flush = stream.flush().is_err(); // the next call repeats it, and reports the error
             Ok(len)
         })
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        self.transfer(socket, |stream, needs_flush, trial| match flush(stream, needs_flush) {
-            Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
-            _ => nonzero(stream.read(buffer)?).inspect(|_| trial.has_received = true),
-        })
+        let read = |stream: &mut S, session: Option<&mut Session>, needs_flush: &mut bool, trial: &mut Trial| {
+            let len = match (flush(stream, needs_flush), session) {
+                (Err(error), _) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+                (_, Some(session)) => session.read(stream, buffer)?,
+                (_, None) => stream.read(buffer)?,
+            };
+            nonzero(len).inspect(|_| trial.has_received = true)
+        };
+        let len = if self.is_drained(socket) { 0 } else { self.transfer(socket, read)? };
+        let (is_drained, polls) = (len == 0 && self.trusts_events, self.polls);
+        if let Some(input) = self.input(socket).filter(|_| is_drained) {
+            *input = Input::Drained(polls);
+        }
+        Ok(len)
     }
 
     fn close(&mut self, socket: usize) {
@@ -194,8 +274,9 @@ impl<S: Read + Write> Network for StdNetwork<S> {
 
     async fn wait(&mut self, deadline_ms: u64) {
         let deadline_ms = self.links.iter().flatten().filter_map(Link::deadline_ms).fold(deadline_ms, u64::min);
-        // The next round tries every socket, so neither the events nor an interruption matter.
-        let _ = self.poll.poll(&mut self.events, Some(self.host.time_until(deadline_ms)));
+        let timeout = self.host.clock.time_until(deadline_ms);
+        let has_events = core::mem::take(&mut self.has_events);
+        self.collect_events(if has_events { Duration::ZERO } else { timeout });
     }
 }
 
@@ -238,13 +319,18 @@ impl From<StdStream> for std::net::TcpStream {
 }
 
 /// Starts to connect to the next address. Returns the latest error if none is left.
-fn connect_next(poll: &Poll, addresses: &mut IntoIter<SocketAddr>, mut error: io::Error) -> io::Result<TcpStream> {
+fn connect_next(
+    poll: &Poll,
+    socket: usize,
+    addresses: &mut IntoIter<SocketAddr>,
+    mut error: io::Error,
+) -> io::Result<TcpStream> {
     for address in addresses {
         match TcpStream::connect(address) {
             Ok(mut tcp) => {
                 return poll
                     .registry()
-                    .register(&mut tcp, Token(0), Interest::READABLE | Interest::WRITABLE)
+                    .register(&mut tcp, Token(socket), Interest::READABLE | Interest::WRITABLE)
                     .map(|()| tcp);
             }
             Err(next) => error = next,
@@ -273,12 +359,45 @@ mod tests {
         let resolved = Vec::from_iter(listeners.iter().map(|listener| listener.local_addr().unwrap()));
         let mut network = StdNetwork::new().unwrap();
         for expected in [0, 1, 2, 0] {
-            let link = network.start(Address::default(), resolved.clone().into_iter(), u64::MAX >> 2).unwrap();
+            let link = network.start(0, Address::default(), resolved.clone().into_iter(), u64::MAX >> 2).unwrap();
             put(&mut network.links, 0, link);
             while block_on(network.write(0, &[b"?"], u64::MAX)).unwrap() == 0 {}
             let stream = network.links[0].as_ref().unwrap().stream.as_ref().unwrap();
             assert_eq!(stream.0.peer_addr().unwrap(), resolved[expected]);
             network.close(0);
         }
+    }
+
+    #[test]
+    fn quiet_sockets_cost_one_poll_per_round_and_miss_nothing() {
+        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), StdNetwork::new().unwrap());
+        let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
+        let mut peers = Vec::from_iter((0..300).map(|socket| {
+            block_on(network.connect(socket, address, u64::MAX >> 2)).unwrap();
+            listener.accept().unwrap().0
+        }));
+        let round = |network: &mut StdNetwork| {
+            Vec::from_iter((0..300).filter(|socket| block_on(network.read(*socket, &mut [0])).unwrap() > 0))
+        };
+        (0..4).for_each(|_| assert_eq!(round(&mut network), []));
+        let polls = network.polls;
+        assert_eq!(round(&mut network), []);
+        assert_eq!(network.polls, polls + 1);
+        assert!((0..300).all(|socket| network.input(socket).copied() == Some(Input::Drained(polls + 1))));
+
+        // A busy client never waits.
+        peers[299].write_all(b"ab").unwrap();
+        let read = Vec::from_iter(core::iter::repeat_with(|| round(&mut network)).flatten().take(2));
+        assert_eq!(read, [299, 299]);
+
+        // The poll for one socket takes the event of another, which the round has passed.
+        assert_eq!(round(&mut network), []);
+        block_on(network.wait(0));
+        peers[0].write_all(b"c").unwrap();
+        while network.is_drained(0) {
+            block_on(network.read(1, &mut [0])).unwrap();
+        }
+        block_on(network.wait(u64::MAX));
+        assert_eq!(round(&mut network), [0]);
     }
 }

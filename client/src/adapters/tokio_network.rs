@@ -1,7 +1,9 @@
 //! Tokio streams, served by the calling task.
 
-use super::host::{Host, Suspects, Trial, io_slices, nonzero, put, unresolved};
+use super::host::{Host, HostClock, Session, Suspects, Trial, io_slices, nonzero, put, unresolved};
 use super::network::Network;
+#[cfg(feature = "rustls")]
+use super::tls::Tls;
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
@@ -11,7 +13,7 @@ use core::pin::{Pin, pin};
 use core::task::{Context, Poll, ready};
 use core::time::Duration;
 use std::boxed::Box;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, IoSlice, Read, Write};
 use std::net::SocketAddr;
 use std::string::{String, ToString};
 use std::vec::Vec;
@@ -40,6 +42,7 @@ pub struct TokioNetwork<S = TcpStream> {
 struct Link<S> {
     peer: String,
     state: State<S>,
+    session: Option<Session>,
     trial: Trial,
 }
 
@@ -65,7 +68,7 @@ impl TokioNetwork {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
-    /// A network that calls `connect` with a host and a port for each stream, for TLS or a tunnel. Set `TCP_NODELAY`,
+    /// A network that calls `connect` with a host and a port for each stream, for a tunnel or your own TLS. Set `TCP_NODELAY`,
     /// and if the host has several IP addresses, vary the one that you try first.
     ///
     /// # Errors
@@ -98,6 +101,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: 0, has_yielded: false })
     }
 
+    /// Encrypts the connections that it opens from now on. `None` turns TLS off, so that you can choose at run time.
+    #[cfg(feature = "rustls")]
+    #[must_use]
+    pub fn with_tls(mut self, tls: impl Into<Option<Tls>>) -> Self {
+        self.host.tls = tls.into();
+        self
+    }
+
     /// The details of the latest [`NetworkError`], with the broker's address. Its `source` is the stream's own
     /// [`io::Error`].
     #[must_use]
@@ -105,12 +116,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         self.host.last_error.as_ref()
     }
 
-    /// Takes over a connected socket.
+    /// Takes over a connected socket. One that `with_tls` encrypts cannot be taken.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        match self.links.get_mut(socket)?.take()?.state {
+        match self.links.get_mut(socket)?.take_if(|link| link.session.is_none())?.state {
             State::Connected(stream) => Some(stream),
             State::Connecting(_) => None,
         }
+    }
+
+    pub(crate) fn clock(&self) -> HostClock {
+        self.host.clock.clone()
     }
 
     fn postpone_yield(&mut self) {
@@ -121,7 +136,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     async fn transfer(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<usize>>,
+        mut transfer: impl FnMut(&mut Polled<'_, '_, S>, Option<&mut Session>) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
         let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         let mut poll = |context: &mut Context<'_>| loop {
@@ -130,7 +145,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
                     let (stream, address) = ready!(attempt.as_mut().poll(context))?;
                     (link.state, link.trial.address) = (State::Connected(stream), address);
                 }
-                State::Connected(stream) => return transfer(Pin::new(stream), context),
+                State::Connected(stream) => {
+                    return match transfer(&mut Polled { stream, context }, link.session.as_mut()) {
+                        Err(error) if error.kind() == ErrorKind::WouldBlock => Poll::Pending,
+                        result => Poll::Ready(result),
+                    };
+                }
             }
         };
         let Poll::Ready(result) = poll_fn(|context| Poll::Ready(poll(context))).await else { return Ok(0) };
@@ -142,7 +162,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     #[inline]
     fn now(&mut self) -> Time {
-        self.host.now()
+        self.host.clock.now()
     }
 
     fn entropy(&mut self) -> [u8; 32] {
@@ -150,17 +170,21 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let attempt = (self.connect)(address, self.host.time_until(deadline_ms), &self.host.suspects);
+        let peer = address.to_string();
+        let session = self.host.session(address.host).map_err(|error| self.host.failure(&peer, error))?;
+        let attempt = (self.connect)(address, self.host.clock.time_until(deadline_ms), &self.host.suspects);
         let trial = Trial { started_at: self.now().uptime_ms, ..Trial::default() };
-        put(&mut self.links, socket, Link { peer: address.to_string(), state: State::Connecting(attempt), trial });
+        put(&mut self.links, socket, Link { peer, state: State::Connecting(attempt), session, trial });
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.transfer(socket, |mut stream, context| {
-            let len = ready!(stream.as_mut().poll_write_vectored(context, &io_slices(pieces)))?;
-            let _ = stream.poll_flush(context)?; // if it is pending, `read` continues it
-            Poll::Ready(Ok(len))
+        self.transfer(socket, |stream, session| {
+            let len = match session {
+                Some(session) => session.write(stream, &io_slices(pieces))?,
+                None => stream.write_vectored(&io_slices(pieces))?,
+            };
+            stream.flush().map(|()| len)
         })
         .await
     }
@@ -173,10 +197,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
             self.postpone_yield();
         }
         let len = self
-            .transfer(socket, |mut stream, context| {
-                let _ = stream.as_mut().poll_flush(context)?;
-                let mut buffer = ReadBuf::new(buffer);
-                stream.poll_read(context, &mut buffer).map_ok(|()| buffer.filled().len())
+            .transfer(socket, |stream, session| {
+                stream.flush()?;
+                match session {
+                    Some(session) => session.read(stream, buffer),
+                    None => stream.read(buffer),
+                }
             })
             .await?;
         if let Some(Some(link)) = self.links.get_mut(socket) {
@@ -192,7 +218,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
-        let mut timer = pin!(sleep(self.host.time_until(deadline_ms)));
+        let mut timer = pin!(sleep(self.host.clock.time_until(deadline_ms)));
         let mut was_woken = core::mem::take(&mut self.has_yielded);
         poll_fn(
             |context| {
@@ -207,6 +233,44 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
 impl<S> fmt::Debug for TokioNetwork<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("TokioNetwork").field("last_error", &self.host.last_error).finish_non_exhaustive()
+    }
+}
+
+/// A stream as a non-blocking one of `std`. After `WouldBlock`, it wakes the task.
+struct Polled<'a, 'c, S> {
+    stream: &'a mut S,
+    context: &'a mut Context<'c>,
+}
+
+impl<S: AsyncRead + Unpin> Read for Polled<'_, '_, S> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let mut buffer = ReadBuf::new(buffer);
+        or_would_block(Pin::new(&mut *self.stream).poll_read(self.context, &mut buffer)).map(|()| buffer.filled().len())
+    }
+}
+
+impl<S: AsyncWrite + Unpin> Write for Polled<'_, '_, S> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.write_vectored(&[IoSlice::new(bytes)])
+    }
+
+    fn write_vectored(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
+        or_would_block(Pin::new(&mut *self.stream).poll_write_vectored(self.context, pieces))
+    }
+
+    /// Starts a flush. If it is pending, the next read continues it.
+    fn flush(&mut self) -> io::Result<()> {
+        match Pin::new(&mut *self.stream).poll_flush(self.context) {
+            Poll::Ready(result) => result,
+            Poll::Pending => Ok(()),
+        }
+    }
+}
+
+fn or_would_block<T>(poll: Poll<io::Result<T>>) -> io::Result<T> {
+    match poll {
+        Poll::Ready(result) => result,
+        Poll::Pending => Err(ErrorKind::WouldBlock.into()),
     }
 }
 

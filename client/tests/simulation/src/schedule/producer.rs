@@ -43,7 +43,8 @@ pub fn run(world: &mut World) {
     world.cluster.faults.only_retriable = is_patient;
 
     // The tables of `on_heap` grow, and its producer keeps an agenda. A microcontroller has neither.
-    let heap_len = (!IS_MICROCONTROLLER && world.rng.one_in(3)).then(|| world.rng.choose(&[8000, 8000, 20_000, 160_000]));
+    let heap_len =
+        (!IS_MICROCONTROLLER && world.rng.one_in(3)).then(|| world.rng.choose(&[8000, 8000, 20_000, 160_000]));
     let is_wide = heap_len.is_some() && world.rng.one_in(30);
     if heap_len.is_some() {
         config.client.request_buffer_len = ProducerConfig::new("").client.request_buffer_len;

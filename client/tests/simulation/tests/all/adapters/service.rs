@@ -1,1 +1,5 @@
-//! Reserved.
+//! What a service on a host uses: owned and shared clients, TLS and properties.
+
+mod owned;
+mod properties;
+mod tls;

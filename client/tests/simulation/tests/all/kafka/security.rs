@@ -4,11 +4,8 @@ use super::setup::{Listener::*, *};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use client_simulation::model::{PASSWORD, USER};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use kafka_view_client::adapters::{Blocking, Network, StdNetwork};
+use kafka_view_client::adapters::{StdNetwork, Tls};
 use kafka_view_client::{AuthError, Config, Error, NetworkError, ProtocolError, Sasl};
-use rustls::pki_types::{CertificateDer, pem::PemObject};
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
-use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// Every mechanism. The token is an unsecured JWT, which has expired unless the password is right.
@@ -31,20 +28,9 @@ fn login(listener: Listener, sasl: Sasl<'static>) -> Config<'static> {
     config
 }
 
-fn tls(trusts_broker: bool) -> impl Network + Blocking {
-    let mut roots = RootCertStore::empty();
-    if trusts_broker {
-        roots.add(CertificateDer::from_pem_file(std::env::var("KAFKA_CERTIFICATE").unwrap()).unwrap()).unwrap();
-    }
-    #[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
-    let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
-    let config = Arc::new(
-        builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots).with_no_client_auth(),
-    );
-    let network = StdNetwork::with_streams(move |host, tcp| {
-        Ok(StreamOwned::new(ClientConnection::new(config.clone(), host.to_owned().try_into().unwrap()).unwrap(), tcp))
-    });
-    network.unwrap()
+fn tls(trusts_broker: bool) -> StdNetwork {
+    let tls = if trusts_broker { Tls::from_ca_file(certificate()) } else { Tls::from_system_roots() };
+    tcp().with_tls(tls.unwrap())
 }
 
 #[test]

@@ -40,6 +40,11 @@ pub fn config(listener: Listener) -> Config<'static> {
     Config::new(format!("127.0.0.1:{}", port() + listener as u16).leak())
 }
 
+/// The path of the brokers' certificate.
+pub fn certificate() -> String {
+    std::env::var("KAFKA_CERTIFICATE").unwrap()
+}
+
 pub fn tcp() -> StdNetwork {
     StdNetwork::new().unwrap()
 }

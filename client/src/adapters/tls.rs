@@ -1,0 +1,176 @@
+//! The settings for TLS with rustls.
+
+use core::fmt;
+use rustls::crypto::{CryptoProvider, ring};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, ClientConnection, RootCertStore, client::Resumption};
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::string::String;
+use std::sync::Arc;
+use std::vec::Vec;
+use std::{format, fs};
+
+/// Whom to trust, and how to prove the client's identity. Pass it to `with_tls` of a network.
+///
+/// ```no_run
+/// use kafka_view_client::adapters::{StdNetwork, Tls};
+///
+/// let tls = Tls::from_ca_file("ca.pem")?.with_identity_files("service.cert", "service.key")?;
+/// let network = StdNetwork::new()?.with_tls(tls);
+/// # Ok::<(), std::io::Error>(())
+/// ```
+///
+/// It always verifies a broker's certificate and host name, and uses TLS 1.3 or 1.2. The cryptography is the default
+/// provider of rustls if the program has installed one, and otherwise ring. Errors never quote a key.
+#[derive(Clone)]
+pub struct Tls(Arc<ClientConfig>);
+
+impl Tls {
+    /// Trusts the system's CAs, or those in `SSL_CERT_FILE` and `SSL_CERT_DIR`.
+    ///
+    /// # Errors
+    ///
+    /// The system has none.
+    pub fn from_system_roots() -> io::Result<Self> {
+        let found = rustls_native_certs::load_native_certs();
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(found.certs);
+        if roots.is_empty() {
+            let cause = found.errors.first().map(|error| format!(" ({error})")).unwrap_or_default();
+            return Err(invalid(format!("the system has no CA certificates{cause}; install ca-certificates")));
+        }
+        Self::trusting(roots)
+    }
+
+    /// Trusts only the CAs in a PEM file, or in the PEM files of a directory.
+    ///
+    /// # Errors
+    ///
+    /// It cannot be read, or has no valid certificates.
+    pub fn from_ca_file(path: impl AsRef<Path>) -> io::Result<Self> {
+        let path = path.as_ref();
+        if !path.is_dir() {
+            return Self::from_ca_pem(&read(path)?).map_err(|error| naming(path, &error));
+        }
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_certs_from_paths(None, Some(path)).certs);
+        if roots.is_empty() {
+            Err(naming(path, &invalid("no PEM file has a certificate")))
+        } else {
+            Self::trusting(roots)
+        }
+    }
+
+    /// Trusts only the CAs in this PEM text.
+    ///
+    /// # Errors
+    ///
+    /// It has no valid certificates.
+    pub fn from_ca_pem(pem: &[u8]) -> io::Result<Self> {
+        let mut roots = RootCertStore::empty();
+        for certificate in certificates(pem)? {
+            roots.add(certificate).map_err(|_| invalid("a certificate is damaged"))?;
+        }
+        Self::trusting(roots)
+    }
+
+    /// Adds a client certificate (mTLS) from PEM files, which can be the same file.
+    ///
+    /// # Errors
+    ///
+    /// A file cannot be read, or those of [`with_identity_pem`](Self::with_identity_pem).
+    pub fn with_identity_files(self, certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> io::Result<Self> {
+        let (certificate, key) = (certificate.as_ref(), key.as_ref());
+        let chain = certificates(&read(certificate)?).map_err(|error| naming(certificate, &error))?;
+        self.with_identity(chain, &read(key)?).map_err(|error| naming(key, &error))
+    }
+
+    /// Adds a client certificate (mTLS), followed by its intermediate CAs, and its key.
+    ///
+    /// # Errors
+    ///
+    /// One is missing or damaged, the key is encrypted, or they do not belong together.
+    pub fn with_identity_pem(self, certificate: &[u8], key: &[u8]) -> io::Result<Self> {
+        self.with_identity(certificates(certificate)?, key)
+    }
+
+    fn with_identity(mut self, chain: Vec<CertificateDer<'static>>, key: &[u8]) -> io::Result<Self> {
+        let identity = CertifiedKey::from_der(chain, private_key(key)?, self.0.crypto_provider());
+        let identity = identity.map_err(|error| match error {
+            rustls::Error::InconsistentKeys(_) => invalid("the key does not belong to the first certificate"),
+            rustls::Error::InvalidCertificate(_) => invalid("the key's certificate is damaged, or is not X.509 v3"),
+            _ => invalid("the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519"),
+        })?;
+        Arc::make_mut(&mut self.0).client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(identity));
+        Ok(self)
+    }
+
+    fn trusting(roots: RootCertStore) -> io::Result<Self> {
+        #[allow(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
+        let provider = CryptoProvider::get_default().cloned().unwrap_or_else(|| ring::default_provider().into());
+        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+        let mut config = builder.map_err(io::Error::other)?.with_root_certificates(roots).with_no_client_auth();
+        // A resumed session is not verified again, so it would outlive the broker's certificate.
+        config.resumption = Resumption::disabled();
+        Ok(Tls(config.into()))
+    }
+
+    /// Starts a handshake with the broker of this name or IP address.
+    pub(super) fn connect(&self, name: &str) -> io::Result<ClientConnection> {
+        let name = ServerName::try_from(String::from(name)).map_err(invalid)?;
+        ClientConnection::new(Arc::clone(&self.0), name).map_err(invalid)
+    }
+}
+
+impl fmt::Debug for Tls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tls")
+            .field("has_identity", &self.0.client_auth_cert_resolver.has_certs())
+            .finish_non_exhaustive()
+    }
+}
+
+fn certificates(pem: &[u8]) -> io::Result<Vec<CertificateDer<'static>>> {
+    match Result::<Vec<_>, _>::from_iter(CertificateDer::pem_slice_iter(tidy(pem).as_bytes())) {
+        Ok(found) if !found.is_empty() => Ok(found),
+        Ok(_) => Err(invalid("no certificate in PEM format; convert JKS, PKCS #12 and DER with keytool or openssl")),
+        Err(_) => Err(invalid("a PEM section is damaged or cut off")),
+    }
+}
+
+fn private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
+    let text = tidy(pem);
+    if text.contains("BEGIN ENCRYPTED") || text.contains("4,ENCRYPTED") {
+        return Err(invalid("the key is encrypted; decrypt it with `openssl pkey`"));
+    }
+    // The reader's error may quote the key.
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| invalid("no complete private key in PEM format"))
+}
+
+/// Gives each boundary a line of its own. Editors add byte order marks, YAML indents, and a properties file joins lines.
+fn tidy(pem: &[u8]) -> String {
+    let text = String::from_utf8_lossy(pem);
+    let parts = text.split("-----").map(|part| match part.starts_with("BEGIN ") || part.starts_with("END ") {
+        true => format!("\n-----{part}-----\n"),
+        false => part.split_whitespace().collect(),
+    });
+    parts.collect()
+}
+
+pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
+    fs::read(path).map_err(|error| naming(path, &error))
+}
+
+fn naming(path: &Path, error: &io::Error) -> io::Error {
+    let name = path.to_string_lossy();
+    let name = if name.contains("-----BEGIN") { "PEM text in place of a path" } else { &name };
+    io::Error::new(error.kind(), format!("{name}: {error}"))
+}
+
+/// The kind of error that a client sees as [`NetworkError::Tls`](crate::NetworkError::Tls).
+pub(super) fn invalid(error: impl Into<std::boxed::Box<dyn core::error::Error + Send + Sync>>) -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, error)
+}

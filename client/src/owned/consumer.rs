@@ -1,0 +1,56 @@
+//! The owned partition consumer.
+
+use super::strings::Strings;
+use crate::adapters::{self, Network};
+use crate::consumer::{ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
+use crate::error::Error;
+use alloc::{boxed::Box, vec::Vec};
+use core::time::Duration;
+
+/// A consumer of assigned partitions that owns its memory and configuration. It works only during its calls.
+pub struct Consumer<N: 'static>(Cell<N>);
+
+#[ouroboros::self_referencing]
+struct Cell<N: 'static> {
+    strings: Strings,
+    #[borrows(strings)]
+    #[not_covariant]
+    config: ConsumerConfig<'this>,
+    #[borrows()]
+    #[not_covariant]
+    memory: Box<Memory<'this, Vec<u8>, 8, 256, 32, 32>>,
+    #[borrows(config, mut memory)]
+    #[not_covariant]
+    client: adapters::Consumer<'this, N>,
+}
+
+impl<N: Network> Consumer<N> {
+    /// Creates a consumer with `len` bytes, and without partitions. See [`adapters::Consumer::new`].
+    pub fn new(network: N, config: &ConsumerConfig<'_>, len: usize) -> Result<Self, Error> {
+        let cell = Cell::try_new(
+            Strings::new(&config.client, config.group, &[])?,
+            |strings| Ok(strings.consumer(config)),
+            Memory::on_heap(len),
+            |config, memory| adapters::Consumer::new(network, config, memory),
+        );
+        cell.map(Self)
+    }
+}
+
+forward! {
+    impl Consumer {
+        fn assign(topic: &str, partition: i32, start: Start) -> Result<(), Error>;
+        fn assign_all(topic: &str, start: Start) -> Result<(), Error>;
+        fn unassign(topic: &str, partition: i32) -> Result<(), Error>;
+        fn unassign_all(topic: &str);
+        fn pause(topic: &str, partition: i32) -> Result<(), Error>;
+        fn resume(topic: &str, partition: i32) -> Result<(), Error>;
+        fn skip(error: &ConsumeError);
+    } waiting {
+        async fn recv() -> Result<Fetched<'_>, ConsumeError>;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError>;
+        async fn commit() -> Result<(), Error>;
+        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
+        async fn offsets() -> Result<Vec<PartitionStatus<'_>>, Error> => Vec::from_iter;
+    }
+}

@@ -1,0 +1,87 @@
+//! Gives an owned client the methods of the client in its cell.
+
+#[cfg(feature = "tokio")]
+use {alloc::boxed::Box, core::pin::Pin};
+
+/// A future that borrows the client in a cell. Its own type would name the lifetime of the memory, which cannot leave the cell.
+#[cfg(feature = "tokio")]
+pub(super) fn erase<'a, T>(
+    future: impl Future<Output = T> + Send + 'a,
+) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
+    Box::pin(future)
+}
+
+/// Forwards each `fn` for every network, and each `async fn` in two forms: blocking, and async for tokio.
+/// After `=>` comes a function for a result that names the lifetime of the memory.
+macro_rules! forward {
+    (
+        impl $client:ident $(where $H:ident: $handler:path)? {
+            $(fn $name:ident($($argument:ident: $type:ty),*) $(-> $output:ty)?;)*
+        } waiting {
+            $(async fn $call:ident $(<$life:lifetime>)? ($($given:ident: $given_type:ty),*) -> $result:ty $(=> $map:path)?;)*
+        }
+    ) => {
+        impl<N: Network $(, $H: $handler)?> $client<N $(, $H)?> {
+            /// Lends the wrapped client to `call`.
+            pub fn with<'a, T>(
+                &'a mut self,
+                call: impl for<'m> FnOnce(&'a mut adapters::$client<'m, N $(, $H)?>) -> T,
+            ) -> T {
+                self.0.with_client_mut(|client| call(client))
+            }
+
+            $(
+                #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($name), "`].")]
+                pub fn $name(&mut self $(, $argument: $type)*) $(-> $output)? {
+                    self.with(|client| client.$name($($argument),*))
+                }
+            )*
+
+            /// The latest error, such as an outage that the client is waiting out.
+            #[must_use]
+            pub fn last_error(&self) -> Option<crate::error::Error> {
+                self.0.with_client(|client| client.machine().last_error())
+            }
+
+            /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+            #[must_use]
+            pub fn login_failure(&self) -> Option<crate::connection::LoginFailure<'_>> {
+                self.0.with_client(|client| client.machine().login_failure())
+            }
+
+            /// The network.
+            #[must_use]
+            pub fn network(&self) -> &N {
+                self.0.with_client(|client| client.network())
+            }
+        }
+
+        impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
+            $(
+                #[doc = concat!("Blocks for [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
+                pub fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
+                    self.with(|client| adapters::block_on(client.$call($($given),*)) $(.map($map))?)
+                }
+            )*
+        }
+
+        #[cfg(feature = "tokio")]
+        impl<S $(, $H: $handler + Send)?> $client<adapters::TokioNetwork<S> $(, $H)?>
+        where
+            S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send,
+        {
+            $(
+                #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
+                pub async fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
+                    self.with(|client| super::forward::erase(async move { client.$call($($given),*).await $(.map($map))? })).await
+                }
+            )*
+        }
+
+        impl<N: Network $(, $H)?> core::fmt::Debug for $client<N $(, $H)?> {
+            fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+                f.debug_struct(stringify!($client)).finish_non_exhaustive()
+            }
+        }
+    };
+}

@@ -1,0 +1,68 @@
+//! The owned group consumer.
+
+use super::strings::Strings;
+use crate::adapters::{self, Network};
+use crate::error::Error;
+use crate::group::{ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
+use alloc::{boxed::Box, vec::Vec};
+use core::time::Duration;
+
+/// A member of a consumer group that owns its memory and configuration.
+///
+/// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
+pub struct GroupConsumer<N: 'static>(Cell<N>);
+
+#[ouroboros::self_referencing]
+struct Cell<N: 'static> {
+    strings: Strings,
+    #[borrows(strings)]
+    #[not_covariant]
+    topics: Vec<&'this str>,
+    #[borrows(strings, topics)]
+    #[not_covariant]
+    config: GroupConfig<'this>,
+    #[borrows()]
+    #[not_covariant]
+    memory: Box<Memory<'this, Vec<u8>, 8, 256, 32, 32>>,
+    #[borrows(config, mut memory)]
+    #[not_covariant]
+    client: adapters::GroupConsumer<'this, N>,
+}
+
+impl<N: Network> GroupConsumer<N> {
+    /// Creates a member with `len` bytes, which joins during the first call. See [`adapters::GroupConsumer::new`].
+    pub fn new(network: N, config: &GroupConfig<'_>, len: usize) -> Result<Self, Error> {
+        let mut strings = Strings::new(&config.consumer.client, config.consumer.group, config.topics)?;
+        strings.assignor = config.assignor.map(Into::into);
+        let cell = Cell::try_new(
+            strings,
+            |strings| Ok(strings.topics()),
+            |strings, topics| {
+                let (consumer, assignor) = (strings.consumer(&config.consumer), strings.assignor.as_deref());
+                Ok(GroupConfig { consumer, topics, assignor, ..*config })
+            },
+            Memory::on_heap(len),
+            |config, memory| adapters::GroupConsumer::new(network, config, memory),
+        );
+        cell.map(Self)
+    }
+}
+
+forward! {
+    impl GroupConsumer {
+        fn seek(topic: &str, partition: i32, start: Start) -> Result<(), Error>;
+        fn pause(topic: &str, partition: i32) -> Result<(), Error>;
+        fn resume(topic: &str, partition: i32) -> Result<(), Error>;
+        fn skip(error: &ConsumeError);
+    } waiting {
+        async fn ready() -> Result<(), Error>;
+        async fn recv() -> Result<Fetched<'_>, ConsumeError>;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError>;
+        async fn recv_event() -> Result<Event<'_>, ConsumeError>;
+        async fn recv_event_timeout(timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError>;
+        async fn commit() -> Result<(), Error>;
+        async fn commit_offset(topic: &str, partition: i32, offset: i64) -> Result<(), Error>;
+        async fn run_for(duration: Duration) -> Result<(), Error>;
+        async fn close() -> Result<(), Error>;
+    }
+}

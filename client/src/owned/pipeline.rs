@@ -1,0 +1,166 @@
+//! Consume, transform, produce.
+
+use super::checkpoints::{Checkpoints, PipelineError};
+#[cfg(feature = "tokio")]
+use super::forward::erase;
+use super::group::GroupConsumer;
+use super::producer::Producer;
+#[cfg(feature = "tokio")]
+use crate::adapters::TokioNetwork;
+use crate::adapters::{Blocking, Network, block_on};
+use crate::error::Error;
+use crate::group::{ConsumeError, Fetched, GroupConfig};
+use crate::producer::{Delivery, ProduceError, ProducerConfig, Record};
+use crate::time::{NEVER, millis};
+use core::fmt;
+use core::time::Duration;
+#[cfg(feature = "tokio")]
+use tokio::io::{AsyncRead, AsyncWrite};
+
+/// A group consumer and a producer that wait together. It commits an input only after its outputs are stored.
+///
+/// ```no_run
+/// use kafka_view_client::{adapters::StdNetwork, group::GroupConfig, owned::Pipeline, producer::ProducerConfig};
+///
+/// let input = GroupConfig::new("localhost:9092", "shouters", &["words"]);
+/// let output = ProducerConfig::new("localhost:9092");
+/// let mut pipeline = Pipeline::new(StdNetwork::new()?, &input, StdNetwork::new()?, &output, 4 << 20)?;
+/// loop {
+///     let (word, output) = pipeline.recv()?;
+///     output.send("shouts", word.key, &word.value.unwrap_or_default().to_ascii_uppercase())?;
+/// }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// An input is finished when you ask for the next, with any number of outputs. The pipeline flushes whenever it runs out of
+/// inputs. It flushes and commits every [`auto_commit_ms`](GroupConfig::auto_commit_ms), and before it gives up a partition.
+/// After a crash, the inputs since the last commit come again, so their outputs can be stored twice.
+///
+/// The consumer rests while the producer waits. If that outlasts the group's session timeout, the member loses its
+/// partitions and joins again. On tokio, every call can be canceled.
+pub struct Pipeline<N: 'static> {
+    consumer: GroupConsumer<N>,
+    output: Output<N>,
+    checkpoints: Checkpoints,
+}
+
+/// Takes the outputs for one input of a [`Pipeline`].
+pub struct Output<N: 'static>(Producer<N>);
+
+type Input<'a, N> = (Fetched<'a>, &'a mut Output<N>);
+
+/// Runs a method of `Checkpoints` on both clients.
+macro_rules! checkpoints {
+    ($pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
+        let Pipeline { consumer, output: Output(producer), checkpoints } = &mut *$pipeline;
+        consumer.with(|consumer| producer.with(|producer| $run(checkpoints.$method(consumer, producer $(, $argument)?))))
+    }};
+}
+
+impl<N: Network> Pipeline<N> {
+    /// Creates both clients, each with `len` bytes. They can be for different clusters.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or `len` is too small.
+    pub fn new(
+        input_network: N,
+        input: &GroupConfig<'_>,
+        output_network: N,
+        output: &ProducerConfig<'_>,
+        len: usize,
+    ) -> Result<Self, Error> {
+        // With a handler, only a flush reports lost records, so the application cannot keep that from the pipeline.
+        let ignore: fn(&mut Delivery<'_, '_>) = |_| ();
+        Ok(Pipeline {
+            consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, len)?,
+            output: Output(Producer::with_handler(output_network, output, len, ignore)?),
+            checkpoints: Checkpoints::new(input.auto_commit_ms),
+        })
+    }
+
+    /// Gives up the inputs of a [`ConsumeError::Unreadable`], and continues after them.
+    pub fn skip(&mut self, error: &ConsumeError) {
+        self.consumer.skip(error);
+    }
+
+    /// The consumer, which has the details of its errors.
+    #[must_use]
+    pub fn consumer(&self) -> &GroupConsumer<N> {
+        &self.consumer
+    }
+
+    /// The producer, which has the details of its errors.
+    #[must_use]
+    pub fn producer(&self) -> &Producer<N> {
+        &self.output.0
+    }
+
+    #[inline]
+    fn has_input(&mut self) -> bool {
+        self.consumer.with(|consumer| self.checkpoints.has_input(consumer))
+    }
+
+    #[inline]
+    fn take(&mut self) -> Result<Input<'_, N>, PipelineError> {
+        let input = self.consumer.with(|consumer| consumer.machine.take_record()).map_err(PipelineError::Consume)?;
+        Ok((input, &mut self.output))
+    }
+}
+
+/// Writes the methods that wait, in their blocking or their async form.
+macro_rules! waiting {
+    (impl<$parameter:ident: $bound:path $(, $more:path)*> for $network:ty, $run:ident $(, $async:ident . $await:ident)?) => {
+        impl<$parameter: $bound $(+ $more)*> Pipeline<$network> {
+            /// Finishes the previous input, and waits for the next, through any outage or rebalance.
+            pub $($async)? fn recv(&mut self) -> Result<Input<'_, $network>, PipelineError> {
+                while !self.has_input() && !checkpoints!(self, $run, wait(NEVER))$(.$await)?? {}
+                self.take()
+            }
+
+            /// Same as `recv`, but returns `None` if there is no input for a time. A flush or commit can take longer.
+            pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Input<'_, $network>>, PipelineError> {
+                let has_input = self.has_input() || checkpoints!(self, $run, wait(millis(timeout)))$(.$await)??;
+                has_input.then(|| self.take()).transpose()
+            }
+
+            /// Finishes the latest input, waits until all outputs are stored, and commits.
+            pub $($async)? fn commit(&mut self) -> Result<(), PipelineError> {
+                checkpoints!(self, $run, commit())$(.$await)?
+            }
+
+            /// Flushes, and leaves the group. It also commits, unless the latest input is unfinished: `commit` first if it is done.
+            pub $($async)? fn close(&mut self) -> Result<(), PipelineError> {
+                checkpoints!(self, $run, close())$(.$await)?
+            }
+        }
+
+        impl<$parameter: $bound $(+ $more)*> Output<$network> {
+            /// Queues a record with a key and a value. See [`send`](crate::adapters::Producer::send).
+            pub $($async)? fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
+                self.0.send(topic, key, value)$(.$await)?
+            }
+
+            /// Queues a record. After an error, asking for the next input gives this output up.
+            pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
+                self.0.send_record(record)$(.$await)?
+            }
+        }
+    };
+}
+
+waiting!(impl<N: Network, Blocking> for N, block_on);
+#[cfg(feature = "tokio")]
+waiting!(impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, erase, async.await);
+
+impl<N> fmt::Debug for Pipeline<N> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pipeline").finish_non_exhaustive()
+    }
+}
+
+impl<N> fmt::Debug for Output<N> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Output").finish_non_exhaustive()
+    }
+}

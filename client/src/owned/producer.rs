@@ -1,0 +1,71 @@
+//! The owned producer.
+
+use super::strings::Strings;
+use crate::adapters::{self, Network};
+use crate::error::Error;
+use crate::producer::{Delivery, Memory, ProduceError, ProducerConfig, Record};
+use alloc::{boxed::Box, vec::Vec};
+use core::time::Duration;
+use kafka_view::records::RecordBatch;
+
+/// A producer that owns its memory and configuration.
+///
+/// It works only during its calls. Wait with `run_for` instead of sleeping, and `flush` before you drop it.
+pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)>(Cell<N, H>);
+
+#[ouroboros::self_referencing]
+struct Cell<N: 'static, H: 'static> {
+    strings: Strings,
+    #[borrows(strings)]
+    #[not_covariant]
+    config: ProducerConfig<'this>,
+    #[borrows()]
+    #[not_covariant]
+    memory: Box<Memory<'this, Vec<u8>, 16, 512, 32, 32, 64>>,
+    #[borrows(config, mut memory)]
+    #[not_covariant]
+    client: adapters::Producer<'this, N, H>,
+}
+
+impl<N: Network> Producer<N> {
+    /// Creates a producer with `len` bytes, which connects on demand. See [`adapters::Producer::new`].
+    pub fn new(network: N, config: &ProducerConfig<'_>, len: usize) -> Result<Self, Error> {
+        Self::build(network, config, len, |producer| producer)
+    }
+}
+
+impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
+    /// Like [`new`](Producer::new), and passes every outcome to `handler`. See [`adapters::Producer::on_delivery`].
+    pub fn with_handler(network: N, config: &ProducerConfig<'_>, len: usize, handler: H) -> Result<Self, Error> {
+        Self::build(network, config, len, |producer| producer.on_delivery(handler))
+    }
+
+    fn build(
+        network: N,
+        config: &ProducerConfig<'_>,
+        len: usize,
+        finish: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
+    ) -> Result<Self, Error> {
+        let cell = Cell::try_new(
+            Strings::new(&config.client, None, &[])?,
+            |strings| Ok(strings.producer(config)),
+            Memory::on_heap(len),
+            |config, memory| adapters::Producer::new(network, config, memory).map(finish),
+        );
+        cell.map(Self)
+    }
+}
+
+forward! {
+    impl Producer where H: FnMut(&mut Delivery<'_, '_>) {
+        fn try_send(record: &Record<'_>) -> Result<(), Error>;
+    } waiting {
+        async fn ready() -> Result<(), Error>;
+        async fn send(topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError>;
+        async fn send_record(record: &Record<'_>) -> Result<(), ProduceError>;
+        async fn send_all<'r>(records: impl IntoIterator<Item = Record<'r>, IntoIter: Send> + Send) -> Result<(), ProduceError>;
+        async fn send_batch(topic: &str, partition: i32, batch: RecordBatch<'_>, id: u32) -> Result<(), ProduceError>;
+        async fn flush() -> Result<(), ProduceError>;
+        async fn run_for(duration: Duration) -> Result<(), ProduceError>;
+    }
+}

@@ -1,0 +1,88 @@
+//! The owned share consumer.
+
+use super::strings::Strings;
+use crate::adapters::{self, Network};
+use crate::error::Error;
+use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
+use alloc::{boxed::Box, vec::Vec};
+use core::time::Duration;
+
+/// A member of a share group that owns its memory and configuration.
+///
+/// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
+pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)>(Cell<N, H>);
+
+#[ouroboros::self_referencing]
+struct Cell<N: 'static, H: 'static> {
+    strings: Strings,
+    #[borrows(strings)]
+    #[not_covariant]
+    topics: Vec<&'this str>,
+    #[borrows(strings, topics)]
+    #[not_covariant]
+    config: ShareConfig<'this>,
+    #[borrows()]
+    #[not_covariant]
+    memory: Box<Memory<'this, Vec<u8>, 8, 128, 32, 32>>,
+    #[borrows(config, mut memory)]
+    #[not_covariant]
+    client: adapters::ShareConsumer<'this, N, H>,
+}
+
+impl<N: Network> ShareConsumer<N> {
+    /// Creates a member with `len` bytes. See [`adapters::ShareConsumer::new`].
+    pub fn new(network: N, config: &ShareConfig<'_>, len: usize) -> Result<Self, Error> {
+        Self::with_handler(network, config, len, |_| ())
+    }
+}
+
+impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
+    /// Like [`new`](ShareConsumer::new), and passes the result of every acknowledgement to `handler`.
+    pub fn with_handler(network: N, config: &ShareConfig<'_>, len: usize, handler: H) -> Result<Self, Error> {
+        let cell = Cell::try_new(
+            Strings::new(&config.client, Some(config.group), config.topics)?,
+            |strings| Ok(strings.topics()),
+            |strings, topics| {
+                let (client, group) = (strings.client(&config.client), strings.group.as_deref().unwrap_or_default());
+                Ok(ShareConfig { client, group, topics, ..*config })
+            },
+            Memory::on_heap(len),
+            |config, memory| Ok(adapters::ShareConsumer::new(network, config, memory)?.on_acknowledged(handler)),
+        );
+        cell.map(Self)
+    }
+}
+
+#[cfg(feature = "tokio")]
+impl<S, H: FnMut(&Acknowledged<'_>) + Send> ShareConsumer<adapters::TokioNetwork<S>, H>
+where
+    S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send,
+{
+    /// Runs up to `limit` jobs at a time, and renews their locks. See [`adapters::ShareConsumer::serve`].
+    pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
+        &mut self,
+        limit: usize,
+        stop: impl Future + Send,
+        start: impl FnMut(Acquired<'_>) -> F + Send,
+    ) -> Result<(), ConsumeError> {
+        self.with(|client| super::forward::erase(client.serve(limit, stop, start))).await
+    }
+}
+
+forward! {
+    impl ShareConsumer where H: FnMut(&Acknowledged<'_>) {
+        fn unreadable() -> Option<Receipt>;
+    } waiting {
+        async fn recv() -> Result<Acquired<'_>, ConsumeError>;
+        async fn recv_timeout(timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError>;
+        async fn read_in_pieces(receipt: Receipt, sink: impl FnMut(Piece<'_>) + Send) -> Result<(), ConsumeError>;
+        async fn accept(receipt: Receipt) -> Result<(), Error>;
+        async fn release(receipt: Receipt) -> Result<(), Error>;
+        async fn reject(receipt: Receipt) -> Result<(), Error>;
+        async fn renew(receipt: Receipt) -> Result<(), Error>;
+        async fn acknowledge(receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error>;
+        async fn flush() -> Result<(), Error>;
+        async fn run_for(duration: Duration) -> Result<(), Error>;
+        async fn close() -> Result<(), Error>;
+    }
+}

@@ -1,0 +1,186 @@
+//! A producer that tokio tasks share.
+
+use super::forward::erase;
+use super::outcomes::{Queued, lock};
+use super::shared_state::{State, run};
+use crate::adapters::{Network, TokioNetwork, drive};
+use crate::error::Error;
+use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
+use core::fmt;
+use core::future::poll_fn;
+use std::string::{String, ToString};
+use std::sync::{Arc, Mutex};
+use tokio::io::{AsyncRead, AsyncWrite};
+
+/// A cloneable handle to a producer that runs in a tokio task of its own.
+///
+/// ```no_run
+/// use kafka_view_client::{adapters::TokioNetwork, owned::SharedProducer, producer::ProducerConfig};
+///
+/// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+/// let producer = SharedProducer::connect(TokioNetwork::new()?, &ProducerConfig::new("localhost:9092"), 4 << 20).await?;
+/// let queued = producer.send("orders", Some(b"key"), b"value").await?; // waits for room
+/// println!("{:?}", queued.await?.offset); // waits for the broker
+/// producer.close().await?;
+/// # Ok(()) }
+/// ```
+///
+/// Dropping the last handle starts to [`close`](Self::close) it. If the runtime shuts down first, the remaining outcomes
+/// are unknown.
+#[derive(Clone)]
+pub struct SharedProducer(Arc<Handle>);
+
+struct Handle(Arc<Mutex<State>>);
+
+/// Why a [`SharedProducer`] could not connect. `Display` adds what the broker or the network said.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ConnectError {
+    /// What went wrong.
+    pub error: Error,
+    details: Option<String>,
+}
+
+impl SharedProducer {
+    /// Starts a producer with `len` bytes, once a broker has answered it.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`new`](Self::new), the login fails, or there is no answer within
+    /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
+    pub async fn connect<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        mut network: TokioNetwork<S>,
+        config: &ProducerConfig<'_>,
+        len: usize,
+    ) -> Result<Self, ConnectError> {
+        let state = State::new(config, len, network.entropy(), network.clock());
+        let mut state = state.map_err(|error| ConnectError { error, details: None })?;
+        let deadline = network.now().uptime() + u64::from(config.client.request_timeout_ms);
+        state.machine.with_client_mut(|machine| erase(ready(&mut network, machine, deadline))).await?;
+        Ok(Self::spawn(state, network))
+    }
+
+    /// Starts a producer with `len` bytes, which accepts records at once and connects when it has some.
+    ///
+    /// # Errors
+    ///
+    /// A setting is invalid, or `len` is too small.
+    ///
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime.
+    pub fn new<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        mut network: TokioNetwork<S>,
+        config: &ProducerConfig<'_>,
+        len: usize,
+    ) -> Result<Self, Error> {
+        Ok(Self::spawn(State::new(config, len, network.entropy(), network.clock())?, network))
+    }
+
+    fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(state: State, network: TokioNetwork<S>) -> Self {
+        let state = Arc::new(Mutex::new(state));
+        tokio::spawn(run(Arc::clone(&state), network));
+        SharedProducer(Arc::new(Handle(state)))
+    }
+
+    /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
+    ///
+    /// # Errors
+    ///
+    /// Those of `send_record`.
+    #[inline]
+    pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued, Error> {
+        let mut record = Record::new(topic, value);
+        record.key = key;
+        self.send_record(&record).await
+    }
+
+    /// Waits while the memory is full, queues a record, and returns the future of its outcome. It ignores the record's ID.
+    ///
+    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated. A task that waits for a
+    /// stuck partition does not hold up the others.
+    ///
+    /// # Errors
+    ///
+    /// The record is invalid or can never fit, or the producer is closed.
+    #[inline]
+    pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
+        let mut may_yield = true;
+        loop {
+            if let Some(result) = poll_fn(|context| lock(&self.0.0).poll_send(record, may_yield, context)).await {
+                return result;
+            }
+            may_yield = false;
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Waits until every record that any handle has queued so far has its outcome. Later records do not delay it.
+    ///
+    /// # Errors
+    ///
+    /// Records of any handle were not stored. Each is counted in the error of one flush, besides having its own outcome.
+    pub async fn flush(&self) -> Result<(), ProduceError> {
+        let pending = {
+            let mut state = lock(&self.0.0);
+            state.flush();
+            state.outcomes.pending()
+        };
+        for queued in pending {
+            let _ = queued.await;
+        }
+        lock(&self.0.0).outcomes.take_undelivered()
+    }
+
+    /// Refuses further records from all handles, and flushes. The task then ends, and closes its connections.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`flush`](Self::flush).
+    pub async fn close(&self) -> Result<(), ProduceError> {
+        lock(&self.0.0).close();
+        self.flush().await
+    }
+
+    /// The latest error of a connection. It is cleared when a broker answers again after a failure.
+    #[must_use]
+    pub fn last_error(&self) -> Option<Error> {
+        lock(&self.0.0).machine.with_client(|machine| machine.last_error())
+    }
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        lock(&self.0).close();
+    }
+}
+
+impl fmt::Debug for SharedProducer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SharedProducer").field("last_error", &self.last_error()).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Display for ConnectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.error.fmt(f)?;
+        self.details.iter().try_for_each(|details| write!(f, " ({details})"))
+    }
+}
+
+impl core::error::Error for ConnectError {}
+
+/// Waits until a broker has answered.
+async fn ready<S: AsyncRead + AsyncWrite + Unpin>(
+    network: &mut TokioNetwork<S>,
+    machine: &mut Producer<'_>,
+    deadline: u64,
+) -> Result<(), ConnectError> {
+    machine.brokers().refresh();
+    let check = |it: &mut Producer<'_>| it.take_error().map(Err).or((!it.brokers().is_refreshing()).then_some(Ok(())));
+    let result = drive(network, machine, deadline, check).await.unwrap_or(Err(machine.brokers().context.cause()));
+    result.map_err(|error| {
+        let login = machine.login_failure().map(|failure| failure.to_string());
+        ConnectError { error, details: login.or(network.last_error().map(ToString::to_string)) }
+    })
+}

@@ -1,0 +1,49 @@
+//! Copies of what a configuration borrows.
+
+use crate::config::Config;
+use crate::consumer::ConsumerConfig;
+use crate::error::{Error, Invalid};
+use crate::producer::ProducerConfig;
+use crate::sasl::OwnedSasl;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+pub(super) struct Strings {
+    bootstrap: String,
+    client_id: String,
+    sasl: Option<OwnedSasl>,
+    pub group: Option<String>,
+    topics: Vec<String>,
+    pub assignor: Option<String>,
+}
+
+impl Strings {
+    pub fn new(config: &Config<'_>, group: Option<&str>, topics: &[&str]) -> Result<Self, Error> {
+        Ok(Strings {
+            bootstrap: config.bootstrap.into(),
+            client_id: config.client_id.into(),
+            sasl: config.sasl.map(|sasl| OwnedSasl::new(&sasl).ok_or(Invalid::TokenSource)).transpose()?,
+            group: group.map(String::from),
+            topics: topics.iter().copied().map(String::from).collect(),
+            assignor: None,
+        })
+    }
+
+    /// The same settings, with these copies.
+    pub fn client(&self, config: &Config<'_>) -> Config<'_> {
+        let sasl = self.sasl.as_ref().map(OwnedSasl::borrow);
+        Config { bootstrap: &self.bootstrap, client_id: &self.client_id, sasl, ..*config }
+    }
+
+    pub fn topics(&self) -> Vec<&str> {
+        self.topics.iter().map(String::as_str).collect()
+    }
+
+    pub fn producer(&self, config: &ProducerConfig<'_>) -> ProducerConfig<'_> {
+        ProducerConfig { client: self.client(&config.client), ..*config }
+    }
+
+    pub fn consumer(&self, config: &ConsumerConfig<'_>) -> ConsumerConfig<'_> {
+        ConsumerConfig { client: self.client(&config.client), group: self.group.as_deref(), ..*config }
+    }
+}

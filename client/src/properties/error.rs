@@ -1,0 +1,42 @@
+//! What can be wrong with properties.
+
+use core::fmt;
+use std::format;
+use std::string::{String, ToString};
+
+/// Why properties cannot be used. It names the key or the line, and never quotes a value other than a path.
+#[derive(Clone, PartialEq, Eq)]
+pub struct PropertyError {
+    key: Option<String>,
+    message: String,
+}
+
+impl PropertyError {
+    pub(super) fn new(key: &str, problem: impl fmt::Display) -> Self {
+        PropertyError { key: Some(key.into()), message: format!("{key}: {problem}") }
+    }
+
+    pub(super) fn without_key(problem: impl fmt::Display) -> Self {
+        PropertyError { key: None, message: problem.to_string() }
+    }
+
+    /// The key at fault, if there is one.
+    #[must_use]
+    pub fn key(&self) -> Option<&str> {
+        self.key.as_deref()
+    }
+}
+
+impl fmt::Display for PropertyError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl fmt::Debug for PropertyError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("PropertyError").field(&self.message).finish()
+    }
+}
+
+impl core::error::Error for PropertyError {}

@@ -1,0 +1,89 @@
+//! The supported keys.
+
+/// The names of one setting. Java's comes first, if it has one.
+pub(super) type Key = &'static [&'static str];
+
+macro_rules! keys {
+    ($all:ident: $($key:ident $($name:literal)+;)+) => {
+        $(pub(super) const $key: Key = &[$($name),+];)+
+        pub(super) const $all: &[Key] = &[$($key),+];
+    };
+}
+
+keys! { GENERAL:
+    SERVERS              "bootstrap.servers" "metadata.broker.list";
+    PROTOCOL             "security.protocol";
+    CLIENT_ID            "client.id";
+    DNS_LOOKUP           "client.dns.lookup";
+    CONNECT_TIMEOUT      "socket.connection.setup.timeout.ms";
+    REQUEST_TIMEOUT      "request.timeout.ms" "socket.timeout.ms";
+    MAX_IDLE             "connections.max.idle.ms";
+    BACKOFF              "retry.backoff.ms" "reconnect.backoff.ms";
+    MAX_BACKOFF          "retry.backoff.max.ms" "reconnect.backoff.max.ms";
+    METADATA_MAX_AGE     "metadata.max.age.ms" "topic.metadata.refresh.interval.ms";
+    CREATE_TOPICS        "allow.auto.create.topics";
+
+    ACKS                 "acks" "request.required.acks";
+    IDEMPOTENCE          "enable.idempotence";
+    LINGER               "linger.ms" "queue.buffering.max.ms";
+    BATCH_SIZE           "batch.size";
+    MAX_IN_FLIGHT        "max.in.flight.requests.per.connection" "max.in.flight";
+    COMPRESSION          "compression.type" "compression.codec";
+    DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
+
+    GROUP                "group.id";
+    RESET                "auto.offset.reset";
+    ISOLATION            "isolation.level";
+    FETCH_WAIT           "fetch.max.wait.ms" "fetch.wait.max.ms";
+    FETCH_MIN_BYTES      "fetch.min.bytes";
+    FETCH_MAX_BYTES      "fetch.max.bytes";
+    PARTITION_BYTES      "max.partition.fetch.bytes" "fetch.message.max.bytes";
+    MAX_RECORDS          "max.poll.records";
+
+    GROUP_PROTOCOL       "group.protocol";
+    ASSIGNOR             "group.remote.assignor";
+    AUTO_COMMIT          "enable.auto.commit";
+    AUTO_COMMIT_INTERVAL "auto.commit.interval.ms";
+    REBALANCE_TIMEOUT    "max.poll.interval.ms";
+}
+
+keys! { SASL:
+    MECHANISM            "sasl.mechanism" "sasl.mechanisms";
+    JAAS                 "sasl.jaas.config";
+    USERNAME             "sasl.username";
+    PASSWORD             "sasl.password";
+}
+
+keys! { TLS:
+    CA_FILE              "ssl.ca.location";
+    CA_PEM               "ssl.truststore.certificates" "ssl.ca.pem";
+    TRUSTSTORE           "ssl.truststore.location";
+    TRUSTSTORE_TYPE      "ssl.truststore.type";
+    CERTIFICATE_FILE     "ssl.certificate.location";
+    CERTIFICATE_PEM      "ssl.keystore.certificate.chain" "ssl.certificate.pem";
+    KEY_FILE             "ssl.key.location";
+    KEY_PEM              "ssl.keystore.key" "ssl.key.pem";
+    KEYSTORE             "ssl.keystore.location";
+    KEYSTORE_TYPE        "ssl.keystore.type";
+    HOST_CHECK           "ssl.endpoint.identification.algorithm";
+    VERIFICATION         "enable.ssl.certificate.verification";
+}
+
+pub(super) fn find(name: &str) -> Option<Key> {
+    [GENERAL, SASL, TLS].into_iter().flatten().copied().find(|key| key.contains(&name))
+}
+
+/// Whether ignoring a pair could leave a connection less secure than its author thinks.
+pub(super) fn is_about_security(name: &str, value: &str) -> bool {
+    const WORDS: [&str; 9] =
+        ["security", "sasl", "ssl", "tls", "jaas", "username", "password", "keystore", "truststore"];
+    let name = name.to_ascii_lowercase();
+    // Consoles add the settings for a schema registry to the same file.
+    if name.starts_with("schema.registry.") {
+        return false;
+    }
+    // The value shows a misspelled `security.protocol`.
+    name.split(['.', '_', '-']).any(|word| WORDS.contains(&word))
+        || name.starts_with("config.providers")
+        || ["SSL", "SASL_SSL", "SASL_PLAINTEXT"].iter().any(|protocol| value.eq_ignore_ascii_case(protocol))
+}

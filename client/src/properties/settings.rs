@@ -1,0 +1,292 @@
+//! Makes networks and configurations from properties.
+
+use super::error::PropertyError;
+use super::pairs::{Pair, Pairs};
+use super::security::Security;
+use super::{file, keys};
+#[cfg(feature = "tokio")]
+use crate::adapters::TokioNetwork;
+use crate::adapters::{StdNetwork, Tls, read_file};
+use crate::config::Config;
+use crate::connection::MAX_IN_FLIGHT;
+use crate::consumer::{ConsumerConfig, Reset};
+use crate::group::GroupConfig;
+use crate::producer::{Acks, Compression, ProducerConfig};
+use crate::sasl::TokenSource;
+use crate::share::ShareConfig;
+use core::fmt;
+use std::format;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use std::vec::Vec;
+
+const ACKS: [(&str, Acks); 3] = [("all", Acks::All), ("-1", Acks::All), ("1", Acks::Leader)];
+
+const CODECS: &[(&str, Option<Compression>)] = &[
+    ("none", None),
+    #[cfg(feature = "gzip")]
+    ("gzip", Some(Compression::GZIP)),
+    #[cfg(feature = "snappy")]
+    ("snappy", Some(Compression::SNAPPY)),
+    #[cfg(feature = "lz4")]
+    ("lz4", Some(Compression::LZ4)),
+    #[cfg(feature = "zstd")]
+    ("zstd", Some(Compression::ZSTD)),
+];
+
+const RESETS: [(&str, Reset); 8] = [
+    ("earliest", Reset::Earliest),
+    ("smallest", Reset::Earliest),
+    ("beginning", Reset::Earliest),
+    ("latest", Reset::Latest),
+    ("largest", Reset::Latest),
+    ("end", Reset::Latest),
+    ("none", Reset::Fail),
+    ("error", Reset::Fail),
+];
+
+/// The settings of a Java or librdkafka client, from a file or from pairs. They give a network and a configuration.
+///
+/// ```
+/// use kafka_view_client::{Properties, owned::Producer};
+///
+/// let properties = Properties::new().set("bootstrap.servers", "localhost:9092").set("linger.ms", "20");
+/// let producer = Producer::new(properties.std_network()?, &properties.producer()?, 4 << 20)?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+///
+/// Take both from the same properties: the network has TLS, and the configuration has the login. A key that is not given
+/// keeps the default of this crate. An [unsupported](Self::unsupported) key is ignored, unless it is about security.
+/// `Debug` shows no values.
+#[derive(Clone, Default)]
+pub struct Properties {
+    pairs: Pairs,
+    tokens: Option<Arc<dyn TokenSource + Send>>,
+    /// It is derived from the pairs on first use.
+    security: OnceLock<Result<Security, PropertyError>>,
+}
+
+impl Properties {
+    /// No properties.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Reads a file in UTF-8, Latin-1, or UTF-16 with a byte order mark. See [`parse`](Self::parse).
+    ///
+    /// # Errors
+    ///
+    /// It cannot be read, or those of `parse`.
+    pub fn from_file(path: impl AsRef<Path>) -> Result<Self, PropertyError> {
+        let path = path.as_ref();
+        let text = file::decode(&read_file(path).map_err(PropertyError::without_key)?);
+        Self::parse(&text).map_err(|error| PropertyError::without_key(format!("{}: {error}", path.display())))
+    }
+
+    /// Reads Java's format for properties. In librdkafka's keys for credentials and paths, a backslash is no escape.
+    ///
+    /// # Errors
+    ///
+    /// A line is neither a property nor a comment.
+    pub fn parse(text: &str) -> Result<Self, PropertyError> {
+        file::parse(text).map(Self::from_iter)
+    }
+
+    /// Sets a property. It replaces an earlier value, also one under the other client's name.
+    #[must_use]
+    pub fn set(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
+        self.pairs.remove(key.as_ref());
+        self.pairs.push(key.as_ref(), value.as_ref());
+        Properties { security: OnceLock::new(), ..self }
+    }
+
+    /// Removes a property, under all of its names.
+    #[must_use]
+    pub fn remove(mut self, key: impl AsRef<str>) -> Self {
+        self.pairs.remove(key.as_ref());
+        Properties { security: OnceLock::new(), ..self }
+    }
+
+    /// Supplies the tokens for `sasl.mechanism=OAUTHBEARER`.
+    #[must_use]
+    pub fn set_token_source(self, tokens: impl TokenSource + Send + 'static) -> Self {
+        Properties { tokens: Some(Arc::new(tokens)), ..self }
+    }
+
+    /// The keys that no client of this crate has. With the feature `log`, their first use also logs a warning.
+    pub fn unsupported(&self) -> impl Iterator<Item = &str> {
+        self.pairs.iter().map(|pair| pair.name).filter(|name| keys::find(name).is_none())
+    }
+
+    fn security(&self) -> Result<&Security, PropertyError> {
+        let security = self.security.get_or_init(|| {
+            let security = Security::new(&self.pairs)?;
+            #[cfg(feature = "log")]
+            self.unsupported().for_each(|name| log::warn!("the property {name:?} is not supported, and is ignored"));
+            Ok(security)
+        });
+        security.as_ref().map_err(Clone::clone)
+    }
+}
+
+/// Networks.
+impl Properties {
+    /// The settings for TLS, if the protocol has it. Each call reads the certificates and the key.
+    ///
+    /// # Errors
+    ///
+    /// The servers are missing or invalid, a security setting is unsupported or contradicts another, or a file is unusable.
+    pub fn tls(&self) -> Result<Option<Tls>, PropertyError> {
+        self.security()?.tls(&self.pairs)
+    }
+
+    /// A network for blocking clients, with TLS if the protocol has it.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`tls`](Self::tls) and [`StdNetwork::new`].
+    pub fn std_network(&self) -> Result<StdNetwork, PropertyError> {
+        Ok(StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
+    }
+
+    /// A network for async clients, with TLS if the protocol has it.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`tls`](Self::tls) and [`TokioNetwork::new`].
+    #[cfg(feature = "tokio")]
+    pub fn tokio_network(&self) -> Result<TokioNetwork, PropertyError> {
+        Ok(TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
+    }
+}
+
+/// Configurations. Each ignores the keys that only the others have.
+impl Properties {
+    /// What all clients share.
+    ///
+    /// # Errors
+    ///
+    /// The servers are missing, a value is invalid, or a security setting is unsupported or contradicts another.
+    pub fn client(&self) -> Result<Config<'_>, PropertyError> {
+        let (security, pairs) = (self.security()?, &self.pairs);
+        let mut config = Config::new(&security.servers);
+        let or_never = |pair: Pair<'_>| Ok(pair.limit()?.unwrap_or(u32::MAX));
+        config.sasl = security.sasl(self.tokens.as_ref().map(|tokens| tokens as _))?;
+        pairs.read(keys::CLIENT_ID, &mut config.client_id, |pair| Ok(pair.value))?;
+        pairs.read(keys::DNS_LOOKUP, &mut (), |pair| pair.one_of(&[("use_all_dns_ips", ())]))?;
+        pairs.read(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, Pair::positive)?;
+        pairs.read(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, Pair::positive)?;
+        pairs.read(keys::MAX_IDLE, &mut config.max_idle_ms, or_never)?;
+        pairs.read(keys::BACKOFF, &mut config.backoff_ms, Pair::number)?;
+        pairs.read(keys::MAX_BACKOFF, &mut config.max_backoff_ms, Pair::number)?;
+        pairs.read(keys::METADATA_MAX_AGE, &mut config.metadata_max_age_ms, |pair| match pair.value {
+            "-1" => Ok(u32::MAX),
+            _ => pair.positive(),
+        })?;
+        pairs.read(keys::CREATE_TOPICS, &mut config.create_topics, Pair::boolean)?;
+        Ok(config)
+    }
+
+    /// The configuration of a producer. As in Java, `acks=1` turns idempotence off unless that is given.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions.
+    pub fn producer(&self) -> Result<ProducerConfig<'_>, PropertyError> {
+        let (mut config, pairs) = (ProducerConfig { client: self.client()?, ..ProducerConfig::new("") }, &self.pairs);
+        pairs.read(&["transactional.id"], &mut (), |pair| Err(pair.error("transactions are not supported")))?;
+        pairs.read(keys::ACKS, &mut config.acks, |pair| pair.one_of(&ACKS))?;
+        config.idempotent = config.acks == Acks::All;
+        pairs.read(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.boolean()? {
+            true if config.acks != Acks::All => Err(pair.error("needs acks=all")),
+            is_idempotent => Ok(is_idempotent),
+        })?;
+        // librdkafka allows a fraction.
+        pairs.read(keys::LINGER, &mut config.linger_ms, |pair| {
+            let whole = pair.value.split_once('.').filter(|(_, rest)| rest.bytes().all(|byte| byte.is_ascii_digit()));
+            Pair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
+        })?;
+        pairs.read(keys::BATCH_SIZE, &mut config.batch_size, |pair| Ok(pair.number()? as usize))?;
+        pairs.read(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |it| {
+            Ok(MAX_IN_FLIGHT.min(it.positive()? as usize))
+        })?;
+        pairs.read(keys::COMPRESSION, &mut config.compression, |pair| {
+            pair.one_of(CODECS)
+                .map_err(|_| pair.error("must be none, or gzip, snappy, lz4 or zstd with its Cargo feature"))
+        })?;
+        pairs.read(keys::DELIVERY_TIMEOUT, &mut config.delivery_timeout_ms, Pair::limit)?;
+        Ok(config)
+    }
+
+    /// The configuration of a partition consumer.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`client`](Self::client).
+    pub fn consumer(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
+        let (mut config, pairs) = (ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") }, &self.pairs);
+        config.group = pairs.get(keys::GROUP).map(|pair| pair.value);
+        pairs.read(keys::RESET, &mut config.reset, |pair| pair.one_of(&RESETS))?;
+        pairs.read(keys::ISOLATION, &mut config.read_committed, |pair| {
+            pair.one_of(&[("read_committed", true), ("read_uncommitted", false)])
+        })?;
+        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, Pair::number)?;
+        pairs.read(keys::FETCH_MIN_BYTES, &mut config.min_bytes, Pair::number)?;
+        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, Pair::number)?;
+        pairs.read(keys::PARTITION_BYTES, &mut config.max_partition_bytes, |pair| pair.number().map(Some))?;
+        Ok(config)
+    }
+
+    /// The configuration of a member of the consumer group `group.id`.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
+    pub fn group<'a>(&'a self, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, PropertyError> {
+        let (mut consumer, pairs) = (self.consumer()?, &self.pairs);
+        let mut config = GroupConfig::new("", pairs.require(keys::GROUP)?.value, topics);
+        consumer.client.request_buffer_len = config.consumer.client.request_buffer_len;
+        config.consumer = consumer;
+        pairs.read(keys::GROUP_PROTOCOL, &mut (), |pair| pair.one_of(&[("consumer", ())]))?;
+        config.assignor = pairs.get(keys::ASSIGNOR).map(|pair| pair.value);
+        pairs.read(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| pair.positive().map(Some))?;
+        if pairs.get(keys::AUTO_COMMIT).map(Pair::boolean).transpose()? == Some(false) {
+            config.auto_commit_ms = None;
+        }
+        pairs.read(keys::REBALANCE_TIMEOUT, &mut config.rebalance_timeout_ms, Pair::positive)?;
+        Ok(config)
+    }
+
+    /// The configuration of a member of the share group `group.id`.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`client`](Self::client), the group is missing, or the properties have a setting that belongs to the group.
+    pub fn share<'a>(&'a self, topics: &'a [&'a str]) -> Result<ShareConfig<'a>, PropertyError> {
+        let (client, pairs) = (self.client()?, &self.pairs);
+        let mut config = ShareConfig { client, ..ShareConfig::new("", pairs.require(keys::GROUP)?.value, topics) };
+        for key in [keys::RESET, keys::ISOLATION] {
+            pairs.read(key, &mut (), |it| Err(it.error(format!("set share.{} on the group instead", it.name))))?;
+        }
+        pairs.read(keys::MAX_RECORDS, &mut config.max_records, Pair::positive)?;
+        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, Pair::number)?;
+        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, Pair::number)?;
+        Ok(config)
+    }
+}
+
+/// Like the lines of a file: the last value counts, and a security setting must not have two.
+impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Properties {
+    fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
+        let mut properties = Self::new();
+        pairs.into_iter().for_each(|(key, value)| properties.pairs.push(key.as_ref(), value.as_ref()));
+        properties
+    }
+}
+
+impl fmt::Debug for Properties {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Properties").field(&Vec::from_iter(self.pairs.iter().map(|pair| pair.name))).finish()
+    }
+}

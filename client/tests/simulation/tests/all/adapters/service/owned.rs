@@ -1,0 +1,235 @@
+//! Owned clients and the shared producer, against the model.
+
+use crate::adapters::{TOPIC, answer, assert_stored, cluster};
+use client_simulation::model::{Cluster, Connection, PASSWORD, Topic, USER};
+use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
+use kafka_view_client::consumer::{ConsumerConfig, Start};
+use kafka_view_client::owned::{Consumer, NotStored, Producer, SharedProducer};
+use kafka_view_client::producer::{Delivery, ProduceError, ProducerConfig, Record};
+use kafka_view_client::{AuthError, Error, Invalid, Sasl, TokenSource};
+use std::io::ErrorKind;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
+use tokio::task::{JoinSet, yield_now};
+use tokio::time::timeout;
+
+type Shared = Arc<Mutex<Cluster>>;
+
+const LEN: usize = 1 << 20;
+const SILENT: &str = "broker-2";
+
+fn shared(nodes: usize) -> Shared {
+    Arc::new(Mutex::new(cluster(nodes)))
+}
+
+/// A network to the model, on which the third broker refuses connections.
+fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
+    let cluster = Arc::clone(cluster);
+    let network = TokioNetwork::with_connector(move |host, port| {
+        let ((client, mut server), cluster) = (tokio::io::duplex(4096), Arc::clone(&cluster));
+        let mut connection = Connection::new(0, cluster.lock().unwrap().node_at(&host, port).unwrap(), 0);
+        tokio::spawn(async move {
+            let mut buffer = [0; 4096];
+            while let Ok(len @ 1..) = server.read(&mut buffer).await {
+                let responses = answer(&mut cluster.lock().unwrap(), &mut connection, &buffer[..len]);
+                let _ = server.write_all(&responses).await;
+            }
+        });
+        async move { if host == SILENT { Err(ErrorKind::ConnectionRefused.into()) } else { Ok(client) } }
+    });
+    network.unwrap()
+}
+
+/// The model refuses the host's time, which is far ahead of its own.
+fn record(value: &[u8]) -> Record<'_> {
+    static NOW: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| cluster(1).unix_ms());
+    Record::new(TOPIC, value).key(value).timestamp(*NOW)
+}
+
+fn config() -> ProducerConfig<'static> {
+    ProducerConfig::new("broker-0")
+}
+
+#[tokio::test]
+async fn a_struct_holds_clients_that_outlive_their_settings_and_move_to_a_task() {
+    struct Service {
+        producer: Producer<TokioNetwork<DuplexStream>>,
+        consumer: Consumer<TokioNetwork<DuplexStream>>,
+    }
+    let cluster = shared(2);
+    cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
+    let mut service = {
+        let [servers, user, password] = ["broker-0", USER, PASSWORD].map(String::from);
+        let (mut producer, mut consumer) = (ProducerConfig::new(&servers), ConsumerConfig::new(&servers));
+        producer.client.sasl = Some(Sasl::plain(&user, &password));
+        consumer.client = producer.client;
+        Service {
+            producer: Producer::new(network(&cluster), &producer, LEN).unwrap(),
+            consumer: Consumer::new(network(&cluster), &consumer, 4 * LEN).unwrap(),
+        }
+    };
+    let task = tokio::spawn(async move {
+        service.producer.send_all([record(b"owned").partition(1)]).await.unwrap();
+        service.producer.flush().await.unwrap();
+        service.consumer.assign(TOPIC, 1, Start::Earliest).unwrap();
+        assert_eq!(service.consumer.offsets().await.unwrap()[0].end, Some(1));
+        service.consumer.recv().await.unwrap().value.unwrap().to_vec()
+    });
+    assert_eq!(task.await.unwrap(), b"owned");
+}
+
+#[test]
+fn dropping_a_client_frees_what_it_owns() {
+    struct Tokens;
+    impl TokenSource for Tokens {
+        fn token(&self, _: &mut dyn FnMut(&str)) {}
+    }
+    let (tokens, mut config) = (Arc::new(Tokens), config());
+    config.client.sasl = Some(Sasl::oauth_bearer(&tokens));
+    let held = Arc::clone(&tokens);
+    let handler = move |_: &mut Delivery<'_, '_>| drop(Arc::clone(&held));
+    let producer = Producer::with_handler(StdNetwork::new().unwrap(), &config, LEN, handler).unwrap();
+    assert_eq!(Arc::strong_count(&tokens), 3);
+    std::thread::spawn(move || drop(producer)).join().unwrap();
+    assert_eq!(Arc::strong_count(&tokens), 1);
+
+    assert!(matches!(Producer::new(StdNetwork::new().unwrap(), &config, 0), Err(Error::TooSmall { .. })));
+    assert_eq!(Arc::strong_count(&tokens), 1);
+    config.client.sasl = Some(Sasl::oauth_bearer(&Tokens));
+    assert_eq!(Producer::new(StdNetwork::new().unwrap(), &config, LEN).err(), Some(Invalid::TokenSource.into()));
+}
+
+/// The records exceed the memory, and some calls are canceled while they wait for room.
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn each_task_gets_the_place_of_its_own_records() {
+    let cluster = shared(2);
+    let producer = SharedProducer::connect(network(&cluster), &config(), LEN).await.unwrap();
+    let mut tasks = JoinSet::new();
+    for task in 0..8u32 {
+        let producer = producer.clone();
+        tasks.spawn(async move {
+            let mut queued = Vec::new();
+            while queued.len() < 1000 {
+                let value = [task, queued.len() as u32].map(u32::to_be_bytes).concat().repeat(20);
+                let record = record(&value);
+                tokio::select! {
+                    sent = producer.send_record(&record) => queued.push((value, sent.unwrap())),
+                    () = yield_now() => {}
+                }
+            }
+            let mut places = Vec::new();
+            for (value, outcome) in queued {
+                places.push((value, outcome.await.unwrap()));
+            }
+            places
+        });
+    }
+    let places = tasks.join_all().await.concat();
+    let cluster = cluster.lock().unwrap();
+    let logs = Vec::from_iter(cluster.partitions.iter().map(|partition| Vec::from_iter(partition.log.entries())));
+    assert_eq!(logs.iter().map(Vec::len).sum::<usize>(), 8000);
+    for (value, stored) in places {
+        assert_eq!(logs[stored.partition as usize][stored.offset.unwrap() as usize].value, value);
+    }
+}
+
+#[tokio::test]
+async fn a_sender_that_never_waits_lets_its_records_leave() {
+    let producer = SharedProducer::new(network(&shared(1)), &config(), 64 * LEN).unwrap();
+    let first = producer.send_record(&record(b"first")).await.unwrap();
+    for sent in 0.. {
+        if format!("{first:?}").contains("Stored") {
+            break;
+        }
+        assert!(sent < 20_000, "the memory has room for many more");
+        std::thread::sleep(Duration::from_micros(300));
+        producer.send_record(&record(b"more")).await.unwrap();
+    }
+}
+
+/// Each record comes within the millisecond in which the producer's task has gone to sleep.
+#[tokio::test]
+async fn a_record_that_follows_an_outcome_leaves_without_a_flush() {
+    let producer = SharedProducer::new(network(&shared(1)), &config(), LEN).unwrap();
+    for offset in 0..50 {
+        let queued = producer.send_record(&record(b"next")).await.unwrap();
+        assert_eq!(timeout(Duration::from_secs(20), queued).await.unwrap().unwrap().offset, Some(offset));
+    }
+}
+
+#[tokio::test]
+async fn closing_sends_lingering_records_and_refuses_more() {
+    let (cluster, mut config) = (shared(2), config());
+    config.linger_ms = 3_600_000;
+    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    for number in 0..100u32 {
+        producer.send_record(&record(&number.to_be_bytes())).await.unwrap();
+    }
+    producer.clone().close().await.unwrap();
+    assert_stored(&cluster.lock().unwrap(), 100);
+    assert_eq!(producer.send_record(&record(b"late")).await.err(), Some(Invalid::Closed.into()));
+
+    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    let queued = producer.send_record(&record(b"last")).await.unwrap();
+    drop(producer);
+    queued.await.unwrap();
+    // The networks and their connections are gone.
+    while Arc::strong_count(&cluster) > 1 {
+        yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn a_refused_record_has_its_outcome_and_fails_one_flush() {
+    let cluster = shared(1);
+    cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
+    let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
+    assert_eq!(producer.send("no spaces", None, b"").await.err(), Some(Invalid::TopicName.into()));
+    let refused = producer.send_record(&Record::new("small", &[0; 300]).timestamp(0)).await.unwrap();
+    let stored = producer.send_record(&record(b"fine")).await.unwrap();
+    assert!(matches!(producer.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
+    assert_eq!(producer.flush().await, Ok(()));
+    let error = refused.await.unwrap_err().to_string();
+    assert_eq!(error, "the record was refused: Produce failed with MESSAGE_TOO_LARGE");
+    assert_eq!(stored.await.unwrap().offset, Some(0));
+}
+
+#[tokio::test]
+async fn a_task_that_waits_for_a_dead_leader_does_not_hold_up_the_others() {
+    let producer = SharedProducer::connect(network(&shared(3)), &config(), LEN).await.unwrap();
+    let (value, pause) = ([0; 2000], Duration::from_millis(300));
+    let stuck = record(&value).partition(2);
+    producer.send_record(&stuck).await.unwrap();
+    while producer.last_error().is_none() {
+        tokio::time::sleep(pause).await;
+    }
+    while timeout(pause, producer.send_record(&stuck)).await.is_ok() {}
+    let healthy = async { producer.send_record(&record(b"healthy").partition(0)).await.unwrap().await };
+    tokio::select! {
+        biased;
+        _ = async { while producer.send_record(&stuck).await.is_ok() {} } => unreachable!(),
+        stored = healthy => assert_eq!(stored.unwrap().partition, 0),
+    }
+}
+
+#[test]
+fn a_runtime_that_shuts_down_leaves_no_outcome_open() {
+    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let (producer, queued) = runtime().block_on(async {
+        let producer = SharedProducer::new(network(&shared(1)), &config(), LEN).unwrap();
+        (producer.clone(), producer.send_record(&record(b"")).await.unwrap())
+    });
+    assert_eq!(runtime().block_on(queued), Err(NotStored::Unknown(Invalid::Closed.into())));
+    assert!(matches!(runtime().block_on(producer.close()), Err(ProduceError::Undelivered { unknown: 1, .. })));
+}
+
+#[tokio::test]
+async fn a_failed_login_is_explained_without_the_password() {
+    let (cluster, mut config) = (shared(1), config());
+    cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
+    config.client.sasl = Some(Sasl::plain(USER, "hunter2"));
+    let error = SharedProducer::connect(network(&cluster), &config, LEN).await.unwrap_err();
+    assert_eq!(error.error, AuthError::Rejected.into());
+    assert!(!format!("{error} {error:?}").contains("hunter2"));
+}

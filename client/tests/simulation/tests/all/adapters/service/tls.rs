@@ -1,0 +1,212 @@
+//! Both networks against a TLS server that echoes.
+
+use kafka_view_client::adapters::{Network, StdNetwork, Tls, TokioNetwork, block_on};
+use kafka_view_client::{Address, NetworkError, Properties};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+use rustls::pki_types::PrivateKeyDer;
+use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned, server::WebPkiClientVerifier};
+use std::io::{Read, Write};
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+const HOST: &str = "127.0.0.1";
+
+struct Authority(CertifiedIssuer<'static, KeyPair>);
+
+impl Authority {
+    fn new() -> Self {
+        let mut params = CertificateParams::default();
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(rcgen::DnType::CommonName, "authority");
+        Authority(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
+    }
+
+    fn issue(&self, name: &str) -> (rcgen::Certificate, KeyPair) {
+        let key = KeyPair::generate().unwrap();
+        (CertificateParams::new([name.into()]).unwrap().signed_by(&key, &self.0).unwrap(), key)
+    }
+
+    fn trusted(&self) -> Tls {
+        Tls::from_ca_pem(self.0.pem().as_bytes()).unwrap()
+    }
+
+    /// Starts a server with a certificate for `name`, and returns its port.
+    fn serve(&self, name: &str, needs_identity: bool) -> u16 {
+        #[expect(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let mut roots = RootCertStore::empty();
+        roots.add(self.0.der().clone()).unwrap();
+        let clients = WebPkiClientVerifier::builder_with_provider(roots.into(), Arc::clone(&provider));
+        let clients = if needs_identity { clients } else { clients.allow_unauthenticated() }.build().unwrap();
+        let (certificate, key) = self.issue(name);
+        let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
+        let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
+        let config = Arc::new(
+            config.with_client_cert_verifier(clients).with_single_cert(vec![certificate.into()], key).unwrap(),
+        );
+        let listener = TcpListener::bind((HOST, 0)).unwrap();
+        let port = listener.local_addr().unwrap().port();
+        std::thread::spawn(move || {
+            for tcp in listener.incoming() {
+                let mut stream = StreamOwned::new(ServerConnection::new(Arc::clone(&config)).unwrap(), tcp.unwrap());
+                let mut buffer = [0; 10_000];
+                while stream.read(&mut buffer).is_ok_and(|len| len > 0 && stream.write_all(&buffer[..len]).is_ok()) {}
+                // Closing with unread bytes would reset the connection, and lose the alert.
+                let _ = std::io::copy(&mut stream.sock, &mut std::io::sink());
+            }
+        });
+        port
+    }
+}
+
+/// Writes until the socket is full before it reads, so that both directions get blocked.
+async fn echo(network: &mut impl Network, port: u16, len: usize) -> Result<(), NetworkError> {
+    let sent = Vec::from_iter((0..len).map(|at| (at % 251) as u8));
+    let (mut written, mut received, mut buffer) = (0, Vec::<u8>::new(), vec![0; 50_000]);
+    network.connect(0, Address { host: HOST, port }, u64::MAX >> 2).await?;
+    while received.len() < len {
+        let (first, second) = sent[written..].split_at((len - written) / 2);
+        let accepted = if written < len { network.write(0, &[first, second], u64::MAX).await? } else { 0 };
+        written += accepted;
+        if accepted == 0 {
+            match network.read(0, &mut buffer).await? {
+                0 => network.wait(u64::MAX).await,
+                count => received.extend(&buffer[..count]),
+            }
+        }
+    }
+    assert!(received == sent);
+    Ok(())
+}
+
+/// The result on both networks, which must agree, with the details of an error.
+fn on_both(tls: &Tls, port: u16, len: usize) -> Result<(), String> {
+    let explain = |result: Result<(), NetworkError>, details: Option<&std::io::Error>| {
+        result.map_err(|error| format!("{error}: {}", details.unwrap()))
+    };
+    let mut network: StdNetwork = StdNetwork::new().unwrap().with_tls(tls.clone());
+    let blocking = explain(block_on(echo(&mut network, port, len)), network.last_error());
+    assert!(network.take_stream(0).is_none());
+    drop(network);
+    let mut network: TokioNetwork = TokioNetwork::new().unwrap().with_tls(tls.clone());
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    assert_eq!(explain(runtime.block_on(echo(&mut network, port, len)), network.last_error()), blocking);
+    blocking
+}
+
+struct Folder(PathBuf);
+
+impl Folder {
+    fn new(name: &str) -> Self {
+        let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
+        std::fs::create_dir_all(&path).unwrap();
+        Folder(path)
+    }
+
+    fn file(&self, name: &str, content: impl AsRef<[u8]>) -> String {
+        std::fs::write(self.0.join(name), content).unwrap();
+        self.0.join(name).to_str().unwrap().into()
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        std::fs::remove_dir_all(&self.0).unwrap();
+    }
+}
+
+fn from_properties(lines: &str) -> Result<Tls, String> {
+    let properties = Properties::parse(&format!("bootstrap.servers=SSL://{HOST}\n{lines}")).unwrap();
+    properties.tls().map(Option::unwrap).map_err(|error| error.to_string())
+}
+
+#[test]
+fn bytes_arrive_although_both_directions_are_blocked() {
+    let authority = Authority::new();
+    let port = authority.serve(HOST, false);
+    for len in [1, 16_385, 16 << 20] {
+        assert_eq!(on_both(&authority.trusted(), port, len), Ok(()));
+    }
+}
+
+#[test]
+fn a_stranger_another_name_and_a_missing_identity_fail() {
+    let authority = Authority::new();
+    let cases = [
+        (Authority::new().serve(HOST, false), "invalid peer certificate"),
+        (authority.serve("other.example", false), "not valid for name"),
+        (authority.serve(HOST, true), "CertificateRequired"),
+    ];
+    for (port, cause) in cases {
+        let error = on_both(&authority.trusted(), port, 1).unwrap_err();
+        assert!(error.starts_with("TLS failed") && error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn every_spelling_of_mtls_connects() {
+    let (authority, folder) = (Authority::new(), Folder::new("mtls"));
+    let (port, (certificate, key)) = (authority.serve(HOST, true), authority.issue("client"));
+    let [ca, certificate, key] = [authority.0.pem(), certificate.pem(), key.serialize_pem()];
+    let from_windows = format!("\u{feff}{}", ca.replace('\n', "\r\n"));
+    let [ca_file, certificate_file, key_file, store] = [
+        ("ca.pem", &from_windows),
+        ("service.cert", &certificate),
+        ("service.key", &key),
+        ("store", &(key.clone() + &certificate)),
+    ]
+    .map(|(name, content)| folder.file(name, content));
+    let roots = Folder::new("roots");
+    roots.file("ca.pem", &ca);
+    let (joined, escaped) = (|pem: &str| pem.trim().replace('\n', " \\\n  "), |pem: &str| pem.replace('\n', "\\n"));
+    let spellings = [
+        format!("ssl.ca.location={ca_file}\nssl.certificate.location={certificate_file}\nssl.key.location={key_file}"),
+        format!("ssl.ca.location={}\nssl.keystore.location={store}", roots.0.display()),
+        format!(
+            "ssl.ca.pem={}\nssl.certificate.pem={}\nssl.key.pem={}",
+            escaped(&ca),
+            escaped(&certificate),
+            escaped(&key)
+        ),
+        format!(
+            "ssl.truststore.type=PEM\nssl.truststore.location={ca_file}\nssl.keystore.type=PEM\nssl.keystore.location={store}"
+        ),
+        format!(
+            "ssl.truststore.certificates={}\nssl.keystore.certificate.chain={}\nssl.keystore.key={}",
+            joined(&ca),
+            joined(&certificate),
+            joined(&key)
+        ),
+    ];
+    for lines in spellings {
+        assert_eq!(on_both(&from_properties(&lines).unwrap(), port, 1), Ok(()), "{lines}");
+    }
+    assert_eq!(on_both(&authority.trusted().with_identity_files(certificate_file, key_file).unwrap(), port, 1), Ok(()));
+}
+
+#[test]
+fn unusable_files_are_explained_without_the_key() {
+    let (authority, folder) = (Authority::new(), Folder::new("unusable"));
+    let ((certificate, key), other) = (authority.issue("client"), authority.issue("other").1);
+    let (ca, key) = (folder.file("ca.pem", authority.0.pem()), key.serialize_pem());
+    let identity = format!("ssl.ca.location={ca}\nssl.certificate.location={}", folder.file("own", certificate.pem()));
+    let with_key = |name, key: &str| format!("{identity}\nssl.key.location={}", folder.file(name, key));
+    let cases = [
+        (format!("ssl.ca.location={ca}.missing"), "ca.pem.missing: No such file"),
+        (
+            format!("ssl.truststore.location={}", folder.file("jks", b"\xfe\xed\xfe\xed")),
+            "no certificate in PEM format",
+        ),
+        (format!("ssl.ca.location={ca}\nssl.truststore.location={ca}"), "contradicts ssl.ca.location"),
+        (identity.clone(), "needs a certificate and its key"),
+        (with_key("other", &other.serialize_pem()), "does not belong"),
+        (with_key("cut", &key[..120]), "no complete private key"),
+        (with_key("encrypted", &key.replace("PRIVATE", "ENCRYPTED PRIVATE")), "the key is encrypted"),
+        (format!("{identity}\nssl.key.location={}", key.replace('\n', " ")), "PEM text in place of a path"),
+    ];
+    for (lines, expected) in cases {
+        let error = from_properties(&lines).unwrap_err();
+        assert!(error.contains(expected) && !error.contains(&key[30..50]), "{error}");
+    }
+}
