@@ -61,7 +61,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     ///
     /// With the feature `std`, it includes a decompressor with another `len` bytes, for the codecs that are enabled. From
     /// 2 MiB on, it also adds 1 MiB to each window, so that any batch within a broker's default limit fits as one compressed
-    /// block, and room for the offset ranges of a broker that exceeds `max_records`.
+    /// block, and room for the offset ranges of whole batches.
     ///
     #[doc = crate::cluster::on_heap_limits!()]
     #[must_use]
@@ -110,13 +110,16 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Cluster<'m>, Sessions<'m>), Error> {
         let (client, spare_len) = (&config.client, self.extras.window_len());
-        let ranges = config.ranges_per_session().saturating_add(spare_len / RANGES_SHARE / RANGE_LEN);
+        let spare_ranges = S * (spare_len / RANGES_SHARE / RANGE_LEN);
+        let ranges_len = |sockets: usize| {
+            config.ranges_per_session().saturating_mul(sockets).saturating_add(spare_ranges).saturating_mul(RANGE_LEN)
+        };
         let window_len = config.window_len.saturating_add(spare_len);
         let (partitions, sessions) = (self.partitions.table()?, self.sessions.table()?);
-        let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges.saturating_mul(S * RANGE_LEN) };
+        let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges_len(S) };
         let mut layout = Layout::new(client, window_len, S, reserved_len, self.bytes.as_mut())?;
         if let Some(bytes) = self.ranges.get_mut() {
-            let len = ranges.saturating_mul(sessions.capacity() * RANGE_LEN);
+            let len = ranges_len(sessions.capacity());
             *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
             layout.reserved = bytes;
         }
