@@ -15,7 +15,7 @@ mod positions;
 mod state;
 mod status;
 
-pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
+pub use crate::fetched::{BatchMode, ConsumeError, TopicName, Unreadable};
 pub use config::{ConsumerConfig, Reset, Start};
 pub use memory::Memory;
 pub use positions::Fetched;

@@ -137,7 +137,6 @@ impl<'m> Topics<'m> {
     }
 
     /// On a host, a number that grows whenever a topic, a partition or a leader may have changed. It saves searches.
-    #[allow(dead_code, reason = "the consumers are about to use it")]
     #[inline]
     pub fn revision(&self) -> Option<u64> {
         self.revision.get().copied()

@@ -1,7 +1,7 @@
 //! The settings of a partition consumer.
 
 use crate::config::Config;
-use crate::fetched::DEFAULT_WINDOW_LEN;
+use crate::fetched::{BatchMode, DEFAULT_WINDOW_LEN};
 
 /// The settings of a [`Consumer`](super::Consumer). Start with [`new`](Self::new), and assign to the fields.
 #[derive(Clone, Copy, Debug)]
@@ -24,11 +24,14 @@ pub struct ConsumerConfig<'a> {
     pub min_bytes: u32,
     /// A soft limit for a response, which needs no memory. Default: 50 MiB.
     pub max_bytes: u32,
-    /// The same for each partition in it. Default: `None`, the size of the record buffer.
+    /// The same for each partition in it. Default: `None`, the size of the record buffer. On hosts with a heap, that grows
+    /// to 16 batches, because a broker cuts the last one.
     pub max_partition_bytes: Option<u32>,
     /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
+    /// How to read a batch that exceeds the record buffer. Default: [`BatchMode::VERIFIED`].
+    pub batch_mode: BatchMode,
 }
 
 impl<'a> ConsumerConfig<'a> {
@@ -46,6 +49,7 @@ impl<'a> ConsumerConfig<'a> {
             max_bytes: 50 << 20,
             max_partition_bytes: None,
             window_len: DEFAULT_WINDOW_LEN,
+            batch_mode: BatchMode::VERIFIED,
         }
     }
 

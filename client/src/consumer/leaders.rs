@@ -1,10 +1,14 @@
 //! The requests to leaders: ListOffsets and Fetch, one at a time per socket.
 
+mod sessions;
+
+use super::config::ConsumerConfig;
 use super::positions::Positions;
-use crate::cluster::{Brokers, Channel, Lane, Refusal, Ticket};
+use crate::cluster::{Brokers, Channel, Lane, Refusal, Ticket, Topics};
+use crate::config::IS_HOST;
 use crate::error::Error;
-use crate::fetched::{Aborted, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection};
-use crate::slot::{PartitionSlot, SocketSlot, Table};
+use crate::fetched::{Aborted, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection, Session};
+use crate::slot::{OnHeap, PartitionSlot, Slot, SocketSlot, Table};
 use core::task::{Poll, ready};
 use kafka_view::ApiKey;
 use kafka_view::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
@@ -13,19 +17,22 @@ use kafka_view::messages::list_offsets::{ListOffsetsPartition, ListOffsetsReques
 const SHARED_WAIT_MS: u32 = 50;
 
 pub(super) struct Leaders<'m> {
-    requests: Table<'m, SocketSlot, Leader>,
+    leaders: Table<'m, SocketSlot, Leader>,
     /// Counts Fetch requests.
     turn: u32,
     aborted: Aborted,
+    /// No session is opened before this time.
+    sessionless_until: OnHeap<u64>,
 }
 
 /// What the consumer has going with the leader at one socket.
 pub(super) struct Leader {
     request: Option<(Ticket, Request)>,
+    session: OnHeap<Session>,
 }
 
 impl Leader {
-    pub const IDLE: Self = Leader { request: None };
+    pub const IDLE: Self = Leader { request: None, session: OnHeap::NONE };
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -35,17 +42,28 @@ pub(super) enum Request {
 }
 
 impl<'m> Leaders<'m> {
-    pub fn new(requests: Table<'m, SocketSlot, Leader>) -> Self {
-        Leaders { requests, turn: 0, aborted: Aborted::new(-1) }
+    pub fn new(leaders: Table<'m, SocketSlot, Leader>) -> Self {
+        Leaders { leaders, turn: 0, aborted: Aborted::new(-1), sessionless_until: OnHeap::NONE }
     }
 
     pub fn is_busy(&self, socket: SocketSlot) -> bool {
-        self.requests[socket].request.is_some()
+        self.leaders[socket].request.is_some()
+    }
+
+    /// Sends what the partitions are ready for. It fetches only if the application `wants_records`.
+    pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
+        self.review(brokers, positions);
+        self.ask_all(brokers, positions, Request::ListOffsets);
+        if wants_records {
+            self.ask_all(brokers, positions, Request::Fetch);
+            self.poll_sessions(brokers, positions);
+        }
     }
 
     /// Sends `request` to each leader that has a partition ready for it.
-    pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request) {
-        for slot in brokers.topics.partition_slots() {
+    fn ask_all(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request) {
+        for place in positions.fetcher.due(&brokers.topics) {
+            let slot = positions.fetcher.slot_at(place);
             if next_request(positions, slot, brokers.context.now()) == Some(request) {
                 self.ask(brokers, positions, slot, request);
             }
@@ -54,58 +72,79 @@ impl<'m> Leaders<'m> {
 
     /// Sends `request` for a partition, and for the others of its leader that are ready for it.
     fn ask(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, slot: PartitionSlot, request: Request) {
-        // Fetching ahead at the end of the log would put a long poll in the way of the next commit.
-        if request == Request::Fetch && positions.fetcher.cursors[slot].is_at_end() && positions.find_record().is_some()
-        {
+        // Fetching ahead at the end of the log would put a long poll in the way of the next commit, and a streamed batch
+        // would too. It could also repeat a provisional record that is still in the buffer.
+        let is_lazy = positions.fetcher.cursors[slot].is_at_end() || positions.config().batch_mode.is_streamed();
+        if request == Request::Fetch && is_lazy && positions.find_record().is_some() {
             return;
         }
         let (leader, now) = (brokers.topics[slot].leader, brokers.context.now());
         let Some(socket) = brokers.socket_to(leader, Lane::Data).filter(|socket| !self.is_busy(*socket)) else {
             return;
         };
-        let topics = &brokers.topics;
-        let is_ready = |slot| topics[slot].leader == leader && next_request(positions, slot, now) == Some(request);
-        let cost: &dyn Fn(_) -> _ = &|slot| if is_ready(slot) { FETCH_PARTITION_LEN } else { 0 };
-        // Only the first partition with records gets a batch above the limits, so each takes its turn at the front.
-        let (mut first, mut longest) = (slot, 0);
-        for (slot, _) in topics.partitions() {
-            let waited = self.turn.wrapping_sub(positions.partitions[slot].turn());
-            if waited > longest && cost(slot) > 0 {
-                (first, longest) = (slot, waited);
-            }
+        if request == Request::Fetch && self.session(socket).is_some() {
+            return self.continue_session(brokers, positions, socket);
         }
+        let topics = &brokers.topics;
+        let cost: &dyn Fn(_) -> _ = &|slot| cost(topics, positions, slot, (leader, request), now);
+        let first =
+            self.longest_waiting(topics, positions, cost).map_or(slot, |place| positions.fetcher.slot_at(place));
         let selection = Selection::new(topics, first, positions.fetcher.budget(), cost);
         let ticket = match request {
-            Request::Fetch => self.fetch(brokers, positions, socket, &selection),
+            Request::Fetch => self.fetch(brokers, positions, (socket, leader), &selection),
             Request::ListOffsets => list_offsets(brokers, positions, socket, &selection),
         };
-        self.requests[socket].request = ticket.map(|ticket| (ticket, request));
+        self.leaders[socket].request = ticket.map(|ticket| (ticket, request));
     }
 
+    /// The place of the partition that comes first in a request.
+    ///
+    /// Only the first partition with records gets a batch above the limits, so each takes its turn at the front.
+    fn longest_waiting(
+        &self,
+        topics: &Topics<'_>,
+        positions: &Positions<'_>,
+        cost: &dyn Fn(PartitionSlot) -> usize,
+    ) -> Option<usize> {
+        let (mut first, mut longest) = (None, 0);
+        for place in positions.fetcher.due(topics) {
+            let slot = positions.fetcher.slot_at(place);
+            let waited = self.turn.wrapping_sub(positions.partitions[slot].turn());
+            // Of equals, the lowest slot comes first, because a request goes on through the table from there.
+            let is_lower = || first.is_some_and(|first| slot.index() < positions.fetcher.slot_at(first).index());
+            if (waited > longest || IS_HOST && waited == longest && is_lower()) && cost(slot) > 0 {
+                (first, longest) = (Some(place), waited);
+            }
+        }
+        first
+    }
+
+    /// Sends a Fetch that names all partitions that it is for. It may open a session.
     fn fetch(
         &mut self,
         brokers: &mut Brokers<'_>,
         positions: &mut Positions<'_>,
-        socket: SocketSlot,
+        (socket, leader): (SocketSlot, i32),
         selection: &Selection,
     ) -> Option<Ticket> {
         self.turn = self.turn.wrapping_add(1);
         // Partitions at their end give up their turn, so that those that were left out come next.
-        let mut has_led = false;
+        let (mut has_led, mut previous) = (false, 0);
         for slot in selection.slots() {
+            // Those from the start of the table have come later than those from its end.
+            if IS_HOST && slot.index() < core::mem::replace(&mut previous, slot.index()) {
+                self.turn = self.turn.wrapping_add(1);
+            }
             if positions.fetcher.cursors[*slot].is_at_end() || !core::mem::replace(&mut has_led, true) {
                 positions.partitions[*slot].set_turn(self.turn);
             }
         }
-        let config = positions.config();
-        let limits = Limits {
-            max_wait_ms: config.max_wait_ms.min(if selection.is_partial() { SHARED_WAIT_MS } else { u32::MAX }),
-            min_bytes: config.min_bytes,
-            max_bytes: config.max_bytes.max(1),
-            max_partition_bytes: config.max_partition_bytes,
-            read_committed: config.read_committed,
-        };
-        positions.fetcher.send_fetch(brokers, socket, selection, &limits)
+        let mut limits = limits(positions.config());
+        if selection.is_partial() {
+            limits.max_wait_ms = limits.max_wait_ms.min(SHARED_WAIT_MS);
+        }
+        let step = OnHeap::new(|| self.open_session(brokers, (socket, leader), selection));
+        positions.fetcher.send_step(brokers, socket, selection, &limits, step)
     }
 
     /// Reads what has arrived on a socket. A Fetch response that finds the buffer full waits there if it `can_wait`.
@@ -118,16 +157,20 @@ impl<'m> Leaders<'m> {
         can_wait: bool,
         failed: impl FnMut(PartitionSlot, Error),
     ) {
-        let ended = match self.requests[socket].request {
+        let ended = match self.leaders[socket].request {
             None => return,
             Some((ticket, Request::ListOffsets)) => poll_offsets(brokers, positions, ticket, failed),
             Some((ticket, Request::Fetch)) => {
                 let aborted = positions.config().read_committed.then_some(&mut self.aborted);
-                positions.fetcher.poll_fetch(brokers, ticket, aborted, can_wait)
+                positions.fetcher.poll_fetch(brokers, ticket, aborted, can_wait).map(|id| {
+                    if let Some(session) = self.leaders[socket].session.get_mut() {
+                        session.answered(id);
+                    }
+                })
             }
         };
         if ended.is_ready() {
-            self.requests[socket].request = None;
+            self.leaders[socket].request = None;
         }
     }
 }
@@ -137,7 +180,29 @@ pub(super) fn next_request(positions: &Positions<'_>, slot: PartitionSlot, now: 
     let (partition, cursor) = (&positions.partitions[slot], &positions.fetcher.cursors[slot]);
     match partition.next_listing() {
         Some(_) => cursor.is_resting(now).then_some(Request::ListOffsets),
-        None => (partition.is_read() && cursor.is_free(now)).then_some(Request::Fetch),
+        None => (partition.is_read() && cursor.is_free(now) && !cursor.is_in_step(now)).then_some(Request::Fetch),
+    }
+}
+
+/// The bytes of a partition in a request to a leader, or 0 if it is not ready for that.
+fn cost(
+    topics: &Topics<'_>,
+    positions: &Positions<'_>,
+    slot: PartitionSlot,
+    (leader, request): (i32, Request),
+    now: u64,
+) -> usize {
+    let is_ready = next_request(positions, slot, now) == Some(request) && topics[slot].leader == leader;
+    if is_ready { FETCH_PARTITION_LEN } else { 0 }
+}
+
+fn limits(config: &ConsumerConfig<'_>) -> Limits {
+    Limits {
+        max_wait_ms: config.max_wait_ms,
+        min_bytes: config.min_bytes,
+        max_bytes: config.max_bytes.max(1),
+        max_partition_bytes: config.max_partition_bytes,
+        read_committed: config.read_committed,
     }
 }
 
@@ -186,6 +251,7 @@ fn poll_offsets(
         }
     }));
     for answer in answers.iter() {
+        positions.fetcher.touch(answer.slot);
         let cursor = &mut positions.fetcher.cursors[answer.slot];
         if !cursor.waits_for(socket) {
             continue;

@@ -24,7 +24,7 @@ pub(super) enum Place {
     Vacant,
     /// The start has to be looked up. It is never [`Start::Offset`].
     Seeking(Start),
-    /// After the last record that was handed over.
+    /// After the last verified record that was handed over. This is what a commit stores.
     At(Position),
     /// The position belongs to an earlier topic of the same name.
     Orphaned(Position),
@@ -85,6 +85,11 @@ impl Partition {
         if let Place::At(position) = self.place {
             self.place = Place::Orphaned(position);
         }
+    }
+
+    /// Whether the application has to hear that its position belongs to an earlier topic.
+    pub fn is_orphaned(&self) -> bool {
+        matches!(self.place, Place::Orphaned(_)) && !self.is_paused
     }
 
     pub fn is_paused(&self) -> bool {

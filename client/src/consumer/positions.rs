@@ -3,9 +3,10 @@
 use super::config::{ConsumerConfig, Reset, Start};
 use super::partition::{Listing, Partition, Place};
 use crate::cluster::{Brokers, Context, Refusal, Topics};
+use crate::config::IS_HOST;
 use crate::coordination::Committed;
 use crate::error::Error;
-use crate::fetched::{ConsumeError, Cursor, Fetcher, Position, Problem};
+use crate::fetched::{ConsumeError, Fetcher, Position, Problem};
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;
@@ -50,8 +51,9 @@ impl<'m> Positions<'m> {
     pub fn new(
         config: &'m ConsumerConfig<'m>,
         partitions: Table<'m, PartitionSlot, Partition>,
-        fetcher: Fetcher<'m>,
+        mut fetcher: Fetcher<'m>,
     ) -> Self {
+        fetcher.batch_mode = config.batch_mode;
         Positions { config, partitions, query: None, fetcher }
     }
 
@@ -82,15 +84,20 @@ impl<'m> Positions<'m> {
     }
 
     pub fn remove(&mut self, slot: PartitionSlot) {
-        (self.partitions[slot], self.fetcher.cursors[slot]) = (Partition::VACANT, Cursor::NEW);
-        self.fetcher.field.buffer.discard(slot);
+        self.partitions[slot] = Partition::VACANT;
+        self.fetcher.remove(slot);
     }
 
     pub fn pause(&mut self, slot: PartitionSlot) {
         self.partitions[slot].set_paused(true);
         if let Some(position) = self.partitions[slot].position() {
-            self.move_to(slot, position);
+            self.fetcher.rewind(slot, position);
         }
+    }
+
+    pub fn resume(&mut self, slot: PartitionSlot) {
+        self.partitions[slot].set_paused(false);
+        self.fetcher.touch(slot);
     }
 
     /// Continues after unreadable records, unless the position has moved since.
@@ -104,7 +111,8 @@ impl<'m> Positions<'m> {
     /// Moves the positions past markers, aborted records and compacted offsets, unless records are waiting.
     pub fn settle(&mut self, topics: &Topics<'_>) {
         if self.find_record().is_none() {
-            for slot in topics.partition_slots() {
+            for place in self.fetcher.due(topics) {
+                let slot = self.fetcher.slot_at(place);
                 let partition = &mut self.partitions[slot];
                 if partition.position().is_some() {
                     partition.move_to(self.fetcher.cursors[slot].position());
@@ -116,14 +124,43 @@ impl<'m> Positions<'m> {
     /// Drops the requests for a partition whose topic is another one now, and treats its position as out of range.
     pub fn topic_recreated(&mut self, slot: PartitionSlot) {
         self.partitions[slot].orphan();
-        self.fetcher.cursors[slot].stop_waiting();
+        self.fetcher.cursors[slot].disown();
+        self.fetcher.touch(slot);
     }
 
-    pub fn check_orphan(&mut self, slot: PartitionSlot, now: u64) {
-        let (partition, cursor) = (&self.partitions[slot], &mut self.fetcher.cursors[slot]);
-        if matches!(partition.place(), Place::Orphaned(_)) && !partition.is_paused() && cursor.is_free(now) {
-            cursor.raise(Problem::OutOfRange);
+    pub fn check_orphans(&mut self, brokers: &Brokers<'_>) {
+        for place in self.fetcher.due(&brokers.topics) {
+            let slot = self.fetcher.slot_at(place);
+            let (partition, cursor) = (&self.partitions[slot], &mut self.fetcher.cursors[slot]);
+            if partition.is_orphaned() && cursor.is_free(brokers.context.now()) {
+                cursor.raise(Problem::OutOfRange);
+            }
         }
+    }
+
+    /// Whether a partition needs nothing but requests to its leader.
+    pub fn is_settled(&self, slot: PartitionSlot, now: u64) -> bool {
+        let (partition, cursor) = (&self.partitions[slot], &self.fetcher.cursors[slot]);
+        partition.position().is_none_or(|position| position == cursor.position())
+            && cursor.is_healthy()
+            && cursor.backoff.until() <= now
+            && !(partition.is_orphaned() || partition.needs_committed())
+            && *partition.place() != Place::Seeking(Start::Committed)
+    }
+
+    // Committing
+
+    /// Limits an offset that the application wants committed to the verified records, if it has taken others.
+    pub fn committable(&self, slot: PartitionSlot, offset: i64) -> i64 {
+        let verified = self.partitions[slot].position().map(|position| position.offset);
+        let verified = verified.filter(|verified| self.fetcher.cursors[slot].has_provisional_after(*verified));
+        verified.map_or(offset, |verified| offset.min(verified))
+    }
+
+    /// Whether an offset that the group has is committed again, which keeps it from expiring. That would interrupt a
+    /// streamed batch.
+    pub fn repeats_commits(&self) -> bool {
+        !self.config.batch_mode.is_streamed()
     }
 
     /// Backs off while the metadata is older than the committed offset, which a former leader would find out of range.
@@ -150,6 +187,7 @@ impl<'m> Positions<'m> {
     /// Starts to look up the end of each partition, and its committed offset if there is a group.
     pub fn start_query(&mut self) {
         self.query = Some(Ok(()));
+        self.fetcher.touch_all();
         self.partitions.for_each(|partition| partition.query(self.config.group.is_some()));
     }
 
@@ -167,6 +205,13 @@ impl<'m> Positions<'m> {
         self.query.take_if(|result| !is_pending || result.is_err())
     }
 
+    /// Whether any partition may need its committed offset.
+    #[inline]
+    pub fn has_lookups(&self, brokers: &Brokers<'_>) -> bool {
+        let mut due = self.fetcher.due(&brokers.topics).map(|place| self.fetcher.slot_at(place));
+        !IS_HOST || due.any(|slot| self.needs_committed(slot, brokers.context.now()))
+    }
+
     pub fn needs_committed(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
         partition.needs_committed()
@@ -175,6 +220,7 @@ impl<'m> Positions<'m> {
 
     /// Takes the group's offset of a partition.
     pub fn looked_up(&mut self, context: &mut Context<'_>, slot: PartitionSlot, result: Result<Committed, Error>) {
+        self.fetcher.touch(slot);
         let partition = &mut self.partitions[slot];
         match (result, partition.committed_found()) {
             (Err(error), true) => self.fail_query(error),
@@ -236,9 +282,13 @@ impl<'m> Positions<'m> {
         let (partition, found) = (&mut self.partitions[slot], &brokers.topics[slot]);
         debug_assert!(partition.position().is_some(), "a seek should have discarded the records");
         let position = partition.position().unwrap_or(Position::at(0));
+        let provisional = fetcher.field.provisional();
         match fetcher.field.buffer.pop(position.offset) {
             Ok((record, leader_epoch)) => {
-                partition.move_to(Position { offset: record.offset + 1, leader_epoch });
+                partition.move_to(match provisional {
+                    None => Position { offset: record.offset + 1, leader_epoch },
+                    Some(taken) => fetcher.cursors[slot].take_provisional(taken),
+                });
                 Ok(Fetched { topic: brokers.topics.name(found.topic), partition: found.index, record })
             }
             Err((cause, last_offset)) => {
@@ -254,9 +304,9 @@ impl<'m> Positions<'m> {
     #[inline(never)] // keeps the path of a record short
     pub fn poll_error(&mut self, brokers: &mut Brokers<'_>) -> Poll<()> {
         self.settle(&brokers.topics);
-        for slot in brokers.topics.partition_slots() {
+        for place in self.fetcher.due(&brokers.topics) {
             if self.fetcher.next_error.is_none() {
-                self.resolve_problem(brokers, slot);
+                self.resolve_problem(brokers, self.fetcher.slot_at(place));
             }
         }
         self.fetcher.next_error.poll(&mut brokers.context)
@@ -270,7 +320,8 @@ impl<'m> Positions<'m> {
         let is_reported = match (problem, self.config.reset.start()) {
             // The leader never had our epoch. The next Fetch compares an earlier one.
             (Problem::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
-                return self.move_to(slot, Position { offset, leader_epoch });
+                self.partitions[slot].move_to(Position { offset, leader_epoch });
+                return self.fetcher.rewind(slot, Position { offset, leader_epoch });
             }
             (Problem::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {
                 self.move_to(slot, Position { offset: end_offset, leader_epoch });

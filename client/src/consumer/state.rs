@@ -21,7 +21,8 @@ use kafka_view::compression::Decompressor;
 
 /// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`], and [`poll`](Self::poll) it.
 ///
-/// It hands over the records of each partition once and in order, after the checksum of their batch has matched.
+/// It hands over the records of each partition once and in order, after the checksum of their batch has matched,
+/// unless you choose [`BatchMode::STREAMED`](super::BatchMode::STREAMED).
 pub struct Consumer<'m> {
     /// Whether the application has polled since it last started to wait for something else.
     pub(super) wants_records: bool,
@@ -164,7 +165,7 @@ impl Consumer<'_> {
     ///
     /// The partition is not assigned.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition).map(|slot| self.positions.partitions[slot].set_paused(false))
+        self.find(topic, partition).map(|slot| self.positions.resume(slot))
     }
 
     pub(super) fn check(&self, start: Start) -> Result<(), Invalid> {
@@ -257,6 +258,9 @@ impl Consumer<'_> {
     /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
     /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
     ///
+    /// With [`BatchMode::STREAMED`](super::BatchMode::STREAMED), a position passes only verified records, and one that is
+    /// committed is left out.
+    ///
     /// # Errors
     ///
     /// The configuration has no group.
@@ -270,8 +274,9 @@ impl Consumer<'_> {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let partition = &self.positions.partitions[slot];
             self.offsets.await_start(slot, matches!(*partition.place(), Place::Seeking(start) if is_awaited(start)));
+            let is_repeated = !partition.is_paused() && self.positions.repeats_commits();
             match *partition.place() {
-                Place::At(position) if !partition.is_paused() || !self.offsets.is_committed(slot, position.offset) => {
+                Place::At(position) if is_repeated || !self.offsets.is_committed(slot, position.offset) => {
                     self.offsets.commit(slot, position);
                 }
                 Place::Orphaned(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
@@ -284,6 +289,7 @@ impl Consumer<'_> {
     /// Starts to commit, for one assigned partition, the offset of the next record to process. The position stays.
     ///
     /// Unless it is the position, it is stored without a leader epoch, so that truncation goes unnoticed across a restart.
+    /// While a [streamed](super::BatchMode::STREAMED) batch is unverified, the offset is lowered to the position.
     ///
     /// # Errors
     ///
@@ -292,6 +298,7 @@ impl Consumer<'_> {
         self.positions.config().group.ok_or(Invalid::Group)?;
         self.check(Start::Offset(offset))?;
         let slot = self.find(topic, partition)?;
+        let offset = self.positions.committable(slot, offset);
         let position = match *self.positions.partitions[slot].place() {
             Place::Orphaned(_) => return Err(TOPIC_RECREATED),
             Place::At(position) if position.offset == offset => position,
@@ -300,7 +307,9 @@ impl Consumer<'_> {
         self.wants_records = false;
         self.offsets.start_commit();
         self.offsets.await_start(slot, false);
-        self.offsets.commit(slot, position);
+        if self.positions.repeats_commits() || !self.offsets.is_committed(slot, offset) {
+            self.offsets.commit(slot, position);
+        }
         Ok(())
     }
 
@@ -341,8 +350,9 @@ impl Consumer<'_> {
 
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.begin(now, AssignedBy::Application, |_| ());
-        self.assign_gained();
+        if self.begin(now, AssignedBy::Application, |_| ()) {
+            self.assign_gained();
+        }
         self.talk_to_coordinator(Outsider);
         self.talk_to_leaders(false);
         self.cluster.end()
@@ -356,11 +366,17 @@ impl<'m> Machine<'m> for Consumer<'m> {
 /// The steps of a round.
 impl Consumer<'_> {
     /// `recreated` gets each partition whose topic has been recreated, or is in another cluster now.
+    ///
+    /// Returns whether the topics may have changed since the previous round.
     #[inline]
-    pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) {
+    pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) -> bool {
         self.cluster.begin(now);
-        self.positions.fetcher.begin(&mut self.cluster.brokers, assigned_by);
-        self.check_topic_ids(recreated);
+        let has_changed = self.positions.fetcher.begin(&mut self.cluster.brokers, assigned_by);
+        if has_changed {
+            self.check_topic_ids(recreated);
+        }
+        self.positions.check_orphans(&self.cluster.brokers);
+        has_changed
     }
 
     fn check_topic_ids(&mut self, mut recreated: impl FnMut(PartitionSlot)) {
@@ -375,7 +391,6 @@ impl Consumer<'_> {
                 }
             }
         }
-        brokers.topics.partition_slots().for_each(|slot| self.positions.check_orphan(slot, brokers.context.now()));
     }
 
     /// Returns whether the coordinator doubts the sender's membership.
@@ -384,9 +399,10 @@ impl Consumer<'_> {
         let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
         let is_doubted =
             self.offsets.receive(brokers, sender, |context, slot, result| positions.looked_up(context, slot, result));
-        let now = brokers.context.now();
-        self.offsets
-            .send(brokers, (group, sender), positions.fetcher.budget(), |slot| positions.needs_committed(slot, now));
+        if self.offsets.has_work() || positions.has_lookups(brokers) {
+            let (now, budget) = (brokers.context.now(), positions.fetcher.budget());
+            self.offsets.send(brokers, (group, sender), budget, |slot| positions.needs_committed(slot, now));
+        }
         is_doubted
     }
 
@@ -394,11 +410,7 @@ impl Consumer<'_> {
     pub(crate) fn talk_to_leaders(&mut self, frees_sockets: bool) {
         self.read_leaders(frees_sockets);
         self.check_partitions();
-        let brokers = &mut self.cluster.brokers;
-        self.leaders.send(brokers, &mut self.positions, Request::ListOffsets);
-        if self.wants_records {
-            self.leaders.send(brokers, &mut self.positions, Request::Fetch);
-        }
+        self.leaders.send(&mut self.cluster.brokers, &mut self.positions, self.wants_records);
     }
 
     fn read_leaders(&mut self, frees_sockets: bool) {
@@ -428,7 +440,8 @@ impl Consumer<'_> {
 
     fn check_partitions(&mut self) {
         let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
-        for slot in brokers.topics.partition_slots() {
+        for place in positions.fetcher.due(&brokers.topics) {
+            let slot = positions.fetcher.slot_at(place);
             if self.wants_records && next_request(positions, slot, brokers.context.now()) == Some(Request::Fetch) {
                 positions.check_leader_epoch(brokers, slot);
             }

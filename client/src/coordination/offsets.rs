@@ -164,6 +164,12 @@ impl<'m> Offsets<'m> {
         if self.is_committing() || self.awaits_starts() { None } else { self.commit.take() }
     }
 
+    /// Whether [`send`](Self::send) may have anything to do but lookups.
+    #[inline]
+    pub fn has_work(&self) -> bool {
+        self.has_commit() || self.coordinator.is_asking()
+    }
+
     /// The socket of the request in flight.
     pub fn socket(&self) -> Option<SocketSlot> {
         self.call.ticket().map(Ticket::socket)

@@ -12,7 +12,7 @@ pub(crate) const OVERHEAD: usize = PREFIX_LEN + HEADER_LEN;
 /// The slot of an entry that has been discarded.
 const DISCARDED: [u8; 4] = [u8::MAX; 4];
 /// The most bytes that a record has up to the end of its offset.
-const MAX_NUMBERS_LEN: usize = 21;
+pub(super) const MAX_NUMBERS_LEN: usize = 21;
 /// Small batches stay in this much of the memory, and so in the processor's cache.
 const CACHED_LEN: usize = 256 << 10;
 
@@ -22,7 +22,7 @@ const CACHED_LEN: usize = 256 << 10;
 /// | delivered | verified | draft | free |
 /// ```
 ///
-/// Only verified entries can be read. The queue returns to the start of its memory whenever it is empty.
+/// Only verified entries can be read, apart from a provisional one. The queue returns to the start of its memory whenever it is empty.
 pub(crate) struct RecordBuffer<'m> {
     memory: &'m mut [u8],
     /// The entry that is being read.
@@ -36,17 +36,19 @@ pub(crate) struct RecordBuffer<'m> {
     end: usize,
     /// Whether the entry had an invalid record, so that the later ones of its partition must not be read.
     is_poisoned: bool,
+    /// Whether the entry is one record of a batch whose checksum is still to come.
+    is_provisional: bool,
     header: [u8; HEADER_LEN],
 }
 
 /// An entry whose batch is still arriving. It keeps as many records as fit, from the first wanted one on.
 pub(super) struct Draft {
     /// The offset delta of the first wanted record.
-    wanted: i64,
+    pub(super) wanted: i64,
     /// The length of the stored records.
-    len: usize,
+    pub(super) len: usize,
     /// What has yet to arrive of a record that is not wanted.
-    skip: usize,
+    pub(super) skip: usize,
     /// The first wanted record that found no room.
     pub(super) overflow: Option<Overflow>,
 }
@@ -74,6 +76,7 @@ impl<'m> RecordBuffer<'m> {
             entry_end: 0,
             end: 0,
             is_poisoned: false,
+            is_provisional: false,
         }
     }
 
@@ -89,6 +92,7 @@ impl<'m> RecordBuffer<'m> {
 
     #[inline(never)] // keeps `front` small enough to be inlined
     fn next_entry(&mut self) -> Option<PartitionSlot> {
+        self.is_provisional = false;
         if core::mem::take(&mut self.is_poisoned) {
             self.discard(self.slot);
         }
@@ -105,6 +109,12 @@ impl<'m> RecordBuffer<'m> {
             }
             self.next = self.entry_end;
         }
+    }
+
+    /// Whether the record that [`front`](Self::front) found has yet to be verified.
+    #[inline]
+    pub(super) fn is_provisional(&self) -> bool {
+        self.is_provisional
     }
 
     /// The offset of the record that [`front`](Self::front) found, unless it is invalid.
@@ -217,6 +227,13 @@ impl<'m> RecordBuffer<'m> {
             self.end += OVERHEAD + len;
         }
     }
+
+    /// Like `push`, for one unverified record. The buffer has to be empty.
+    pub(super) fn push_provisional(&mut self, slot: PartitionSlot, len: usize) {
+        debug_assert_eq!(self.end, 0, "a provisional record should be the first");
+        self.push(slot, len);
+        self.is_provisional = self.front().is_some();
+    }
 }
 
 impl Draft {
@@ -259,7 +276,7 @@ impl Draft {
 }
 
 /// The size and the offset delta of the record at the front of `bytes`, of which only the start has to be there.
-fn size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
+pub(super) fn size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
     let (prefix, len) = RecordPrefix::read(bytes)?;
     Some((len + prefix.content_len, prefix.offset_delta.into()))
 }

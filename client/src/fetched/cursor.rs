@@ -1,10 +1,11 @@
 //! How far one partition has been fetched, and what is in the way.
 
+use super::checkpoint::{Checkpoint, Digest};
 use super::consume_error::Problem;
 use super::progress::{Position, Progress};
 use super::unreadable::Unreadable;
 use crate::cluster::{Backoff, Brokers, Refusal};
-use crate::slot::SocketSlot;
+use crate::slot::{OnHeap, PartitionSlot, SocketSlot};
 use kafka_view::{ApiKey, ErrorCode};
 
 #[derive(Clone, Copy)]
@@ -12,23 +13,54 @@ pub(crate) struct Cursor {
     /// The socket that owes an answer for the partition. Without it, an answer is ignored.
     socket: Option<SocketSlot>,
     progress: Progress,
-    /// What to report after the buffered records.
-    problem: Option<Problem>,
     pub backoff: Backoff,
     /// The high watermark or last stable offset, or -1.
     end: i64,
     /// See [`Aborted`](super::Aborted).
     focus: i64,
+    listed: OnHeap<Listed>,
+    pub(super) seat: Seat,
+}
+
+/// What the session of a socket knows of a partition.
+#[derive(Clone, Copy)]
+pub(crate) struct Listed {
+    pub socket: SocketSlot,
+    pub(super) leader_epoch: i32,
+    pub(super) knowledge: Knowledge,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Knowledge {
+    Offset(i64),
+    /// The cursor has been moved.
+    Outdated,
+    /// The partition has been removed, or belongs to an earlier topic of the same name.
+    Foreign,
+}
+
+/// The share of the [agenda](super::agenda)'s order that the cursor in row N stores. A blank row is in its own place.
+#[derive(Clone, Copy)]
+pub(super) struct Seat {
+    /// The slot in place N.
+    pub occupant: OnHeap<PartitionSlot>,
+    /// The place of slot N, as the row that stores it.
+    pub place: OnHeap<PartitionSlot>,
+}
+
+impl Seat {
+    pub const OWN: Self = Seat { occupant: OnHeap::NONE, place: OnHeap::NONE };
 }
 
 impl Cursor {
     pub const NEW: Self = Cursor {
         socket: None,
         progress: Progress::new(0, -1),
-        problem: None,
         backoff: Backoff::NONE,
         end: -1,
         focus: -1,
+        listed: OnHeap::NONE,
+        seat: Seat::OWN,
     };
 
     /// Every wanted record below this position has entered the buffer.
@@ -39,8 +71,65 @@ impl Cursor {
     /// Continues at another position. The caller discards the buffered records.
     #[inline(never)]
     pub fn restart(&mut self, position: Position) {
-        (self.socket, self.problem, self.progress) =
-            (None, None, Progress::new(position.offset, position.leader_epoch));
+        (self.socket, self.progress) = (None, Progress::new(position.offset, position.leader_epoch));
+        if let Some(listed) = self.listed.get_mut().filter(|listed| listed.knowledge != Knowledge::Foreign) {
+            listed.knowledge = Knowledge::Outdated;
+        }
+    }
+
+    /// Like `restart`, for the application's own position. Records that it has taken beyond that are not repeated.
+    pub(super) fn rewind(&mut self, position: Position) {
+        let checkpoint = self.progress.checkpoint;
+        self.restart(position);
+        self.progress.checkpoint = checkpoint;
+    }
+
+    /// Ignores whatever is answered for the partition that the cursor has had so far.
+    pub fn disown(&mut self) {
+        self.stop_waiting();
+        if let Some(listed) = self.listed.get_mut() {
+            listed.knowledge = Knowledge::Foreign;
+        }
+    }
+
+    /// Makes room for another partition.
+    pub(super) fn vacate(&mut self) {
+        self.disown();
+        *self = Cursor { listed: self.listed, seat: self.seat, ..Self::NEW };
+    }
+
+    /// Notes that the application has taken a provisional record, and returns the verified position.
+    pub fn take_provisional(&mut self, taken: Digest) -> Position {
+        self.progress.checkpoint = Checkpoint { offset: self.progress.offset, taken };
+        self.position()
+    }
+
+    /// Whether the application has taken records after this position of its own, which may be unverified.
+    pub fn has_provisional_after(&self, offset: i64) -> bool {
+        self.progress.checkpoint.after(offset).is_some()
+    }
+
+    /// What a fetch session knows of the partition.
+    #[inline]
+    pub fn listed(&self) -> Option<&Listed> {
+        self.listed.get()
+    }
+
+    /// Notes that the session of `socket` has been given the position.
+    pub(super) fn list(&mut self, socket: SocketSlot, leader_epoch: i32) {
+        let knowledge = Knowledge::Offset(self.progress.offset);
+        self.listed = OnHeap::new(|| Some(Listed { socket, leader_epoch, knowledge }));
+    }
+
+    pub fn unlist(&mut self) {
+        self.listed = OnHeap::NONE;
+    }
+
+    /// Whether a session fetches the right records for the partition, without being asked again.
+    #[inline]
+    pub fn is_in_step(&self, now: u64) -> bool {
+        self.listed().is_some_and(|listed| listed.knowledge == Knowledge::Offset(self.progress.offset))
+            && self.is_free(now)
     }
 
     /// The high watermark or last stable offset.
@@ -76,8 +165,8 @@ impl Cursor {
         self.is_resting(now) && self.is_healthy()
     }
 
-    fn is_healthy(&self) -> bool {
-        self.problem.is_none() && self.progress.failure.is_none()
+    pub fn is_healthy(&self) -> bool {
+        self.progress.problem.is_none()
     }
 
     pub fn is_waiting(&self) -> bool {
@@ -123,27 +212,29 @@ impl Cursor {
 
     /// Stops fetching until the problem has been taken.
     pub fn raise(&mut self, problem: Problem) {
-        self.problem = Some(problem);
+        self.progress.problem = Some(problem);
     }
 
+    /// Takes a problem other than a [`failure`](Self::failure).
     pub fn take_problem(&mut self) -> Option<Problem> {
-        self.problem.take()
+        self.progress.problem.take_if(|problem| !matches!(problem, Problem::Unreadable(..)))
     }
 
     pub fn take_refusal(&mut self) -> Option<Problem> {
-        self.problem.take_if(|problem| matches!(problem, Problem::Refused(_)))
+        self.progress.problem.take_if(|problem| matches!(problem, Problem::Refused(_)))
     }
 
     /// Why nothing can be read at the position, and the last offset that is affected.
     pub fn failure(&self) -> Option<(Unreadable, i64)> {
-        self.progress.failure
+        self.progress.failure()
     }
 
-    /// Takes the problem, or else the failure as one. It clears both.
+    /// Takes any problem. Unreadable records include the provisional ones, which will therefore come again.
     pub fn take_any_problem(&mut self) -> Option<Problem> {
-        let unreadable =
-            self.progress.failure.take().map(|(cause, last_offset)| Problem::Unreadable(cause, last_offset));
-        self.problem.take().or(unreadable)
+        if self.failure().is_some() {
+            self.progress.checkpoint.taken = Digest::NONE;
+        }
+        self.progress.problem.take()
     }
 }
 
@@ -158,7 +249,7 @@ mod tests {
             cursor.wait_for(SocketSlot::FIRST);
             let is_reported = cursor.refused(brokers, Refusal::new(api, code));
             assert!(brokers.is_refreshing() && !cursor.is_waiting() && !cursor.is_free(0));
-            assert_eq!(is_reported, cursor.problem.is_some());
+            assert_eq!(is_reported, !cursor.is_healthy());
             (cursor.take_problem(), cursor.is_resting(0))
         })
     }

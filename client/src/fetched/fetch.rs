@@ -5,16 +5,17 @@ use super::consume_error::Problem;
 use super::cursor::Cursor;
 use super::selection::{Selection, signed};
 use crate::cluster::{Brokers, Channel, Refusal, Ticket};
+use crate::config::IS_HOST;
 use crate::error::{Error, ProtocolError};
-use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
+use crate::slot::{OnHeap, PartitionSlot, SocketSlot, Table, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;
 use kafka_view::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchResponseView, FetchTopic,
+    FetchPartition, FetchRequest, FetchResponseEvent as Event, FetchResponseView, FetchTopic, ForgottenTopic,
 };
-use kafka_view::{ApiKey, ChunkedEvents};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode};
 
-const API: ApiKey = ApiKey::FETCH;
+pub(super) const API: ApiKey = ApiKey::FETCH;
 
 /// The last version with topic names, and the first in which the leader checks for truncation (KIP-595).
 const BY_NAME: i16 = 12;
@@ -29,9 +30,22 @@ pub(crate) struct Limits {
     pub max_wait_ms: u32,
     pub min_bytes: u32,
     pub max_bytes: u32,
-    /// `None` is the size of the record buffer.
+    /// `None` leaves the choice to the reader.
     pub max_partition_bytes: Option<u32>,
     pub read_committed: bool,
+}
+
+/// What a Fetch says about its session.
+#[derive(Clone, Copy)]
+pub(crate) struct Step<'a> {
+    pub(super) id: i32,
+    pub(super) epoch: i32,
+    pub(super) version: i16,
+    pub(super) forgotten: Option<&'a Selection>,
+}
+
+pub(super) fn newest_version(selection: &Selection) -> i16 {
+    if selection.has_topic_ids() { BY_ID } else { BY_NAME }
 }
 
 #[inline(never)]
@@ -41,11 +55,11 @@ pub(super) fn send(
     selection: &Selection,
     cursors: &Table<'_, PartitionSlot, Cursor>,
     limits: &Limits,
-    buffer_len: usize,
+    (partition_limit, step): (usize, OnHeap<Step<'_>>),
 ) -> Option<Ticket> {
-    let newest = if selection.has_topic_ids() { BY_ID } else { BY_NAME };
+    let newest = step.get().map_or(newest_version(selection), |step| step.version);
     let (channel, names) = (Channel::open(&mut brokers.links, socket, API, 4..=newest)?, &brokers.topics);
-    let partition_max_bytes = limits.max_partition_bytes.map_or(signed(buffer_len), signed);
+    let partition_max_bytes = limits.max_partition_bytes.map_or(signed(partition_limit), signed);
     let (mut partitions, mut topics) = (Selection::room::<FetchPartition<'_>>(), Selection::room::<FetchTopic<'_>>());
     let topics = selection.group(
         names,
@@ -62,7 +76,7 @@ pub(super) fn send(
             (entry.topic, entry.topic_id, entry.partitions) = (names.name(topic).into(), names.id(topic), run.into());
         },
     );
-    let request = FetchRequest {
+    let mut request = FetchRequest {
         max_wait_ms: signed(limits.max_wait_ms),
         min_bytes: signed(limits.min_bytes),
         max_bytes: signed(limits.max_bytes),
@@ -70,6 +84,23 @@ pub(super) fn send(
         topics: topics.into(),
         ..Default::default()
     };
+    let (mut indexes, mut forgotten_topics);
+    if let Some(step) = step.get() {
+        (request.session_id, request.session_epoch) = (step.id, step.epoch);
+        if let Some(forgotten) = step.forgotten {
+            (indexes, forgotten_topics) = (Selection::room::<i32>(), Selection::room::<ForgottenTopic<'_>>());
+            let topics = forgotten.group(
+                names,
+                (&mut indexes, &mut forgotten_topics),
+                |entry, _, partition| *entry = partition.index,
+                |entry, topic, run| {
+                    (entry.topic, entry.topic_id, entry.partitions) =
+                        (names.name(topic).into(), names.id(topic), run.into());
+                },
+            );
+            request.forgotten_topics_data = topics.into();
+        }
+    }
     channel.send(&mut brokers.links, &request, limits.max_wait_ms)
 }
 
@@ -77,13 +108,34 @@ pub(super) fn send(
 pub(super) struct Reading {
     topic: Option<TopicSlot>,
     has_records: bool,
+    /// The session that goes on after the response, or 0 if it has to end. `None` if the response has no session.
+    session_id: OnHeap<i32>,
 }
 
 impl Reading {
-    pub const NEW: Self = Reading { topic: None, has_records: false };
+    pub const NEW: Self = Reading { topic: None, has_records: false, session_id: OnHeap::NONE };
 
     pub fn has_records(&self) -> bool {
         self.has_records
+    }
+
+    /// The session that goes on after a complete response, or 0.
+    pub fn session_id(&self) -> i32 {
+        self.session_id.get().copied().unwrap_or(0)
+    }
+
+    /// Lets the answer for a partition of a session count, if the broker has its position. Its end counts in any case.
+    #[inline]
+    fn admit(&mut self, cursor: Option<&mut Cursor>, socket: SocketSlot, now: u64, end: Option<i64>) {
+        if self.session_id.get().is_none() {
+            return;
+        }
+        match cursor.filter(|cursor| cursor.listed().is_some_and(|listed| listed.socket == socket)) {
+            Some(cursor) if cursor.is_in_step(now) => cursor.wait_for(socket),
+            Some(cursor) => cursor.set_end(end.filter(|end| *end >= 0).or(cursor.end()).unwrap_or(-1)),
+            // No request would ever remove this partition.
+            None => self.session_id = OnHeap::new(|| Some(0)),
+        }
     }
 
     /// Reads one event, and updates the current `partition`. The result is the length of the records that follow the
@@ -113,7 +165,14 @@ impl Reading {
         match event {
             Event::FetchResponse(part) if part.is_start() => {
                 let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
+                self.session_id = OnHeap::new(|| part.session_id().filter(|id| *id != 0 && code.is_ok()));
                 ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
+                if IS_HOST
+                    && matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH)
+                {
+                    debug!("{} has dropped the fetch session: {}", brokers.describe(socket), code);
+                    return Poll::Ready(Ok(None));
+                }
                 if !code.is_ok() {
                     Refusal::new(API, code).report(brokers, socket);
                     brokers.refresh(); // the topic IDs may be out of date
@@ -131,6 +190,10 @@ impl Reading {
             Event::PartitionData(part) => {
                 if let Some(index) = part.partition_index() {
                     *partition = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
+                    if IS_HOST {
+                        let end = if aborted.is_some() { part.last_stable_offset() } else { part.high_watermark() };
+                        self.admit(partition.map(|slot| &mut cursors[slot]), socket, brokers.context.now(), end);
+                    }
                 }
                 let Some(slot) = partition.filter(|slot| cursors[*slot].waits_for(socket)) else {
                     return Poll::Ready(Ok(Some(records_len)));

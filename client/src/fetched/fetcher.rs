@@ -1,19 +1,22 @@
 //! The record buffer, the cursors that lead into it, and the one response that may write to it.
 
 use super::aborted::Aborted;
+use super::agenda::{Agenda, Shelf};
 use super::buffer::RecordBuffer;
 use super::codecs::Codecs;
 use super::cursor::Cursor;
-use super::fetch::{self, Events, Limits, Reading};
-use super::field::{Destination, FieldReader, Verdict};
+use super::fetch::{self, Events, Limits, Reading, Step};
+use super::field::{Destination, FieldReader, Halt, Verdict};
 use super::next_error::{AssignedBy, NextError};
 use super::progress::Position;
 use super::selection::Selection;
+use super::streaming::BatchMode;
 use crate::bytes::take;
-use crate::cluster::{Arriving, Brokers, Links, Ticket};
+use crate::cluster::{Arriving, Brokers, Links, Ticket, Topics};
 use crate::config::{Config, IS_HOST, MIN_BUFFER_LEN};
 use crate::error::{Error, Resource};
-use crate::slot::{PartitionSlot, SocketSlot, Table};
+use crate::slot::{OnHeap, PartitionSlot, SocketSlot, Table};
+use core::ops::Range;
 use core::task::{Poll, ready};
 use kafka_view::ChunkedEvents;
 use kafka_view::compression::Decompressor;
@@ -26,6 +29,10 @@ pub(crate) const REQUEST_LEN: usize = 72;
 
 pub(crate) struct Fetcher<'m> {
     pub cursors: Table<'m, PartitionSlot, Cursor>,
+    agenda: Agenda,
+    /// The revision of the topics in the latest round.
+    revision: OnHeap<u64>,
+    pub batch_mode: BatchMode,
     /// The response that may write to the buffer. Other responses with records wait in their sockets.
     owner: Option<Ticket>,
     /// Its current partition.
@@ -76,6 +83,9 @@ impl<'m> Fetcher<'m> {
         let overhead = REQUEST_LEN + config.client_id.len() + group.len();
         Fetcher {
             cursors,
+            agenda: Agenda::new(),
+            revision: OnHeap::NONE,
+            batch_mode: BatchMode::VERIFIED,
             owner: None,
             partition: None,
             reading: Reading::NEW,
@@ -90,12 +100,47 @@ impl<'m> Fetcher<'m> {
         self.field.codecs = Some(decompressor);
     }
 
-    /// Starts a round.
-    pub fn begin(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
+    /// Starts a round. Returns whether the topics may have changed since the previous one.
+    pub fn begin(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> bool {
         self.next_error.check_topics(brokers, assigned_by);
-        for slot in brokers.topics.partition_slots() {
-            let _ = brokers.context.poll_timer(self.cursors[slot].backoff.until()); // for the wake-up
+        let revision = brokers.topics.revision();
+        let has_changed = revision.is_none() || revision != self.revision.get().copied();
+        if has_changed {
+            self.revision = OnHeap::new(|| revision);
+            self.touch_all();
         }
+        for place in self.due(&brokers.topics) {
+            let _ = brokers.context.poll_timer(self.cursors[self.slot_at(place)].backoff.until()); // for the wake-up
+        }
+        has_changed
+    }
+
+    /// The places of the partitions that a round has to visit. See [`Agenda`].
+    #[inline]
+    pub fn due(&self, topics: &Topics<'_>) -> Range<usize> {
+        self.agenda.due(topics.partition_len())
+    }
+
+    #[inline]
+    pub fn slot_at(&self, place: usize) -> PartitionSlot {
+        Agenda::slot_at(&self.cursors, place)
+    }
+
+    /// Makes the rounds visit a partition.
+    #[inline]
+    pub fn touch(&mut self, slot: PartitionSlot) {
+        self.agenda.touch(&mut self.cursors, slot);
+    }
+
+    #[inline]
+    pub fn touch_all(&mut self) {
+        self.agenda = Agenda::new();
+    }
+
+    /// Makes the rounds leave out a partition, until it is touched.
+    #[inline]
+    pub fn shelve(&mut self, slot: PartitionSlot, shelf: Shelf) {
+        self.agenda.shelve(&mut self.cursors, slot, shelf);
     }
 
     /// The bytes for the topics of a [`Selection`].
@@ -106,7 +151,25 @@ impl<'m> Fetcher<'m> {
     /// Continues a partition at another position, and drops its buffered records.
     pub fn seek(&mut self, slot: PartitionSlot, position: Position) {
         self.cursors[slot].restart(position);
+        self.discard(slot);
+    }
+
+    /// Like `seek`, to the application's own position. Records that it has taken beyond that are not repeated.
+    pub fn rewind(&mut self, slot: PartitionSlot, position: Position) {
+        self.cursors[slot].rewind(position);
+        self.discard(slot);
+    }
+
+    /// Drops all that is known of a partition.
+    pub fn remove(&mut self, slot: PartitionSlot) {
+        self.cursors[slot].vacate();
+        self.discard(slot);
+    }
+
+    #[inline]
+    fn discard(&mut self, slot: PartitionSlot) {
         self.field.buffer.discard(slot);
+        self.touch(slot);
     }
 
     /// Asks for the records after the position of each cursor.
@@ -117,9 +180,48 @@ impl<'m> Fetcher<'m> {
         selection: &Selection,
         limits: &Limits,
     ) -> Option<Ticket> {
-        let ticket = fetch::send(brokers, socket, selection, &self.cursors, limits, self.field.buffer.capacity())?;
-        self.await_answers(socket, selection);
+        self.send_step(brokers, socket, selection, limits, OnHeap::NONE)
+    }
+
+    /// Like `send_fetch`, and as a `step` of a session if there is one.
+    pub fn send_step(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        socket: SocketSlot,
+        selection: &Selection,
+        limits: &Limits,
+        step: OnHeap<Step<'_>>,
+    ) -> Option<Ticket> {
+        let ticket = fetch::send(
+            brokers,
+            socket,
+            selection,
+            &self.cursors,
+            limits,
+            (self.batch_mode.partition_limit(&self.field), step),
+        )?;
+        if let Some(step) = step.get() {
+            selection
+                .slots()
+                .iter()
+                .for_each(|slot| self.cursors[*slot].list(socket, brokers.topics[*slot].leader_epoch));
+            step.forgotten.iter().flat_map(|forgotten| forgotten.slots()).for_each(|slot| self.cursors[*slot].unlist());
+        }
+        // The later responses of a session leave out the partitions without news.
+        if step.get().is_none_or(|step| step.epoch == 0) {
+            self.await_answers(socket, selection);
+        }
         Some(ticket)
+    }
+
+    /// Takes the end of a socket's session.
+    pub fn unlist_all(&mut self, topics: &Topics<'_>, socket: SocketSlot) {
+        for slot in topics.partition_slots() {
+            if self.cursors[slot].listed().is_some_and(|listed| listed.socket == socket) {
+                self.cursors[slot].unlist();
+                self.touch(slot);
+            }
+        }
     }
 
     /// Takes the partitions of a request that has been sent to their leader.
@@ -129,18 +231,22 @@ impl<'m> Fetcher<'m> {
 
     /// Reads a Fetch response, and is ready once the request has ended. With `aborted`, it keeps committed records only.
     ///
-    /// When the buffer is full, it waits if it `can_wait`, and otherwise leaves the rest to another Fetch.
+    /// When the buffer is full, it waits if it `can_wait`, and otherwise leaves the rest to another Fetch. The result is
+    /// the ID of the session that goes on, or 0.
     pub fn poll_fetch(
         &mut self,
         brokers: &mut Brokers<'_>,
         ticket: Ticket,
         mut aborted: Option<&mut Aborted>,
         can_wait: bool,
-    ) -> Poll<()> {
+    ) -> Poll<i32> {
         // The partitions of a lost or unreadable response back off, and its connection has the error.
-        let _ = ready!(ticket.poll(brokers, |brokers, arriving| {
+        let result = ready!(ticket.poll(brokers, |brokers, arriving| {
             ready!(self.claim_for_fetch(&brokers.links, ticket, arriving));
             loop {
+                if let Some(slot) = self.partition {
+                    self.touch(slot);
+                }
                 ready!(self.poll_records(&mut brokers.links, ticket.socket(), aborted.as_deref_mut(), can_wait));
                 let (events, cursors) = (self.events.as_mut(), &mut self.cursors);
                 let step =
@@ -150,7 +256,8 @@ impl<'m> Fetcher<'m> {
             }
         }));
         self.finish(brokers, ticket);
-        Poll::Ready(())
+        self.field.end_response();
+        Poll::Ready(result.map_or(0, |()| self.reading.session_id()))
     }
 
     /// Whether the latest Fetch response has had any records.
@@ -203,7 +310,8 @@ impl<'m> Fetcher<'m> {
         mut aborted: Option<&mut Aborted>,
         can_wait: bool,
     ) -> Poll<()> {
-        let window = links[socket].connection.window();
+        let connection = &mut links[socket].connection;
+        let (window, mode) = (connection.window(), self.batch_mode);
         self.partition.take_if(|slot| !self.cursors[*slot].waits_for(socket));
         let result = match self.partition {
             Some(slot) => {
@@ -212,10 +320,14 @@ impl<'m> Fetcher<'m> {
                     *focus = batch.producer_id();
                     aborted.as_mut().map_or(Verdict::Keep, |aborted| aborted.judge(batch))
                 };
-                self.field.read(window, Some(Destination { slot, progress, can_wait, judge }))
+                mode.read(&mut self.field, window, Some(Destination { slot, progress, can_wait, judge }))
             }
-            None => self.field.read(window, None),
+            None => mode.read(&mut self.field, window, None),
         };
+        if result == Err(Halt::Abandoned) {
+            debug!("closing socket {:?} instead of skipping the rest of a batch", socket);
+            connection.close();
+        }
         if result.is_ok() { Poll::Ready(()) } else { Poll::Pending }
     }
 
@@ -230,7 +342,9 @@ impl<'m> Fetcher<'m> {
     /// Takes the end of a request. The partitions that got no answer back off.
     pub fn finish(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
         self.release(brokers, ticket);
-        for slot in brokers.topics.partition_slots() {
+        self.agenda.unpark();
+        for place in self.due(&brokers.topics) {
+            let slot = self.slot_at(place);
             let cursor = &mut self.cursors[slot];
             if cursor.waits_for(ticket.socket()) {
                 cursor.stop_waiting();

@@ -1,10 +1,12 @@
 //! Moves the batches of a records field from a window into the record buffer.
 
 use super::buffer::{Draft, RecordBuffer};
+use super::checkpoint::Digest;
 use super::codecs::Codecs;
 use super::progress::Progress;
+use super::stride::Stride;
 use super::unreadable::Unreadable;
-use crate::slot::PartitionSlot;
+use crate::slot::{OnHeap, PartitionSlot};
 use kafka_view::Window;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
@@ -18,20 +20,38 @@ pub(crate) struct FieldReader<'m> {
     left: usize,
     /// The last offset of the previous batch in the field, or -1.
     previous_last: i64,
-    batch: Option<Batch>,
-    is_skipping: bool,
+    pub(super) batch: Option<Batch>,
+    pub(super) is_skipping: bool,
+    pub(super) stream: Stream,
+    stride: OnHeap<Stride>,
 }
 
-struct Batch {
-    payload: ChunkedPayload,
+pub(super) struct Batch {
+    pub payload: ChunkedPayload,
     base_offset: i64,
     last_offset: i64,
     leader_epoch: i32,
-    codec: Codec,
+    pub codec: Codec,
     /// Whether the record count confirms the last offset, which matters if the checksum does not.
     is_dense: bool,
     /// `None` if no record is wanted.
-    draft: Result<Option<Draft>, Unreadable>,
+    pub draft: Result<Option<Draft>, Unreadable>,
+}
+
+/// What a [`FieldReader`] keeps for [streaming](super::streaming).
+pub(super) struct Stream {
+    /// Whether its current batch is streamed.
+    pub is_active: bool,
+    /// Whether the latest batch was too small to be worth a request of its own.
+    pub has_small_batches: bool,
+    /// The bytes at the front of the window that have been copied, and have yet to pass through the checksum.
+    pub copied: usize,
+    /// The wanted records of this transfer, up to the provisional one.
+    pub seen: Digest,
+}
+
+impl Stream {
+    pub const NEW: Self = Stream { is_active: false, has_small_batches: false, copied: 0, seen: Digest::NONE };
 }
 
 /// What a consumer wants of a batch.
@@ -51,6 +71,8 @@ pub(crate) enum Halt {
     Input,
     /// The application has to take records.
     Full,
+    /// The rest is not wanted, and so long that closing the connection is cheaper.
+    Abandoned,
 }
 
 /// Where the records of a field go.
@@ -65,7 +87,27 @@ pub(crate) struct Destination<'a> {
 impl<'m> FieldReader<'m> {
     pub(crate) fn new(memory: &'m mut [u8], codecs: Option<&'m mut dyn Codecs>) -> Self {
         let buffer = RecordBuffer::new(memory);
-        FieldReader { buffer, codecs, left: 0, previous_last: -1, batch: None, is_skipping: false }
+        let (stream, stride) = (Stream::NEW, OnHeap::new(|| Some(Stride::new(buffer.capacity()))));
+        FieldReader { buffer, codecs, left: 0, previous_last: -1, batch: None, is_skipping: false, stream, stride }
+    }
+
+    /// What stands for the records up to the buffer's front one, if that is provisional.
+    #[inline]
+    pub(crate) fn provisional(&self) -> Option<Digest> {
+        self.buffer.is_provisional().then_some(self.stream.seen)
+    }
+
+    pub(super) fn partition_limit(&self) -> usize {
+        self.stride.get().map_or(self.buffer.capacity(), Stride::limit)
+    }
+
+    pub(super) fn end_response(&mut self) {
+        self.measure(Stride::end_response);
+    }
+
+    #[inline]
+    fn measure(&mut self, note: impl FnOnce(&mut Stride)) {
+        self.stride.get_mut().map(note);
     }
 
     /// Starts a field of `len` bytes, and forgets the previous one.
@@ -76,12 +118,11 @@ impl<'m> FieldReader<'m> {
     /// Reads up to the end of the field. Without a destination, the rest is skipped.
     pub(crate) fn read(&mut self, window: &mut Window<'_>, to: Option<Destination<'_>>) -> Result<(), Halt> {
         if let Some(mut to) = to {
-            while !self.is_skipping && to.progress.failure.is_none() {
-                self.is_skipping = !match self.batch {
-                    None => self.left > 0 && self.begin_batch(window, &mut to)?,
-                    Some(_) => self.continue_batch(window, &mut to)?,
-                };
+            while self.goes_on(&to) {
+                self.is_skipping = !self.step(window, &mut to)?;
             }
+        } else if !self.is_skipping && self.previous_last >= 0 && self.left > 0 {
+            self.measure(Stride::waste);
         }
         self.is_skipping = true;
         self.left += self.batch.take().map_or(0, |batch| batch.payload.left());
@@ -89,6 +130,24 @@ impl<'m> FieldReader<'m> {
         window.consume(skipped);
         self.left -= skipped;
         if self.left == 0 { Ok(()) } else { Err(Halt::Input) }
+    }
+
+    pub(super) fn goes_on(&self, to: &Destination<'_>) -> bool {
+        !self.is_skipping && to.progress.problem.is_none()
+    }
+
+    /// Reads a header, or the rest of its batch. Returns whether to go on with the field.
+    pub(super) fn step(&mut self, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
+        match self.batch {
+            None => Ok(self.left > 0 && self.begin_batch(window, to)?),
+            Some(_) => self.continue_batch(window, to),
+        }
+    }
+
+    /// Leaves the rest of the field to another Fetch.
+    fn stop(&mut self) -> bool {
+        self.measure(Stride::waste);
+        false
     }
 
     /// Reads a header. Returns whether to go on with the field.
@@ -106,6 +165,7 @@ impl<'m> FieldReader<'m> {
             }
             _ => return Ok(self.truncated(to)),
         };
+        self.measure(|stride| stride.batch(header.size()));
         let (base_offset, last_offset) = (header.base_offset(), header.last_offset());
         if base_offset <= self.previous_last || last_offset < base_offset || last_offset == i64::MAX {
             to.progress.fail(Unreadable::Inconsistent, -1);
@@ -117,10 +177,10 @@ impl<'m> FieldReader<'m> {
             return Err(Halt::Full);
         }
         let draft = match (to.judge)(&header) {
-            Verdict::Stop => return Ok(false),
+            Verdict::Stop => return Ok(self.stop()),
             Verdict::Keep if !header.is_control() && last_offset >= to.progress.offset => {
                 let wanted = to.progress.offset.max(base_offset) - base_offset;
-                let Some(draft) = self.buffer.begin(bytes, wanted) else { return Ok(false) };
+                let Some(draft) = self.buffer.begin(bytes, wanted) else { return Ok(self.stop()) };
                 Some(draft)
             }
             Verdict::Keep | Verdict::Drop => None,
@@ -172,7 +232,7 @@ impl<'m> FieldReader<'m> {
             false
         });
         self.batch = None;
-        Ok(is_complete)
+        Ok(is_complete || self.stop())
     }
 
     /// Reads a message of magic 0 or 1. Returns whether to go on with the field.

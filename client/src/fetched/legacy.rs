@@ -34,7 +34,7 @@ pub(super) fn store(
         if record.offset < progress.offset {
             continue;
         }
-        *progress = Progress::new(record.offset, -1);
+        (progress.offset, progress.leader_epoch) = (record.offset, -1);
         let next = record.offset.checked_add(1).ok_or(Unreadable::Inconsistent)?;
         let settings = BatchSettings { base_offset: Some(record.offset), ..Default::default() };
         let new = NewRecord { timestamp: record.timestamp, key: record.key, value: record.value, ..Default::default() };

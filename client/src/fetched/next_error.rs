@@ -2,7 +2,8 @@
 
 use super::consume_error::{ConsumeError, Problem};
 use crate::cluster::{Brokers, Context, Topics};
-use crate::slot::TopicSlot;
+use crate::config::IS_HOST;
+use crate::slot::{OnHeap, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
 use kafka_view::ErrorCode;
@@ -11,6 +12,13 @@ pub(crate) struct NextError {
     /// When to report a topic or partition that does not exist.
     missing_at: u64,
     error: Option<ConsumeError>,
+    checked: OnHeap<Checked>,
+}
+
+/// The latest look at the topics. Another one would find the same.
+struct Checked {
+    revision: u64,
+    needs_refresh: bool,
 }
 
 /// Who chooses a consumer's partitions.
@@ -22,7 +30,7 @@ pub(crate) enum AssignedBy {
 }
 
 impl NextError {
-    pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None };
+    pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None, checked: OnHeap::NONE };
 
     #[inline]
     pub fn is_none(&self) -> bool {
@@ -65,7 +73,16 @@ impl NextError {
 
     /// Looks for what the cluster lacks, and reports it unless it appears soon: it may just have been created.
     pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
-        let mut missing = None;
+        if let Some(checked) = self.checked.get().filter(|checked| Some(checked.revision) == brokers.topics.revision())
+        {
+            if checked.needs_refresh {
+                brokers.refresh();
+            }
+            if brokers.context.poll_timer(self.missing_at).is_pending() {
+                return;
+            }
+        }
+        let (mut missing, mut needs_refresh) = (None, false);
         for slot in brokers.topics.slots() {
             let topics = &mut brokers.topics;
             let (count, error) = (topics.partition_count(slot), topics.error(slot));
@@ -76,9 +93,11 @@ impl NextError {
                 if topics.is_retired(slot) {
                     continue;
                 }
-                let chosen = topics.partitions_of(slot).take_while(|_| assigned_by == AssignedBy::Application);
-                let beyond = chosen.map(|(_, found)| found).find(|found| (1..=found.index as usize).contains(&count));
-                missing = beyond.map(|found| (slot, found.index)).or(missing);
+                if assigned_by == AssignedBy::Application {
+                    let mut partitions = topics.partitions_of(slot).map(|(_, found)| found.index);
+                    let beyond = partitions.find(|index| (1..=*index as usize).contains(&count));
+                    missing = beyond.map(|index| (slot, index)).or(missing);
+                }
             }
             if let Some(error) = error {
                 brokers.context.report(error);
@@ -86,7 +105,9 @@ impl NextError {
             if count == 0 || error.is_some() {
                 brokers.refresh();
             }
+            needs_refresh |= IS_HOST && (count == 0 || brokers.topics.is_missing(slot));
         }
+        self.checked = OnHeap::new(|| Some(Checked { revision: brokers.topics.revision()?, needs_refresh }));
         let Some((topic, partition)) = missing else {
             self.missing_at = NEVER;
             return;
@@ -95,7 +116,7 @@ impl NextError {
         self.missing_at = self.missing_at.min(context.after(context.config().request_timeout_ms));
         if context.poll_timer(self.missing_at).is_ready() && self.is_none() {
             self.set(Problem::Refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).of(&brokers.topics, topic, partition, -1));
-            self.missing_at = NEVER;
+            (self.missing_at, self.checked) = (NEVER, OnHeap::NONE);
         }
     }
 }

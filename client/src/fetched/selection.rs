@@ -6,7 +6,7 @@ use crate::slot::{PartitionSlot, Slot, TopicSlot, slots_from};
 use kafka_view::Uuid;
 
 /// The most partitions in one request.
-pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 128 } else { 4 };
+pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 256 } else { 4 };
 
 /// An upper bound for the bytes of a topic, without its name and partitions.
 const TOPIC_LEN: usize = 20;

@@ -116,10 +116,11 @@ impl Log {
                     Ok(()) => break,
                     Err(Halt::Input) => assert!(n > 0, "it waits for bytes that cannot come"),
                     Err(Halt::Full) => assert!(setup.can_wait),
+                    Err(Halt::Abandoned) => unreachable!("only a streamed batch is abandoned"),
                 }
             }
             assert!(rest.is_empty() && window.unread().is_empty());
-            if let Some((cause, last)) = progress.failure {
+            if let Some((cause, last)) = progress.failure() {
                 outcome.failures.push((progress.offset..=last, cause));
                 progress = Progress::new(last + 1, -1);
             }

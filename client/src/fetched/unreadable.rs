@@ -22,6 +22,9 @@ pub enum Unreadable {
     Batch(ReadError),
     /// An offset or a length contradicts the batch or its neighbors.
     Inconsistent,
+    /// A [streamed](super::BatchMode::STREAMED) batch was fetched again, and differs from the records that have been handed
+    /// over. They were damaged on the way, or the log has changed.
+    Changed,
 }
 
 impl Unreadable {
@@ -34,7 +37,7 @@ impl Unreadable {
                 matches!(error.kind, MemoryTooSmall { .. } | TooLarge { .. } | Unavailable(_))
             }
             Self::Batch(ReadError::Decode(error)) => matches!(error.kind, DecodeErrorKind::UnsupportedMagic(0 | 1)),
-            Self::Batch(_) | Self::Inconsistent => false,
+            Self::Batch(_) | Self::Inconsistent | Self::Changed => false,
         }
     }
 }
@@ -52,6 +55,9 @@ impl fmt::Display for Unreadable {
             Self::Compressed(codec) => write!(f, "the batch needs a decompressor for {codec}"),
             Self::Batch(error) => error.fmt(f),
             Self::Inconsistent => f.write_str("the batch has inconsistent offsets or lengths"),
+            Self::Changed => {
+                f.write_str("the batch differs from the records that were handed over before its checksum")
+            }
         }
     }
 }

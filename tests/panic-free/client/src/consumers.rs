@@ -7,7 +7,9 @@ use kafka_view_client::consumer::{self, ConsumeError, Consumer, ConsumerConfig, 
 use kafka_view_client::share::{self, AcknowledgeType, PieceReader, ShareConfig, ShareConsumer};
 
 pub fn partitions() {
-    let config = black_box(ConsumerConfig::new(unknown()));
+    let mut config = ConsumerConfig::new(unknown());
+    config.batch_mode = consumer::BatchMode::STREAMED;
+    let config = black_box(config);
     black_box(config.memory_len(unknown(), unknown()));
     let mut decompressor = Decompressor::new(unknown(), unknown());
     let mut memory = consumer::Memory::<&mut [u8], 3>::new(unknown());

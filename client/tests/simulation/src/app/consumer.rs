@@ -1,4 +1,6 @@
 //! Checks a partition consumer: it returns each record once and in order, and reports every jump.
+//!
+//! A streamed record may be damaged. Then the position must not pass it before an error has named it.
 
 use super::run::{App, Size};
 use crate::model::Entry;
@@ -7,7 +9,9 @@ use crate::writer::{Writer, Written, id_of};
 use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 use kafka_view_client::Error;
-use kafka_view_client::consumer::{ConsumeError, Consumer, ConsumerConfig, Memory, Reset, Start};
+use kafka_view_client::consumer::{
+    BatchMode, ConsumeError, Consumer, ConsumerConfig, Memory, Reset, Start, Unreadable,
+};
 
 pub struct ConsumerApp<'a, 'm> {
     pub world: &'a mut World,
@@ -15,8 +19,10 @@ pub struct ConsumerApp<'a, 'm> {
     pub writer: Writer,
     /// How many more records the application takes.
     pub appetite: usize,
-    /// Partitions and offsets.
+    /// Partitions and offsets. A streamed record counts once the position has passed it.
     pub received: Vec<(usize, i64)>,
+    /// How many records were handed over, including streamed ones that an error took back.
+    pub taken: usize,
     pub errors: Vec<ConsumeError>,
     pub commit_result: Option<Result<(), Error>>,
     config: &'m ConsumerConfig<'m>,
@@ -33,6 +39,16 @@ struct Cursor {
     /// The ID of the last record since the last jump.
     last: Option<usize>,
     is_paused: bool,
+    /// The records that were taken beyond the position.
+    provisional: Vec<Provisional>,
+}
+
+/// A record that was handed over before its checksum.
+#[derive(Clone, Debug)]
+struct Provisional {
+    /// The consumer's position at that time.
+    position: i64,
+    entry: Entry,
 }
 
 impl ConsumerApp<'_, '_> {
@@ -67,6 +83,17 @@ impl ConsumerApp<'_, '_> {
         if codec != Codec::None {
             consumer.set_decompressor(&mut decompressor);
         }
+        Self::around(world, config, consumer, codec, script);
+    }
+
+    /// Runs `script` with a consumer that has memory of its own.
+    pub fn around<'m>(
+        world: &mut World,
+        config: &'m ConsumerConfig<'m>,
+        consumer: Consumer<'m>,
+        codec: Codec,
+        script: impl FnOnce(&mut ConsumerApp<'_, '_>),
+    ) {
         let cursors = vec![Cursor::default(); world.cluster.partitions.len()];
         let (writer, received, errors) = (Writer::new(codec), Vec::new(), Vec::new());
         script(&mut ConsumerApp {
@@ -75,6 +102,7 @@ impl ConsumerApp<'_, '_> {
             writer,
             appetite: usize::MAX,
             received,
+            taken: 0,
             errors,
             commit_result: None,
             config,
@@ -147,6 +175,10 @@ impl ConsumerApp<'_, '_> {
         }
     }
 
+    fn is_streamed(&self) -> bool {
+        self.config.batch_mode == BatchMode::STREAMED
+    }
+
     fn reset(&self) -> Option<i64> {
         match self.config.reset {
             Reset::Earliest => Some(EARLIEST),
@@ -159,13 +191,49 @@ impl ConsumerApp<'_, '_> {
         !(record.is_aborted && self.config.read_committed)
     }
 
+    /// Checks a record, or holds it back if the position has not passed it.
+    fn take_record(&mut self, at: usize, entry: Entry) {
+        self.taken += 1;
+        assert!(!self.cursors[at].is_paused, "p{at} is paused");
+        if !self.is_streamed() {
+            return self.check_record(at, &entry);
+        }
+        self.confirm(at);
+        let position = self.position(at).expect("a partition with records should have a position");
+        if entry.offset < position {
+            self.check_record(at, &entry);
+        } else {
+            event!("provisional record", "p{at} offset {}", entry.offset);
+            self.cursors[at].provisional.push(Provisional { position, entry });
+        }
+    }
+
+    /// Checks the provisional records of a partition once its position has moved on, so that they can be committed.
+    fn confirm(&mut self, at: usize) {
+        if self.cursors[at].provisional.first().is_some_and(|first| self.position(at) > Some(first.position)) {
+            for Provisional { entry, .. } in std::mem::take(&mut self.cursors[at].provisional) {
+                self.check_record(at, &entry);
+            }
+        }
+    }
+
+    fn check_unreadable(&mut self, at: usize, first_offset: i64, cause: Unreadable) {
+        self.confirm(at);
+        if let Some(first) = std::mem::take(&mut self.cursors[at].provisional).first() {
+            event!("provisional records taken back", "p{at} from {first_offset}: {cause}");
+            assert_eq!(first_offset, first.position, "the error leaves out provisional records");
+        }
+        if cause == Unreadable::Changed {
+            event!("batch changed", "p{at}");
+        }
+    }
+
     fn check_record(&mut self, at: usize, entry: &Entry) {
         let (id, offset, cursor) = (id_of(entry), entry.offset, &self.cursors[at]);
         event!("record", "p{at} offset {offset}");
         let written = &self.writer.records[id];
         assert_eq!((at, entry), (written.partition, &written.entry), "a record changed");
         assert!(self.is_visible(written), "p{at} offset {offset} is aborted");
-        assert!(!cursor.is_paused, "p{at} is paused");
 
         let previous = self.writer.history(written.previous).find(|(_, record)| self.is_visible(record));
         let starts = previous.map_or(0, |(_, record)| record.entry.offset + 1)..=offset;
@@ -177,14 +245,16 @@ impl ConsumerApp<'_, '_> {
             listed.iter().filter(|(asked, _)| is_asked(*asked)).map(|(_, offset)| *offset).chain(cursor.offset);
         assert!(expected.any(|start| starts.contains(&start)), "p{at} offset {offset} skips or repeats: {cursor:?}");
         assert!(cursor.last.is_none() || cursor.last == previous.map(|(id, _)| id), "p{at} was truncated unnoticed");
-        self.cursors[at] = Cursor { offset: Some(offset + 1), last: Some(id), ..Default::default() };
+        self.cursors[at] =
+            Cursor { offset: Some(offset + 1), last: Some(id), is_paused: cursor.is_paused, ..Default::default() };
         self.received.push((at, offset));
     }
 
     fn check_out_of_range(&mut self, at: usize, offset: i64) {
         event!("out of range", "p{at} offset {offset}");
         assert!(self.world.cluster.partitions[at].out_of_range.contains(&offset), "no broker said so");
-        self.cursors[at] = Cursor { offset: None, timestamp: self.reset(), last: None, ..self.cursors[at] };
+        self.cursors[at] =
+            Cursor { offset: None, timestamp: self.reset(), last: None, provisional: Vec::new(), ..self.cursors[at] };
     }
 
     fn check_truncation(&mut self, at: usize, end: i64) {
@@ -193,7 +263,8 @@ impl ConsumerApp<'_, '_> {
         let mut written = self.writer.history(self.cursors[at].last);
         let last = written.find(|(_, record)| record.entry.offset < end && self.is_visible(record)).map(|(id, _)| id);
         assert!(log.truncations > 0, "p{at} was not truncated");
-        self.cursors[at] = Cursor { offset: Some(end), timestamp: None, last, ..self.cursors[at] };
+        self.cursors[at] =
+            Cursor { offset: Some(end), timestamp: None, last, provisional: Vec::new(), ..self.cursors[at] };
     }
 }
 
@@ -226,7 +297,11 @@ impl App for ConsumerApp<'_, '_> {
                 _ if !self.world.is_honest() => {}
                 Ok(record) => {
                     let (at, entry) = (find(record.topic, record.partition), Entry::new(&record));
-                    self.check_record(at, &entry);
+                    self.take_record(at, entry);
+                }
+                Err(ConsumeError::Unreadable { topic, partition, first_offset, cause, .. }) => {
+                    let at = find(self.consumer.topic(&topic), partition);
+                    self.check_unreadable(at, first_offset, cause);
                 }
                 Err(ConsumeError::OutOfRange { topic, partition, offset, .. }) => {
                     let at = find(self.consumer.topic(&topic), partition);
@@ -238,6 +313,9 @@ impl App for ConsumerApp<'_, '_> {
                 }
                 Err(_) => {}
             }
+        }
+        if self.is_streamed() && self.world.is_honest() {
+            (0..self.cursors.len()).for_each(|at| self.confirm(at));
         }
         self.appetite != appetite
     }

@@ -1,4 +1,8 @@
-//! Fetch, without sessions.
+//! Fetch.
+
+mod sessions;
+
+pub use sessions::Fetches;
 
 use super::cluster::Cluster;
 use super::fault::Fault;
@@ -6,10 +10,7 @@ use super::log::Batch;
 use super::request::{Reply, Request, each, require};
 use kafka_view::ErrorCode;
 use kafka_view::messages::fetch::*;
-
-/// What the brokers remember of Fetch requests.
-#[derive(Default)]
-pub struct Fetches {}
+use sessions::Wanted;
 
 #[derive(Default)]
 struct Read {
@@ -21,56 +22,64 @@ struct Read {
 impl Cluster {
     pub(super) fn fetch(&mut self, request: &Request<'_>) -> Reply {
         let view: FetchRequestView = request.decode();
-        assert_eq!((view.replica_id, view.session_id), (-1, 0));
+        assert_eq!(view.replica_id, -1);
+        let context = match request.check() {
+            Err(code) if request.version >= 7 => Err(code),
+            _ => self.fetches.context(request, &view),
+        };
+        let mut context = match context {
+            Ok(context) => context,
+            Err(error_code) => return request.reply(&FetchResponse { error_code, ..Default::default() }),
+        };
         // A throttled response is empty.
         let throttle_time_ms = request.throttle_ms();
-        match request.check() {
-            Err(error_code) if request.version >= 7 => {
-                return request.reply(&FetchResponse { error_code, ..Default::default() });
-            }
-            _ if throttle_time_ms > 0 => {
-                return request.reply(&FetchResponse { throttle_time_ms, ..Default::default() });
-            }
-            _ => {}
+        if throttle_time_ms > 0 {
+            let session_id = self.fetches.throttled(context);
+            return request.reply(&FetchResponse { throttle_time_ms, session_id, ..Default::default() });
         }
-        let (mut total, mut is_urgent) = (0, false);
-        let reads = each(view.topics, |topic| {
-            each(topic.partitions, |wanted| {
-                let at = self.find_either(topic.topic, topic.topic_id, wanted.partition);
-                let read = at.and_then(|at| self.read(request, &view, at, &wanted, total));
-                let mut read = read.unwrap_or_else(|code| self.failed_read(at.ok(), wanted.fetch_offset, code));
-                read.data.partition_index = wanted.partition;
-                total += read.records.len();
-                let (code, diverging) = (read.data.error_code, read.data.diverging_epoch.end_offset);
-                is_urgent |= !code.is_ok() || diverging >= 0;
-                trace!(
-                    "  c{} {at:?} from {} after epoch {}: {code:?}, {} bytes, diverging at {diverging}",
-                    request.connection,
-                    wanted.fetch_offset,
-                    wanted.last_fetched_epoch,
-                    read.records.len()
-                );
-                read
-            })
+        let (mut total, mut is_urgent) = (0, context.partitions.is_empty());
+        let reads = each(&context.partitions, |wanted| {
+            let at = self.find_either(wanted.topic.as_str().into(), wanted.topic_id, wanted.index);
+            let read = at.and_then(|at| self.read(request, &view, at, wanted, total));
+            let mut read = read.unwrap_or_else(|code| self.failed_read(at.ok(), wanted.offset, code));
+            read.data.partition_index = wanted.index;
+            total += read.records.len();
+            let (code, diverging) = (read.data.error_code, read.data.diverging_epoch.end_offset);
+            is_urgent |= !code.is_ok() || diverging >= 0;
+            trace!(
+                "  c{} {at:?} from {} after epoch {}: {code:?}, {} bytes, diverging at {diverging}",
+                request.connection,
+                wanted.offset,
+                wanted.last_fetched_epoch,
+                read.records.len()
+            );
+            read
         });
         let deadline = request.started_at + view.max_wait_ms as u64;
         if !is_urgent && total < view.min_bytes as usize && self.now < deadline && request.fault != Fault::NoWait {
+            self.fetches.suspend(context);
             return Reply::Wait(deadline);
         }
-        let partitions = each(&reads, |reads| {
-            each(reads, |read| PartitionData {
-                records: Some(read.records[..].into()),
-                aborted_transactions: read.aborted.as_ref().map(Into::into),
-                ..read.data
-            })
-        });
-        let topics = each(view.topics.iter().zip(&partitions), |(topic, partitions)| FetchableTopicResponse {
-            topic: topic.topic,
-            topic_id: topic.topic_id,
+        let is_incremental = context.is_incremental();
+        let mut answers = Vec::new();
+        for (wanted, read) in context.partitions.iter_mut().zip(&reads) {
+            if wanted.take_news(&read.data, read.records.len()) || !is_incremental {
+                let aborted_transactions = read.aborted.as_ref().map(Into::into);
+                let data = PartitionData { records: Some(read.records[..].into()), aborted_transactions, ..read.data };
+                answers.push(((wanted.topic.clone(), wanted.topic_id), data));
+            }
+        }
+        self.fetches.partitions_named += answers.len();
+        self.fetches.record_bytes += total;
+        let runs = each(answers.chunk_by(|a, b| a.0 == b.0), |run| (&run[0].0, each(run, |answer| answer.1)));
+        let topics = each(&runs, |((topic, topic_id), partitions)| FetchableTopicResponse {
+            topic: topic.as_str().into(),
+            topic_id: *topic_id,
             partitions: partitions.into(),
             ..Default::default()
         });
-        request.reply(&FetchResponse { responses: (&topics).into(), ..Default::default() })
+        let session_id = self.fetches.finish(context);
+        request.reply(&FetchResponse { session_id, responses: (&topics).into(), ..Default::default() })
     }
 
     /// `Partition.readRecords`, after `total` bytes from other partitions.
@@ -79,11 +88,11 @@ impl Cluster {
         request: &Request<'_>,
         view: &FetchRequestView<'_>,
         at: usize,
-        wanted: &FetchPartitionView<'_>,
+        wanted: &Wanted,
         total: usize,
     ) -> Result<Read, ErrorCode> {
         self.check_leader(request, at, wanted.current_leader_epoch)?;
-        let (log, offset) = (&self.partitions[at].log, wanted.fetch_offset);
+        let (log, offset) = (&self.partitions[at].log, wanted.offset);
         let mut read = Read::default();
         read.data.high_watermark = log.high_watermark;
         read.data.last_stable_offset = log.readable_end(true);
@@ -103,10 +112,15 @@ impl Cluster {
         let end = log.readable_end(read_committed);
         let batches = log.batches_from(offset);
         let batches = &batches[..batches.partition_point(|batch| batch.last < end)];
-        let limit = (view.max_bytes as usize).saturating_sub(total).min(wanted.partition_max_bytes as usize);
+        let limit = (view.max_bytes as usize).saturating_sub(total).min(wanted.max_bytes as usize);
         // The first batch of a response may exceed the limits (KIP-74). A last batch is cut at them.
         if let Some(first) = batches.first().filter(|first| total == 0 || first.bytes.len() <= limit) {
-            read.records = transmit(request, batches);
+            let ends = batches.iter().scan(0, |end, batch| {
+                *end += batch.bytes.len();
+                Some(*end)
+            });
+            let started = batches.len().min(1 + ends.take_while(|end| *end < limit).count());
+            read.records = transmit(request, &batches[..started]);
             read.records.truncate(limit.max(first.bytes.len()));
         }
         read.aborted = read_committed.then(|| {

@@ -4,9 +4,10 @@ use super::setting::{self, any_node, any_partition};
 use crate::app::{App, ConsumerApp};
 use crate::choose::Choose;
 use crate::incident::Incident;
-use crate::model::Profile;
+use crate::model::{Fault, Profile};
 use crate::world::{BOOTSTRAP, World};
-use kafka_view_client::consumer::{ConsumerConfig, Reset, Start};
+use kafka_view::ApiKey;
+use kafka_view_client::consumer::{BatchMode, ConsumerConfig, Reset, Start};
 
 pub fn run(world: &mut World) {
     let is_stormy = setting::is_stormy(world);
@@ -21,6 +22,8 @@ pub fn run(world: &mut World) {
     config.max_partition_bytes = rng.choose(&[None, None, Some(100), Some(1 << 20)]);
     let (size, codec) = (setting::size(rng), setting::codec(rng));
     config.window_len = setting::window_len(rng, codec);
+    config.batch_mode = rng.choose(&[BatchMode::VERIFIED, BatchMode::VERIFIED, BatchMode::STREAMED]);
+    world.cluster.fetches.max_sessions = rng.choose(&[0, 1, 1000, 1000, 1000]);
     // Without leader epochs, no client can notice a truncation.
     let truncates = is_stormy && world.cluster.profile != Profile::EventHubs;
 
@@ -45,6 +48,16 @@ pub fn run(world: &mut World) {
                 5 => app.pause(partition, count < 4),
                 6 => app.consumer.commit().unwrap(),
                 7 if count < 4 => app.consumer.query_offsets(),
+                7 if is_stormy => app.world.cluster.fetches.evict_sessions(),
+                // Streamed records are damaged, and their checksum may never arrive.
+                8 if is_stormy && config.batch_mode == BatchMode::STREAMED => {
+                    app.world.cluster.faults.script(ApiKey::FETCH, [Fault::Corrupt]);
+                    app.writer.write(app.world, partition, 20);
+                    app.appetite = 2 * count as usize;
+                    app.run(3000, |app| app.appetite == 0);
+                    app.pause(partition, true);
+                    app.pause(partition, false);
+                }
                 7..15 => app.writer.write_any(app.world),
                 _ => {
                     app.appetite = app.world.rng.choose(&[0, 1, 4, usize::MAX, usize::MAX, usize::MAX]);

@@ -24,7 +24,10 @@ fn producer() {
 
 #[test]
 fn partition_consumer() {
-    run(Client::Consumer, &["record", "commit", "out of range", "truncation noticed", "batch corrupted"]);
+    let events = ["record", "commit", "out of range", "truncation noticed", "batch corrupted"];
+    let streaming = ["provisional record", "provisional records taken back", "batch changed"];
+    let sessions = if kafka_view::IS_MICROCONTROLLER { &[][..] } else { &["incremental fetch", "partition forgotten"] };
+    run(Client::Consumer, &[&events[..], &streaming, sessions].concat());
 }
 
 #[test]
