@@ -90,10 +90,13 @@ impl<'m> Consumer<'m> {
 
     // Rounds
 
-    /// Whether requests to leaders are in the way of one on `socket`, or of one that has no socket yet.
+    /// Whether a request shares its `socket` with one to a leader. One that has no socket yet does, unless one is spare.
     pub(crate) fn leaders_occupy(&self, socket: Option<SocketSlot>) -> bool {
-        let is_busy = |socket| self.leaders.is_busy(socket);
-        socket.map_or_else(|| self.cluster.brokers.links.slots().all(is_busy), is_busy)
+        let links = &self.cluster.brokers.links;
+        match socket {
+            Some(socket) => self.leaders.is_busy(socket),
+            None => links.len() == links.limit() && !links.iter().any(|link| link.connection.is_closed()),
+        }
     }
 
     pub(crate) fn set_wants_records(&mut self, wants_records: bool) {
