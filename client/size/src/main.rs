@@ -14,6 +14,7 @@ macro_rules! place {
 }
 
 mod consumer;
+mod group;
 mod platform;
 mod producer;
 mod share;
@@ -24,6 +25,8 @@ extern "C" fn main() {
     producer::main();
     #[cfg(feature = "consumer")]
     consumer::main();
+    #[cfg(feature = "group")]
+    group::main();
     #[cfg(feature = "share")]
     share::main();
 }

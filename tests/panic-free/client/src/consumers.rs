@@ -1,9 +1,10 @@
-//! `Consumer` and `ShareConsumer`, with the codecs that need no heap.
+//! `Consumer`, `GroupConsumer` and `ShareConsumer`, with the codecs that need no heap.
 
 use crate::{display, drive, unknown};
 use core::hint::black_box;
 use kafka_view::compression::Decompressor;
 use kafka_view_client::consumer::{self, ConsumeError, Consumer, ConsumerConfig, Start, TopicName, Unreadable};
+use kafka_view_client::group::{self, GroupConfig, GroupConsumer};
 use kafka_view_client::share::{self, AcknowledgeType, PieceReader, ShareConfig, ShareConsumer};
 
 pub fn partitions() {
@@ -36,6 +37,31 @@ pub fn partitions() {
         black_box((consumer.topic(&name), name.to_str(), cause.is_configuration()));
         display(error);
     }
+}
+
+pub fn group() {
+    let config = black_box(GroupConfig::new(unknown(), unknown(), unknown()));
+    black_box(config.memory_len(unknown(), unknown()));
+    let mut decompressor = Decompressor::new(unknown(), unknown());
+    let mut memory = group::Memory::<&mut [u8], 3>::new(unknown());
+    let Ok(mut consumer) = GroupConsumer::new(&config, &mut memory, unknown()) else { return };
+    consumer.set_decompressor(&mut decompressor);
+    drive(&mut consumer);
+    black_box((consumer.poll_ready().is_ready(), consumer.login_failure()));
+    black_box(&consumer.poll());
+    black_box(&consumer.seek(unknown(), unknown(), black_box(Start::Earliest)));
+    black_box(&consumer.pause(unknown(), unknown()));
+    black_box(&consumer.resume(unknown(), unknown()));
+    black_box(&consumer.commit_offset(unknown(), unknown(), unknown()));
+    black_box(&consumer.commit());
+    black_box(&black_box(&mut consumer).commit_result());
+    black_box((consumer.member_id(), consumer.member_epoch(), consumer.partitions().last(), consumer.last_error()));
+    if let Some((error, name)) = unknown::<Option<(ConsumeError, TopicName)>>() {
+        consumer.skip(&error);
+        black_box(consumer.topic(&name));
+    }
+    black_box(&mut consumer).close();
+    black_box(consumer.is_closed());
 }
 
 pub fn share() {

@@ -30,6 +30,7 @@ extern "C" fn main() -> i32 {
         connection::cluster();
         producer::producer();
         consumers::partitions();
+        consumers::group();
         consumers::share();
     }
     0
