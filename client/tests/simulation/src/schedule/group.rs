@@ -94,16 +94,13 @@ fn finish(app: &mut GroupApp<'_, '_>, is_manual: bool) {
     if app.living().is_empty() {
         app.join();
     }
-    let (living, mut commit_at) = (app.living(), 0);
+    let living = app.living();
     living.iter().for_each(|member| app.member(*member).appetite = usize::MAX);
-    app.run_until("the group has no lag", |app| {
-        if is_manual && app.world.now() >= commit_at {
-            living.iter().for_each(|member| app.commit(*member));
-            commit_at = app.world.now() + 10_000;
-            app.work();
-        }
-        app.has_no_lag()
+    let has_no_lag = (0..40).any(|_| {
+        living.iter().filter(|_| is_manual).for_each(|member| app.commit(*member));
+        app.run(10_000, |app| app.has_no_lag())
     });
+    assert!(has_no_lag, "stuck while waiting until the group has no lag");
     living.iter().for_each(|member| app.close(*member));
     app.run_until("all members have left", |app| living.iter().all(|member| app.is_gone(*member)));
 }
