@@ -29,6 +29,7 @@ start_client_cluster() {
     "ssl.keystore.type=PEM" "ssl.keystore.location=$keys/store.pem"
     "connections.max.reauth.ms=4000"
     "min.insync.replicas=2"
+    "group.consumer.min.session.timeout.ms=10000" "group.consumer.min.heartbeat.interval.ms=500"
     "producer.id.expiration.check.interval.ms=1000"
   )
   # Kafka 4 has this limit by default.
