@@ -15,7 +15,7 @@
 //! Each client comes in three forms: async in [`adapters`], in [`blocking`], and as a sans-IO [`Machine`], for which
 //! you supply bytes, time and entropy. There is no background task, so a client works only while you call it.
 //!
-//! Rebalancing consumer groups and transactions are not supported.
+//! The classic group protocol and transactions are not supported.
 //!
 //! # Features
 //!

@@ -88,6 +88,9 @@ mod reading {}
 #[doc = include_str!("../../docs/releasing.md")]
 mod releasing {}
 
+#[doc = include_str!("../../docs/groups.md")]
+mod groups {}
+
 #[doc = include_str!("../../docs/services.md")]
 mod services {}
 
