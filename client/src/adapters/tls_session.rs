@@ -1,6 +1,5 @@
 //! One TLS connection over a non-blocking stream.
 
-use super::host::nonzero;
 use super::tls::invalid;
 use rustls::ClientConnection;
 use std::boxed::Box;
@@ -59,12 +58,14 @@ impl Session {
             let _ = self.send(stream); // the alert, for the broker's log
             return Err(invalid(error));
         }
-        nonzero(len?).map(drop)
+        if len? == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
     }
 
     fn send(&mut self, stream: &mut impl Write) -> io::Result<()> {
         while self.0.wants_write() {
-            nonzero(self.0.write_tls(stream)?)?;
+            if self.0.write_tls(stream)? == 0 {
+                return Err(ErrorKind::BrokenPipe.into());
+            }
         }
         stream.flush()
     }
