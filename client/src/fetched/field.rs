@@ -107,7 +107,9 @@ impl<'m> FieldReader<'m> {
 
     #[inline]
     fn measure(&mut self, note: impl FnOnce(&mut Stride)) {
-        self.stride.get_mut().map(note);
+        if let Some(stride) = self.stride.get_mut() {
+            note(stride);
+        }
     }
 
     /// Starts a field of `len` bytes, and forgets the previous one.
