@@ -38,8 +38,9 @@ fn the_folders_of_the_gateway_import_only_lower_ones() {
 
 #[test]
 fn the_folders_of_the_client_import_only_lower_ones() {
-    let base = ["trace", "bytes", "time", "error", "slot", "address", "sasl", "config", "connection", "machine"];
-    let clients = ["cluster", "fetched", "coordination", "producer", "consumer", "group", "share", "adapters", "blocking"];
+    let base = ["trace", "bytes", "time", "error", "address", "sasl", "config", "slot", "connection", "machine"];
+    let clients =
+        ["cluster", "fetched", "coordination", "producer", "consumer", "group", "share", "adapters", "blocking"];
     assert_layers("client/src", &[&base[..], &clients, &["owned", "properties"]].concat());
 }
 

@@ -3,12 +3,9 @@
 //! Most of a large assignment *rests*: it only waits for the broker to bring records. On a host with a heap, the other
 //! partitions form a linked list, so that the work for a record does not grow with the assignment. Elsewhere none rests.
 
-use super::partition::SharePartition;
-use crate::slot::{OnHeap, PartitionSlot, Slot, Table, slots};
+use super::partition::{Link, SharePartition};
+use crate::slot::{PartitionSlot, Slot, Table, slots};
 use core::ops::{Index, IndexMut};
-
-/// The next entry of the list, or `Some(None)` at its end. A resting partition has none.
-pub(super) type Link = OnHeap<Option<PartitionSlot>>;
 
 pub(super) struct Partitions<'m> {
     table: Table<'m, PartitionSlot, SharePartition>,
