@@ -53,18 +53,31 @@ impl<'m> Leaders<'m> {
     /// Sends what the partitions are ready for. It fetches only if the application `wants_records`.
     pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
         self.review(brokers, positions);
-        self.ask_all(brokers, positions, Request::ListOffsets);
+        self.ask_all(brokers, positions, Request::ListOffsets, false);
         if wants_records {
-            self.ask_all(brokers, positions, Request::Fetch);
-            self.poll_sessions(brokers, positions);
+            let is_lazy = positions.find_record().is_some() && !self.is_fetching_ahead(brokers, positions);
+            self.ask_all(brokers, positions, Request::Fetch, is_lazy);
+            if !is_lazy {
+                self.poll_sessions(brokers, positions);
+            }
         }
     }
 
-    /// Sends `request` to each leader that has a partition ready for it.
-    fn ask_all(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request) {
+    /// Whether more records may reach the buffer before it is empty. Otherwise the partitions at their end wait for that, so
+    /// that no long poll is in the way of the next commit.
+    fn is_fetching_ahead(&self, brokers: &Brokers<'_>, positions: &Positions<'_>) -> bool {
+        let mut due = positions.fetcher.due(&brokers.topics).map(|place| positions.fetcher.slot_at(place));
+        self.leaders.iter().any(|leader| leader.request.is_some())
+            || due.any(|slot| positions.partitions[slot].is_read() && !positions.fetcher.cursors[slot].is_at_end())
+    }
+
+    /// Sends `request` to each leader that has a partition ready for it. If it `is_lazy`, one at its end does not count.
+    fn ask_all(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request, is_lazy: bool) {
         for place in positions.fetcher.due(&brokers.topics) {
             let slot = positions.fetcher.slot_at(place);
-            if next_request(positions, slot, brokers.context.now()) == Some(request) {
+            if next_request(positions, slot, brokers.context.now()) == Some(request)
+                && !(is_lazy && positions.fetcher.cursors[slot].is_at_end())
+            {
                 self.ask(brokers, positions, slot, request);
             }
         }
@@ -72,10 +85,7 @@ impl<'m> Leaders<'m> {
 
     /// Sends `request` for a partition, and for the others of its leader that are ready for it.
     fn ask(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, slot: PartitionSlot, request: Request) {
-        // Fetching ahead at the end of the log would put a long poll in the way of the next commit, and a streamed batch
-        // would too. It could also repeat a provisional record that is still in the buffer.
-        let is_lazy = positions.fetcher.cursors[slot].is_at_end() || positions.config().batch_mode.is_streamed();
-        if request == Request::Fetch && is_lazy && positions.find_record().is_some() {
+        if request == Request::Fetch && positions.awaits_empty_buffer() {
             return;
         }
         let (leader, now) = (brokers.topics[slot].leader, brokers.context.now());

@@ -271,6 +271,12 @@ impl<'m> Positions<'m> {
         self.fetcher.field.buffer.front()
     }
 
+    /// Whether no Fetch may be sent yet. A streamed batch would be in the way of the next commit, and could repeat a
+    /// provisional record that is still in the buffer.
+    pub fn awaits_empty_buffer(&mut self) -> bool {
+        self.config.batch_mode.is_streamed() && self.find_record().is_some()
+    }
+
     /// Takes the next record or error. One of them has to be there.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]

@@ -98,10 +98,10 @@ impl Leaders<'_> {
         }
     }
 
-    /// Fetches in the sessions that have no changed partition to ask for, once the buffer is empty.
+    /// Fetches in the sessions that have no changed partition to ask for.
     #[inline]
     pub(super) fn poll_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
-        if brokers.topics.revision().is_none() || positions.find_record().is_some() {
+        if brokers.topics.revision().is_none() || positions.awaits_empty_buffer() {
             return;
         }
         for socket in brokers.links.slots() {
