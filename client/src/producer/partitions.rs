@@ -6,7 +6,7 @@ use super::batch::{Head, ID_LEN};
 use super::block::Block;
 use super::config::ProducerConfig;
 use super::identity::Identity;
-use super::pool::{Claim, Pool};
+use super::pool::{Pool, Terms};
 use super::sequencer::{Clock, Sequencer};
 use crate::cluster::{Brokers, Refusal, Ticket};
 use crate::config::IS_HOST;
@@ -113,8 +113,8 @@ impl Partitions<'_> {
             to.into_iter().for_each(|slot| self.agenda.push_changed(slot));
             return Ok(false);
         }
-        let claim = self.claim(brokers, to, Some(block).filter(|_| len <= pool.ration()), origin);
-        let result = self.pool.grow(block, head, len, max_len, claim);
+        let terms = self.terms(brokers, to, Some(block).filter(|_| len <= pool.ration()), origin);
+        let result = self.pool.grow(block, head, len, max_len, terms);
         self.unless_full(result).map(|()| true)
     }
 
@@ -127,7 +127,7 @@ impl Partitions<'_> {
         len: usize,
         origin: &Origin,
     ) -> Result<BlockSlot, Error> {
-        let result = self.pool.allocate(block, len, self.claim(brokers, to, None, origin));
+        let result = self.pool.allocate(block, len, self.terms(brokers, to, None, origin));
         self.unless_full(result)
     }
 
@@ -143,15 +143,15 @@ impl Partitions<'_> {
     ///
     /// Memory is kept for reachable partitions that have none, for up to half of the batches. The first batch of a queue may
     /// take some of it, but the last only if it can be sent. Unassigned records need that to be sorted into partitions.
-    fn claim(
+    fn terms(
         &self,
         brokers: &Brokers<'_>,
         to: Option<PartitionSlot>,
         small: Option<BlockSlot>,
         origin: &Origin,
-    ) -> Claim {
+    ) -> Terms {
         if origin.source.is_some() {
-            return Claim { spare: 0, effort: Effort::Compact };
+            return Terms { spare: 0, effort: Effort::Compact };
         }
         let (most, mut idle, mut reachable) = (self.pool.capacity() / 2, 0, 0);
         if IS_HOST && brokers.topics.partition_len() > FEW && self.pool.len() < most {
@@ -172,7 +172,7 @@ impl Partitions<'_> {
             None if self.pool.is_empty() => 1,
             None => reachable.max(1),
         };
-        Claim { spare, effort: if self.agenda.is_flowing(origin.now) { Effort::Wait } else { Effort::Compact } }
+        Terms { spare, effort: if self.agenda.is_flowing(origin.now) { Effort::Wait } else { Effort::Compact } }
     }
 }
 
@@ -273,7 +273,7 @@ impl Partitions<'_> {
         if refusal.is_transient() {
             brokers.doubt_leader(Some(ticket.socket()), answer.code, &sequencer.backoff);
         }
-        sequencer.failed(&mut self.pool, sent, Ok(refusal));
+        sequencer.failed(&mut self.pool, sent, Ok(refusal), self.config.acks);
     }
 
     /// Handles a partition's lost requests, and then gives up its head or prepares it for sending.
@@ -284,7 +284,7 @@ impl Partitions<'_> {
             let Some(block) = next else { break };
             if pool[block].ticket().is_some_and(|ticket| ticket.is_over(&brokers.links)) {
                 debug!("a batch for {} has no answer: {}", brokers.topics.describe(slot), brokers.context.cause());
-                sequencer.failed(pool, block, Err(brokers.context.cause()));
+                sequencer.failed(pool, block, Err(brokers.context.cause()), self.config.acks);
             }
             next = pool.next(block);
         }

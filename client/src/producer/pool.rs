@@ -31,7 +31,7 @@ pub(super) const VACANT: Row = Row::vacant(Block::new(Batch::new(0), 0));
 
 /// The terms on which a batch gets memory.
 #[derive(Clone, Copy)]
-pub(super) struct Claim {
+pub(super) struct Terms {
     /// The number of other batches for which memory has to stay free.
     pub spare: usize,
     pub effort: Effort,
@@ -144,16 +144,16 @@ impl<'m> Pool<'m> {
     // Taking memory and giving it back
 
     /// Takes `len` bytes for a new batch.
-    pub fn allocate(&mut self, block: &Block, len: usize, claim: Claim) -> Result<BlockSlot, Error> {
+    pub fn allocate(&mut self, block: &Block, len: usize, terms: Terms) -> Result<BlockSlot, Error> {
         if len > self.max_len() {
             let capacity = self.capacity();
             return Err(Resource::Batches.needs(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
         }
-        if self.len() + claim.spare >= self.capacity() {
+        if self.len() + terms.spare >= self.capacity() {
             return Err(Error::Full);
         }
-        self.available(len, claim)?;
-        let slot = self.arena.insert(len, claim.effort).ok_or(Error::Full)?;
+        self.available(len, terms)?;
+        let slot = self.arena.insert(len, terms.effort).ok_or(Error::Full)?;
         (self[slot], self.has_lingering) = (*block, true);
         Ok(slot)
     }
@@ -165,21 +165,21 @@ impl<'m> Pool<'m> {
         head: &Head,
         len: usize,
         max_len: usize,
-        claim: Claim,
+        terms: Terms,
     ) -> Result<(), Error> {
         if len <= self.range(slot).len() {
             return Ok(());
         }
         if IS_HOST {
-            self.shrink(slot, 0); // or `available` might
+            self.shrink(slot, 0); // otherwise `available` might shrink it after `old_len` is read
         }
         let old_len = self.range(slot).len();
-        let left = self.available(len - old_len, claim)?;
+        let left = self.available(len - old_len, terms)?;
         // A device takes only the slack that it may keep. Moving its batches costs little.
         let share = if IS_HOST { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
         let slack = share.min(len).max(len / SLACK_DIVISOR).min(left).min(max_len.saturating_sub(len));
         let slack = if slack < head.content_len { 0 } else { slack };
-        if !self.arena.grow(slot, len, len + slack, claim.effort) {
+        if !self.arena.grow(slot, len, len + slack, terms.effort) {
             return Err(Error::Full);
         }
         self.has_slack |= IS_HOST && slack > len / SLACK_DIVISOR;
@@ -188,10 +188,10 @@ impl<'m> Pool<'m> {
         Ok(())
     }
 
-    /// Checks that a claim can have `len` bytes, and returns how many more.
-    fn available(&mut self, len: usize, claim: Claim) -> Result<usize, Error> {
-        let needed = len + self.reserve(claim.spare);
-        if IS_HOST && self.arena.free_len() < needed && claim.effort == Effort::Compact {
+    /// Checks that the terms allow `len` bytes, and returns how many more.
+    fn available(&mut self, len: usize, terms: Terms) -> Result<usize, Error> {
+        let needed = len + self.reserve(terms.spare);
+        if IS_HOST && self.arena.free_len() < needed && terms.effort == Effort::Compact {
             self.trim();
         }
         self.arena.free_len().checked_sub(needed).ok_or(Error::Full)
@@ -309,8 +309,8 @@ pub(super) fn with_pool(test: impl FnOnce(&mut Pool<'_>)) {
 }
 
 #[cfg(test)]
-impl Claim {
-    pub const ANY: Self = Claim { spare: 0, effort: Effort::Compact };
+impl Terms {
+    pub const ANY: Self = Terms { spare: 0, effort: Effort::Compact };
 }
 
 #[cfg(test)]
@@ -323,7 +323,7 @@ mod tests {
     /// Adds a record of 100 bytes whose ID is its place in the batch.
     fn add(pool: &mut Pool<'_>, slot: BlockSlot) -> Result<(), Error> {
         let head = Head { id: pool[slot].batch.front.count as u32, timestamp: 0, content_len: 100 };
-        pool.grow(slot, &head, pool[slot].batch.memory_len_with(&head), usize::MAX, Claim::ANY)?;
+        pool.grow(slot, &head, pool[slot].batch.memory_len_with(&head), usize::MAX, Terms::ANY)?;
         let (block, memory) = pool.with_memory(slot);
         block.batch.push(memory, usize::MAX, &head).unwrap().fill(head.id as u8);
         Ok(())
@@ -332,18 +332,18 @@ mod tests {
     #[test]
     fn a_batch_never_gets_all_and_leaves_the_reserve() {
         with_pool(|pool| {
-            let sparing = Claim { spare: 1, ..Claim::ANY };
-            assert_eq!(pool.allocate(&BLOCK, 3001, Claim::ANY), Err(Resource::Batches.needs(4004)));
+            let sparing = Terms { spare: 1, ..Terms::ANY };
+            assert_eq!(pool.allocate(&BLOCK, 3001, Terms::ANY), Err(Resource::Batches.needs(4004)));
             pool.allocate(&BLOCK, 2900, sparing).unwrap();
             assert_eq!(pool.allocate(&BLOCK, 101, sparing), Err(Error::Full));
-            assert!(pool.allocate(&BLOCK, 100, sparing).is_ok() && pool.allocate(&BLOCK, 1000, Claim::ANY).is_ok());
+            assert!(pool.allocate(&BLOCK, 100, sparing).is_ok() && pool.allocate(&BLOCK, 1000, Terms::ANY).is_ok());
         });
     }
 
     #[test]
     fn batches_that_grow_in_turn_fill_the_pool_and_keep_their_ids() {
         with_pool(|pool| {
-            let slots = [(); 3].map(|()| pool.allocate(&BLOCK, OVERHEAD, Claim::ANY).unwrap());
+            let slots = [(); 3].map(|()| pool.allocate(&BLOCK, OVERHEAD, Terms::ANY).unwrap());
             let added = [0, 0, 1, 0, 2].iter().cycle().take_while(|at| add(pool, slots[**at]).is_ok()).count();
             assert!(added >= 31, "{added}");
             for slot in slots {
@@ -357,7 +357,7 @@ mod tests {
     #[test]
     fn a_queue_keeps_its_order() {
         with_pool(|pool| {
-            let (slots, mut queue) = ([(); 3].map(|()| pool.allocate(&BLOCK, 1, Claim::ANY).unwrap()), Queue::EMPTY);
+            let (slots, mut queue) = ([(); 3].map(|()| pool.allocate(&BLOCK, 1, Terms::ANY).unwrap()), Queue::EMPTY);
             slots.iter().for_each(|slot| pool.push(&mut queue, *slot));
             assert!(pool.iter(queue.first()).map(|(slot, _)| slot).eq(slots));
             (0..3).for_each(|_| pool.pop(&mut queue));

@@ -13,7 +13,7 @@
 
 use super::batch::Numbers;
 use super::block::Block;
-use super::config::ProducerConfig;
+use super::config::{Acks, ProducerConfig};
 use super::identity::Identity;
 use super::numbering::{Numbering, Renewal};
 use super::pool::{Pool, Queue};
@@ -196,10 +196,10 @@ impl Sequencer {
     }
 
     /// Takes the refusal of an attempt, or the reason why its response is lost.
-    pub fn failed(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, answer: Result<Refusal, Error>) {
+    pub fn failed(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, answer: Result<Refusal, Error>, acks: Acks) {
         let is_head = self.head(pool) == Some(slot);
         let block = &mut pool[slot];
-        block.failed(!answer.is_ok_and(|refusal| precedes_append(refusal.code)));
+        block.failed(!answer.is_ok_and(|refusal| precedes_append(refusal.code, acks)));
         self.confirmed = UNCONFIRMED;
         if !is_head {
             return;
@@ -240,9 +240,12 @@ fn find_sent<'p>(pool: &'p Pool<'_>, head: Option<BlockSlot>, matches: &dyn Fn(&
 
 /// Whether a broker returns this error only before it appends.
 ///
-/// `NOT_LEADER_OR_FOLLOWER`, `UNKNOWN_TOPIC_OR_PARTITION` and `KAFKA_STORAGE_ERROR` are not among them: they also end a
-/// request that has been appended and waits for the replicas.
-fn precedes_append(code: ErrorCode) -> bool {
+/// `KAFKA_STORAGE_ERROR` can interrupt an append.
+fn precedes_append(code: ErrorCode, acks: Acks) -> bool {
+    // These also end a request that has been appended and waits for the replicas.
+    if matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+        return acks == Acks::Leader;
+    }
     matches!(
         code,
         ErrorCode::CORRUPT_MESSAGE
@@ -271,7 +274,7 @@ fn precedes_append(code: ErrorCode) -> bool {
 #[cfg(test)]
 mod tests {
     use super::super::batch::{Batch, Head};
-    use super::super::pool::{Claim, with_pool};
+    use super::super::pool::{Terms, with_pool};
     use super::*;
     use kafka_view::ApiKey;
 
@@ -285,7 +288,7 @@ mod tests {
     fn sequencer(pool: &mut Pool<'_>) -> (Sequencer, [BlockSlot; 3]) {
         let mut sequencer = Sequencer::NEW;
         let slots = [(); 3].map(|()| {
-            let slot = pool.allocate(&Block::new(Batch::new(NOW), 0), 100, Claim::ANY).unwrap();
+            let slot = pool.allocate(&Block::new(Batch::new(NOW), 0), 100, Terms::ANY).unwrap();
             let (block, memory) = pool.with_memory(slot);
             block.batch.push(memory, usize::MAX, &Head { id: 0, timestamp: NOW, content_len: 1 }).unwrap();
             pool.push(&mut sequencer.queue, slot);
@@ -322,7 +325,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            sequencer.failed(pool, first, Err(Error::TimedOut));
+            sequencer.failed(pool, first, Err(Error::TimedOut), Acks::All);
             assert_eq!([NOW, NOW + 86_400_000].map(|now| Sequencer::is_safe(pool, first, &clock(now))), [true, false]);
             assert_eq!(send(&mut sequencer, pool), Some((0, 0)));
         });
@@ -334,7 +337,7 @@ mod tests {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
             let refusal = Refusal::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
-            sequencer.failed(pool, first, Ok(refusal));
+            sequencer.failed(pool, first, Ok(refusal), Acks::All);
             assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
         });
     }

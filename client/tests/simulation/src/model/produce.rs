@@ -74,6 +74,13 @@ impl Cluster {
         let (now, admitted) = (self.unix_ms(), self.check_leader(request, at, -1));
         let partition = &mut self.partitions[at];
         let result = match (admitted, request.fault) {
+            // Only a request that waits for the replicas notices after its append that the partition has moved.
+            (
+                Ok(()),
+                Fault::ErrorAfterAppend(
+                    code @ (ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+                ),
+            ) if request.decode::<ProduceRequestView>().acks == 1 => Err(code),
             // This code says that the batch is in the log, so the model has to make it true.
             (Err(code @ ErrorCode::DUPLICATE_SEQUENCE_NUMBER), _) => {
                 partition.append(&batch, now).inspect(|_| partition.log.replicate()).and(Err(code))

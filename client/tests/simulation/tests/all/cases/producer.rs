@@ -6,7 +6,7 @@ use client_simulation::model::{DAY, Fault, HOUR, Topic};
 use client_simulation::{App, BOOTSTRAP, Incident};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
-use kafka_view_client::producer::{Compression, Outcome, ProducerConfig};
+use kafka_view_client::producer::{Acks, Compression, Outcome, ProducerConfig};
 use std::collections::BTreeSet;
 
 const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
@@ -50,6 +50,19 @@ fn wire(app: &ProducerApp<'_, '_>, partition: usize) -> Vec<(usize, i32, usize)>
         epochs.dedup();
         (epochs.len() - 1, batch.view().base_sequence(), batch.entries.len())
     }))
+}
+
+#[test]
+fn without_idempotence_a_moved_leader_leaves_a_doubt_only_if_the_request_waits_for_replicas() {
+    for (acks, expected) in [(Acks::Leader, "S"), (Acks::All, "U")] {
+        let mut config = CONFIG;
+        (config.acks, config.idempotent) = (acks, false);
+        ProducerApp::with(&mut world(1), &config, ROOMY, |app| {
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Error(ErrorCode::NOT_LEADER_OR_FOLLOWER)]);
+            send(app, 0, 1);
+            assert_eq!(outcomes(app), expected);
+        });
+    }
 }
 
 #[test]
