@@ -16,12 +16,14 @@ const API: ApiKey = ApiKey::PRODUCE;
 /// The first version with error messages.
 const WITH_MESSAGES: i16 = 8;
 
-const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 0 };
+const MAX_MESSAGE_LEN: usize = 1024;
 
 /// Reading in chunks takes too much flash for a microcontroller, which so needs no room for that either.
 const READINGS_PER_SOCKET: usize = IS_HOST as usize;
 
-pub(super) struct Responses<'m> {
+pub(super) struct Responses<'m>([Option<ChunkReader<'m>>; IS_HOST as usize]);
+
+struct ChunkReader<'m> {
     readings: Table<'m, SocketSlot, Readings>,
     error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
 }
@@ -41,20 +43,22 @@ pub(super) struct Reading {
 
 impl<'m> Responses<'m> {
     pub fn new(readings: Table<'m, SocketSlot, Readings>) -> Self {
-        Responses { readings, error_message: heapless::Vec::new() }
+        let mut reader = Some(ChunkReader { readings, error_message: heapless::Vec::new() });
+        Responses(core::array::from_fn(|_| reader.take()))
     }
 
     pub fn error_message(&self) -> Option<Str<'_>> {
-        (!self.error_message.is_empty()).then(|| self.error_message.as_slice().into())
+        let message = &self.0.first()?.as_ref()?.error_message;
+        (!message.is_empty()).then(|| message.as_slice().into())
     }
 
     /// Reads what has arrived. A batch that a response leaves out is lost from here on.
     #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, socket: SocketSlot) {
         while let Some((ticket, version)) = Ticket::oldest(&brokers.links, socket, API) {
-            let result = match version {
-                WITH_MESSAGES.. if IS_HOST => {
-                    ticket.poll(brokers, |brokers, arriving| self.read_chunks(brokers, partitions, ticket, arriving))
+            let result = match (version, self.0.first_mut()) {
+                (WITH_MESSAGES.., Some(Some(reader))) if IS_HOST => {
+                    ticket.poll(brokers, |brokers, arriving| reader.read(brokers, partitions, ticket, arriving))
                 }
                 _ => poll_whole(brokers, partitions, ticket),
             };
@@ -66,8 +70,10 @@ impl<'m> Responses<'m> {
             }
         }
     }
+}
 
-    fn read_chunks(
+impl ChunkReader<'_> {
+    fn read(
         &mut self,
         brokers: &mut Brokers<'_>,
         partitions: &mut Partitions<'_>,
