@@ -50,6 +50,8 @@ pub use group::GroupConsumer;
 pub(crate) use host::HostClock;
 pub use network::{Blocking, Network};
 pub use producer::Producer;
+#[cfg(feature = "tokio")]
+pub(crate) use producer::RETRY_MS;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};

@@ -2,6 +2,7 @@
 //!
 //! The inner enums are `repr(u32)`, so that Thumb code copies an error in words instead of bytes.
 
+use crate::limits;
 use core::fmt;
 use kafka_view::{ApiKey, ErrorCode, ReadError};
 
@@ -71,7 +72,11 @@ impl fmt::Display for Error {
             ),
             Error::Unsupported(api) => write!(f, "the broker has no suitable version of {api}"),
             Error::Broker(api, code) => write!(f, "{api} failed with {code}"),
-            Error::TooSmall { resource, needed } => write!(f, "{resource} must be at least {needed}"),
+            Error::TooSmall { resource, needed } => {
+                write!(f, "{resource} must be at least {needed}")?;
+                let limit = resource.heap_limit().filter(|limit| needed > limit);
+                limit.map_or(Ok(()), |limit| write!(f, "; Memory::on_heap has room for {limit}"))
+            }
             Error::Invalid(error) => error.fmt(f),
             Error::Full => f.write_str("the client has no room yet"),
             Error::PartitionsLost => f.write_str("the member has lost partitions, whose records will be delivered again"),
@@ -209,7 +214,7 @@ impl From<AuthError> for Error {
 pub enum Invalid {
     /// The bootstrap list is empty, or has an invalid entry.
     Bootstrap,
-    /// A timeout is 0.
+    /// A timeout or interval is 0.
     Timeout,
     /// An idempotent producer does not wait for all replicas.
     Acks,
@@ -244,17 +249,18 @@ pub enum Invalid {
     /// A request cannot be encoded in the chosen version.
     Request(ApiKey),
     /// An owned client cannot keep the [`TokenSource`](crate::TokenSource).
-    #[cfg(feature = "alloc")]
     TokenSource,
     /// A long poll could keep a heartbeat waiting until the session ends.
     SessionTimeout,
+    /// The limit of concurrent jobs is 0.
+    JobLimit,
 }
 
 impl fmt::Display for Invalid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Invalid::Bootstrap => "bootstrap must be a list like host:9092,[::1]:9092",
-            Invalid::Timeout => "timeouts must not be 0",
+            Invalid::Timeout => "timeouts and intervals must not be 0",
             Invalid::Acks => "idempotence needs Acks::All",
             Invalid::LogAppendTime => "log_append_time is set, but a topic uses CreateTime",
             Invalid::MaxInFlight => "max_in_flight must be 1 to 5",
@@ -265,12 +271,12 @@ impl fmt::Display for Invalid {
             Invalid::Group => "this needs a group with a name",
             Invalid::Start => "an offset, or the timestamp to start at, must not be negative",
             Invalid::Unassigned => "the partition is not assigned",
-            Invalid::Subscription => "topics must have 1 to 2048 names, or 8 on a microcontroller",
+            Invalid::Subscription => "topics must have 1 to 2048 names, or 1 to 8 on a microcontroller",
             Invalid::MaxRecords => "max_records must not be 0",
             Invalid::AcknowledgeType => "a record can be accepted, released, rejected or renewed",
             Invalid::Receipt => "the receipt is not for a single record",
             Invalid::Closed => "the client is closed",
-            #[cfg(feature = "alloc")]
+            Invalid::JobLimit => "the limit of concurrent jobs must not be 0",
             Invalid::TokenSource => "an owned client needs its token source in an Arc",
             Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
@@ -330,6 +336,15 @@ impl fmt::Display for Resource {
 }
 
 impl Resource {
+    fn heap_limit(self) -> Option<usize> {
+        match self {
+            Resource::Partitions => Some(limits::PARTITIONS),
+            Resource::Topics => Some(limits::TOPICS),
+            Resource::Brokers => Some(limits::BROKERS),
+            _ => None,
+        }
+    }
+
     pub(crate) const fn needs(self, needed: usize) -> Error {
         Error::TooSmall { resource: self, needed }
     }

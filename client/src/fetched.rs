@@ -1,4 +1,4 @@
-//! What both consumers share: fetching records into a buffer, from which they are handed over once they are verified.
+//! What the consumers share: fetching records into a buffer, from which they are handed over once they are verified.
 //!
 //! ```text
 //! socket -> window -> (decompressor) -> record buffer -> application

@@ -13,7 +13,8 @@
 //! ```
 //!
 //! Each client comes in three forms: async in [`adapters`], in [`blocking`], and as a sans-IO [`Machine`], for which
-//! you supply bytes, time and entropy. There is no background task, so a client works only while you call it.
+//! you supply bytes, time and entropy. A client works only while you call it: only `owned::SharedProducer` has a background
+//! task.
 //!
 //! The classic group protocol and transactions are not supported.
 //!
@@ -70,6 +71,7 @@ mod coordination;
 mod error;
 mod fetched;
 pub mod group;
+mod limits;
 mod machine;
 #[cfg(feature = "alloc")]
 pub mod owned;

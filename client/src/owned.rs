@@ -10,17 +10,19 @@
 //!
 //! Each wraps its namesake in [`adapters`](crate::adapters), which documents the methods and their errors. The network
 //! decides their form: they block on a [`Blocking`](crate::adapters::Blocking) network, and are async on a `TokioNetwork`,
-//! where a call allocates its future. On any network, `with` lends the wrapped client.
+//! where a call allocates its future. On any network, `with` and `with_ref` lend the wrapped client.
 //!
-//! A client is `Send` if its network and handler are. The constructors copy the configuration, and pass `len` to
-//! `Memory::on_heap`. A [`TokenSource`](crate::TokenSource) has to be in an `Arc`.
+//! A client is `Send` if its network and handler are. The constructors copy the configuration, and pass `memory_len` to
+//! `Memory::on_heap`. Wrap your own [`TokenSource`](crate::TokenSource) in an `Arc`.
 
 #![allow(clippy::missing_errors_doc, reason = "each method links to the one that it wraps")]
 
 #[macro_use]
 mod forward;
 
-mod checkpoints;
+mod commit_schedule;
+#[cfg(feature = "tokio")]
+mod connect_error;
 mod consumer;
 mod group;
 #[cfg(feature = "tokio")]
@@ -34,13 +36,15 @@ mod shared;
 mod shared_state;
 mod strings;
 
-pub use checkpoints::PipelineError;
+pub use commit_schedule::PipelineError;
+#[cfg(feature = "tokio")]
+pub use connect_error::ConnectError;
 pub use consumer::Consumer;
 pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
-pub use outcomes::{NotStored, Queued, Stored};
+pub use outcomes::{DeliveryError, Queued, Stored};
 pub use pipeline::{Output, Pipeline};
 pub use producer::Producer;
 pub use share::ShareConsumer;
 #[cfg(feature = "tokio")]
-pub use shared::{ConnectError, SharedProducer};
+pub use shared::SharedProducer;

@@ -2,11 +2,11 @@
 
 mod heap;
 
-#[cfg(feature = "alloc")]
-pub(crate) use heap::limits;
 pub(crate) use heap::{List, OnHeap, Reserved};
 
 use crate::error::{Error, Resource};
+#[cfg(feature = "alloc")]
+use crate::limits;
 use core::fmt;
 use core::marker::PhantomData;
 use core::num::NonZeroUsize;

@@ -127,8 +127,10 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         Ok(None)
     }
 
-    /// Commits every record that was returned, including the latest. After a cancellation or a timeout, the commit continues
-    /// during later calls.
+    /// Commits the returned records, including the latest, of the partitions that the member still owns. After a cancellation
+    /// or a timeout, the commit continues during later calls.
+    ///
+    /// It does not report partitions that went before the latest `recv`. [`recv_event`](Self::recv_event) shows those.
     ///
     /// # Errors
     ///
@@ -136,6 +138,12 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// closed, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
+        self.complete(2, commit_result).await
+    }
+
+    #[cfg(feature = "alloc")]
+    pub(crate) async fn commit_finished(&mut self) -> Result<(), Error> {
+        self.machine.commit_finished()?;
         self.complete(2, commit_result).await
     }
 
@@ -162,7 +170,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
 
     /// Commits the finished records, unless commits are manual, and leaves the group. A canceled call can be repeated.
     ///
-    /// The record of the latest `recv` is not finished, because its job may have failed. If it has not,
+    /// The record of the latest `recv` is not finished, because its job may have failed. If it succeeded,
     /// [`commit`](Self::commit) first.
     ///
     /// # Errors

@@ -18,6 +18,9 @@ const MAX_WAIT_MS: u64 = 3_600_000;
 /// A connection that ends sooner may have led to a broken or a wrong broker.
 const PROVEN_MS: u64 = 60_000;
 
+/// The networks of hosts have as many sockets as any client uses.
+pub(super) const SOCKETS: usize = u16::MAX as usize;
+
 const MAX_SUSPECTS: usize = 64;
 
 pub(super) struct Host {
@@ -53,7 +56,7 @@ impl Session {
     }
 }
 
-/// The IP addresses whose connections came to nothing, the latest last.
+/// The IP addresses whose connections failed early, oldest first.
 ///
 /// An address can accept connections and still be useless, so trying the others only after a refusal is not enough.
 #[derive(Clone, Default)]

@@ -2,6 +2,7 @@
 
 use super::network::Network;
 use super::share::ShareConsumer;
+use crate::error::{Error, Invalid};
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Receipt};
 use core::future::poll_fn;
 use core::pin::pin;
@@ -27,7 +28,8 @@ struct Jobs {
 struct Job {
     task: Id,
     receipt: Receipt,
-    renew_at: Instant,
+    /// `None` once its lock cannot be renewed. The job goes on, and its acknowledgement may fail.
+    renew_at: Option<Instant>,
 }
 
 enum Event {
@@ -44,28 +46,31 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     /// [`close`](Self::close) the consumer, which also reports failed acknowledgements. Canceling this aborts the jobs.
     ///
     /// For long jobs, set [`max_records`](crate::share::ShareConfig::max_records) to 1, so that no records wait here while
-    /// other members are idle. A `limit` of 0 counts as 1.
+    /// other members are idle.
     ///
     /// # Errors
     ///
-    /// Those of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge), after the running jobs have finished.
+    /// `limit` is 0. Those of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) come after the running jobs have
+    /// finished.
     pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
         stop: impl Future,
         mut start: impl FnMut(Acquired<'_>) -> F,
     ) -> Result<(), ConsumeError> {
+        if limit == 0 {
+            return Err(Error::from(Invalid::JobLimit).into());
+        }
+        if self.machine.is_closing() {
+            return Err(Error::from(Invalid::Closed).into());
+        }
         let (mut stop, mut jobs, mut end) = (pin!(stop), Jobs::default(), None);
         loop {
             if let Some(result) = end.take_if(|_| jobs.running.is_empty()) {
                 return result;
             }
-            for job in jobs.running.iter_mut().filter(|job| job.renew_at <= Instant::now()) {
-                job.renew_at = Instant::now() + self.lock() / RENEWALS_PER_LOCK;
-                // The job goes on without its lock. Its acknowledgement then fails.
-                let _ = self.renew(job.receipt).await;
-            }
-            let (pause, has_room) = (jobs.until_renewal(), end.is_none() && jobs.running.len() < limit.max(1));
+            self.renew_due(&mut jobs.running).await;
+            let (pause, has_room) = (jobs.until_renewal(), end.is_none() && jobs.running.len() < limit);
             let next = async {
                 if !has_room {
                     return Ok(self.run_for(pause).await.map(|()| None)?);
@@ -78,7 +83,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
             };
             let event = match unless(interruption, next).await {
                 Ok(Ok(Some((receipt, job)))) => {
-                    let renew_at = Instant::now() + self.lock() / FIRST_RENEWAL;
+                    let renew_at = Some(Instant::now() + self.lock() / FIRST_RENEWAL);
                     jobs.running.push(Job { task: jobs.tasks.spawn(job).id(), receipt, renew_at });
                     Event::Other
                 }
@@ -91,7 +96,26 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
                 Event::Ending(result) => Some(result),
                 Event::Other => None,
             };
-            end = end.or(ending);
+            end = end.filter(Result::is_err).or(ending).or(end);
+        }
+    }
+
+    /// Renews the locks that are due in one round trip.
+    async fn renew_due(&mut self, running: &mut [Job]) {
+        let now = Instant::now();
+        let due = Vec::from_iter(running.iter_mut().filter(|job| job.renew_at.is_some_and(|at| at <= now)));
+        if due.is_empty() {
+            return;
+        }
+        let together = self.renew_all(Vec::from_iter(due.iter().map(|job| job.receipt))).await;
+        for job in due {
+            // One lost lock fails the renewals of its whole partition.
+            let result = if together.is_ok() { together } else { self.renew(job.receipt).await };
+            job.renew_at = result.ok().map(|()| now + self.lock() / RENEWALS_PER_LOCK);
+            match result {
+                Ok(()) | Err(Error::Unsupported(_)) => {}
+                Err(error) => warn!("the lock of a running job cannot be renewed: {}", error),
+            }
         }
     }
 
@@ -103,7 +127,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
 impl Jobs {
     /// Rounded up, because the consumer counts whole milliseconds.
     fn until_renewal(&self) -> Duration {
-        let first = self.running.iter().map(|job| job.renew_at).min();
+        let first = self.running.iter().filter_map(|job| job.renew_at).min();
         first.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()) + Duration::from_millis(1))
     }
 

@@ -11,6 +11,8 @@ use crate::time::Time;
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete network can be")]
 pub trait Network {
     /// The number of sockets. A client with `Memory::on_heap` uses up to 128 of them, if it needs that many brokers.
+    ///
+    /// The default stands for an unknown number. A client then keeps to the `SOCKETS` in the type of its `Memory`.
     const SOCKETS: usize = usize::MAX;
 
     /// Reads the clocks.

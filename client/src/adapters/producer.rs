@@ -10,7 +10,7 @@ use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
 /// How often a waiting record is offered again. It may also get memory because its leader has become reachable.
-const RETRY_MS: u64 = 1000;
+pub(crate) const RETRY_MS: u64 = 1000;
 
 /// An async producer.
 ///

@@ -123,10 +123,17 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// This lock is not renewed: it has expired, its session has ended, or the broker cannot renew. Failures of other
     /// records are kept for [`flush`](Self::flush).
     pub async fn renew(&mut self, receipt: Receipt) -> Result<(), Error> {
-        // A broker fails all acknowledgements of a partition together, so the renewal travels alone.
+        self.renew_all([receipt]).await
+    }
+
+    /// Fails if any of the locks is not renewed.
+    pub(super) async fn renew_all(&mut self, receipts: impl IntoIterator<Item = Receipt>) -> Result<(), Error> {
+        // A broker fails all acknowledgements of a partition together, so renewals travel alone.
         self.await_results().await;
         self.failures.other = self.failures.take();
-        self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
+        for receipt in receipts {
+            self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
+        }
         self.await_results().await;
         self.failures.renewal.take().map_or(Ok(()), Err)
     }

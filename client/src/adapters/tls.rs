@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::vec::Vec;
 use std::{format, fs};
 
-/// Whom to trust, and how to prove the client's identity. Pass it to `with_tls` of a network.
+/// TLS settings: the trusted CAs, and an optional client certificate. Pass it to `with_tls` of a network.
 ///
 /// ```no_run
 /// use kafka_view_client::adapters::{StdNetwork, Tls};
@@ -109,7 +109,7 @@ impl Tls {
     }
 
     fn trusting(roots: RootCertStore) -> io::Result<Self> {
-        #[allow(deprecated, reason = "ring lacks post-quantum algorithms, as Kafka does")]
+        #[allow(deprecated, reason = "ring has no post-quantum key exchange, and Kafka needs none")]
         let provider = CryptoProvider::get_default().cloned().unwrap_or_else(|| ring::default_provider().into());
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let mut config = builder.map_err(io::Error::other)?.with_root_certificates(roots).with_no_client_auth();

@@ -7,7 +7,7 @@ use super::nodes::Peer;
 use super::queue::Lane;
 use crate::config::Config;
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{OnHeap, Reserved, Slot, SocketSlot, Table};
 use crate::time::NEVER;
 use core::ops::{Deref, DerefMut};

@@ -119,7 +119,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
         Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: OnHeap::NONE }
     }
 
-    /// On a host, reserves room on the heap up to the [`limits`](crate::slot::limits). So must the client's other tables.
+    /// On a host, reserves room on the heap up to the [`limits`](crate::limits). So must the client's other tables.
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self) {
         self.links.reserve(Link::unused);
@@ -143,7 +143,8 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     /// They are fewer than `SOCKETS`.
     #[inline]
     pub fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        if let Some(heap) = self.heap.get_mut() {
+        // A network that does not name its sockets may have only those of the memory's type.
+        if let Some(heap) = self.heap.get_mut().filter(|_| sockets != usize::MAX) {
             heap.max_sockets = Some(heap.max_sockets.map_or(sockets, |allowed| allowed.min(sockets)));
         }
         Resource::Sockets.check(sockets, S)

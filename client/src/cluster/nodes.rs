@@ -7,7 +7,7 @@ use crate::address::Address;
 use crate::config::{Config, IS_HOST};
 use crate::error::{Error, Resource};
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{List, Reserved};
 use core::fmt;
 use heapless::{String, VecView};

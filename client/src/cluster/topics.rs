@@ -3,7 +3,7 @@
 use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{List, OnHeap, PartitionSlot, Reserved, Slot, TopicSlot, slots};
 use core::fmt;
 use core::hash::Hash;

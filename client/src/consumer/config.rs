@@ -10,7 +10,8 @@ use crate::fetched::{BatchMode, DEFAULT_WINDOW_LEN};
 pub struct ConsumerConfig<'a> {
     /// How to reach the cluster.
     pub client: Config<'a>,
-    /// The group that stores offsets. The broker refuses commits while it has members. Default: none.
+    /// The group that stores offsets. The broker refuses a partition consumer's commits while the group has members.
+    /// Default: none.
     pub group: Option<&'a str>,
     /// Where to continue without a committed offset, or when the position is out of range. Default: the earliest offset.
     pub reset: Reset,

@@ -74,15 +74,16 @@ impl<'m> Consumer<'m> {
         }
     }
 
-    /// Adds the positions that have moved to the commit. `unfinished` replaces the position of one partition.
-    pub(crate) fn commit_moved(&mut self, unfinished: Option<(PartitionSlot, Position)>) {
+    /// Adds the positions that have moved to the commit, or `all`. `unfinished` replaces the position of one partition.
+    pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, Position)>, all: bool) {
         self.positions.settle(&self.cluster.brokers.topics);
         for slot in self.cluster.brokers.topics.partition_slots() {
             let position = match unfinished {
                 Some((held, position)) if held == slot => Some(position),
                 _ => self.positions.partitions[slot].position(),
             };
-            if let Some(position) = position.filter(|position| !self.offsets.is_committed(slot, position.offset)) {
+            if let Some(position) = position.filter(|position| all || !self.offsets.is_committed(slot, position.offset))
+            {
                 self.offsets.commit(slot, position);
             }
         }

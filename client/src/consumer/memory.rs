@@ -10,7 +10,7 @@ use crate::coordination::{GroupOffset, Offsets};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{Rows, SocketRows};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).

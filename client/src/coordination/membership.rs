@@ -8,7 +8,7 @@ use core::task::Poll;
 use kafka_view::{ApiKey, ErrorCode, Str};
 
 /// The most topics in a subscription, which a heartbeat lists on the stack.
-pub(crate) const MAX_TOPICS: usize = if IS_HOST { 2048 } else { 8 };
+pub(crate) const MAX_TOPICS: usize = if IS_HOST { crate::limits::TOPICS } else { 8 };
 
 const LEAVE_EPOCH: i32 = -1;
 

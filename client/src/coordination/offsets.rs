@@ -61,7 +61,7 @@ pub(crate) struct Committed {
     pub is_stale: bool,
 }
 
-/// In whose name the requests go. It is a type, so that a program links only the requests of its own consumer.
+/// Who sends the requests: a member, or a partition consumer. It is a type, so that a program links only the requests of its own consumer.
 pub(crate) trait Sender: Copy {
     fn member(&self) -> Option<&Membership>;
 }

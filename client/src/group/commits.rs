@@ -5,18 +5,23 @@ use crate::error::Error;
 use crate::fetched::Position;
 use crate::slot::PartitionSlot;
 
+/// Positions that have not moved are committed again this often. Once a group is empty, a broker expires each offset by the
+/// time of its commit, so a short restart could otherwise lose that of a quiet partition.
+const REFRESH_MS: u32 = 60_000;
+
 pub(super) struct Commits {
     /// The partition of the record that the application is working on, and the position before that record.
     unfinished: Option<(PartitionSlot, Position)>,
     /// `None` leaves commits to the application.
     interval_ms: Option<u32>,
     due_at: u64,
-    own: OwnCommit,
+    refresh_at: u64,
+    manual: ManualCommit,
 }
 
 /// The commit that the application has asked for.
 #[derive(Clone, Copy)]
-enum OwnCommit {
+enum ManualCommit {
     None,
     Running,
     Ended(Result<(), Error>),
@@ -24,7 +29,7 @@ enum OwnCommit {
 
 impl Commits {
     pub fn new(interval_ms: Option<u32>) -> Self {
-        Commits { unfinished: None, interval_ms, due_at: 0, own: OwnCommit::None }
+        Commits { unfinished: None, interval_ms, due_at: 0, refresh_at: 0, manual: ManualCommit::None }
     }
 
     /// Keeps the record that is about to be handed over out of the commits.
@@ -38,23 +43,28 @@ impl Commits {
         self.unfinished = None;
     }
 
+    #[cfg(feature = "alloc")]
+    pub fn unfinished(&self) -> Option<(PartitionSlot, Position)> {
+        self.unfinished
+    }
+
     /// Forgets the unfinished record if `is_obsolete` is true for its partition.
     pub fn forget_record_if(&mut self, is_obsolete: impl FnOnce(PartitionSlot) -> bool) {
         self.unfinished.take_if(|(slot, _)| is_obsolete(*slot));
     }
 
     /// Starts the application's commit, to which the partitions are then added. It fails if the member `has_lost` some.
-    pub fn start_own(&mut self, consumer: &mut Consumer<'_>, has_lost: bool) {
-        self.own = OwnCommit::Running;
+    pub fn start_manual(&mut self, consumer: &mut Consumer<'_>, has_lost: bool) {
+        self.manual = ManualCommit::Running;
         consumer.offsets().start_commit();
         if has_lost {
             consumer.offsets().fail_commit(Error::PartitionsLost);
         }
     }
 
-    pub fn take_own_result(&mut self) -> Option<Result<(), Error>> {
-        let OwnCommit::Ended(result) = self.own else { return None };
-        self.own = OwnCommit::None;
+    pub fn take_manual_result(&mut self) -> Option<Result<(), Error>> {
+        let ManualCommit::Ended(result) = self.manual else { return None };
+        self.manual = ManualCommit::None;
         Some(result)
     }
 
@@ -68,8 +78,22 @@ impl Commits {
         if !consumer.offsets().has_commit() {
             consumer.offsets().start_commit();
         }
-        consumer.commit_moved(self.unfinished);
+        self.add_positions(consumer);
         self.due_at = consumer.context().after(interval_ms);
+    }
+
+    /// Adds the positions after the finished records to the commit that has been started.
+    pub fn add_positions(&mut self, consumer: &mut Consumer<'_>) {
+        let is_refresh = consumer.context().now() >= self.refresh_at;
+        if is_refresh {
+            self.refresh_at = consumer.context().after(REFRESH_MS);
+        }
+        consumer.commit_positions(self.unfinished, is_refresh);
+    }
+
+    /// Makes the next commit include the positions that have not moved.
+    pub fn refresh(&mut self) {
+        self.refresh_at = 0;
     }
 
     /// Starts the periodic commit if it is due. It lets an earlier one end, which may take several requests.
@@ -85,8 +109,8 @@ impl Commits {
     /// Passes on the result of a commit that has ended. Returns whether none is under way.
     pub fn settle(&mut self, consumer: &mut Consumer<'_>) -> bool {
         let Some(result) = consumer.offsets().take_result() else { return !consumer.offsets().has_commit() };
-        match (self.own, result) {
-            (OwnCommit::Running, _) => self.own = OwnCommit::Ended(result),
+        match (self.manual, result) {
+            (ManualCommit::Running, _) => self.manual = ManualCommit::Ended(result),
             (_, Ok(()) | Err(Error::PartitionsLost)) => {} // a loss has its events
             (_, Err(error)) => consumer.context().report(error),
         }

@@ -5,6 +5,8 @@ use crate::consumer::ConsumerConfig;
 use crate::coordination::MAX_TOPICS;
 use crate::error::Invalid;
 
+pub(crate) const DEFAULT_COMMIT_MS: u32 = 5000;
+
 /// Room for a heartbeat with 10,000 partitions.
 const HOST_REQUEST_LEN: usize = 48 << 10;
 
@@ -15,15 +17,16 @@ const HOST_REQUEST_LEN: usize = 48 << 10;
 pub struct GroupConfig<'a> {
     /// How to reach the cluster, the group's name, where a new group starts, and how to fetch.
     ///
-    /// A heartbeat has 4 bytes for each of the member's partitions, so `client.request_buffer_len` is 48 KiB on hosts.
+    /// A heartbeat has 4 bytes for each of the member's partitions, so `client.request_buffer_len` is 48 KiB on hosts. Keep
+    /// that if you replace `client` as a whole.
     pub consumer: ConsumerConfig<'a>,
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
     /// How often to commit the finished records. They are also committed before a revocation, and when the consumer closes.
     /// With `None`, only the application commits. Default: 5 s.
     pub auto_commit_ms: Option<u32>,
-    /// After this long without an answered heartbeat, the member has lost its partitions. No response has the group's
-    /// `consumer.session.timeout.ms`, which this must not exceed. Default: 45 s, like Kafka's.
+    /// After this long without an answered heartbeat, the member has lost its partitions. Keep it at or below the group's
+    /// `consumer.session.timeout.ms`, which brokers do not report. Default: 45 s, like Kafka's.
     pub session_timeout_ms: u32,
     /// How long the group waits for this member to give up a revoked partition. Default: 5 minutes.
     pub rebalance_timeout_ms: u32,
@@ -43,7 +46,7 @@ impl<'a> GroupConfig<'a> {
         GroupConfig {
             consumer,
             topics,
-            auto_commit_ms: Some(5000),
+            auto_commit_ms: Some(DEFAULT_COMMIT_MS),
             session_timeout_ms: 45_000,
             rebalance_timeout_ms: 300_000,
             assignor: None,

@@ -13,11 +13,14 @@ pub enum Event<'a> {
     /// The next record of one of the partitions.
     Record(Fetched<'a>),
     /// The member owns the partition. It continues at the group's offset, unless you seek.
+    #[non_exhaustive]
     Assigned { topic: &'a str, partition: i32 },
-    /// The group wants the partition back. You can still commit it: the member gives it up when you ask for the next event
-    /// after the last `Revoked`, and its commits have ended.
+    /// The group wants the partition back, and no more of its records follow. Commit it now: the member gives it up at the
+    /// first poll after the last `Revoked`, once its commits have ended.
+    #[non_exhaustive]
     Revoked { topic: &'a str, partition: i32 },
     /// Another member may have the partition already, so it cannot be committed. The member was fenced, its session has
-    /// expired, or the topic was created anew.
+    /// expired, or the topic was recreated.
+    #[non_exhaustive]
     Lost { topic: &'a str, partition: i32 },
 }

@@ -6,7 +6,7 @@ use super::ownership::{Claim, Ownership};
 use crate::consumer::{self, Consumer};
 use crate::error::Error;
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{List, OnHeap, Reserved, Rows};
 
 /// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts those that the member owns at one

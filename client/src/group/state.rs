@@ -26,10 +26,7 @@ use kafka_view::compression::Decompressor;
 ///
 /// It knows the time only from its rounds. So advance it when it asks for that, also between the polls of buffered records.
 pub struct GroupConsumer<'m> {
-    /// Whether nothing has to come before the next record. It is only a shortcut.
-    is_flowing: bool,
-    /// Whether records wait for a heartbeat or a revocation.
-    is_held_back: bool,
+    flow: Flow,
     /// Whether the application has polled since it last started to wait for something else.
     wants_records: bool,
     intent: Intent,
@@ -37,6 +34,17 @@ pub struct GroupConsumer<'m> {
     ownership: Ownership<'m>,
     heartbeats: Heartbeats<'m>,
     consumer: Consumer<'m>,
+}
+
+/// Whether records may be handed over.
+#[derive(Clone, Copy, PartialEq)]
+enum Flow {
+    /// A poll has found that nothing has to come before them.
+    Open,
+    /// There may be events first.
+    Unchecked,
+    /// They wait for a heartbeat, a revocation or the end.
+    HeldBack,
 }
 
 impl<'m> GroupConsumer<'m> {
@@ -57,8 +65,7 @@ impl<'m> GroupConsumer<'m> {
             consumer.brokers().topics.add(topic, Coverage::Chosen)?;
         }
         Ok(GroupConsumer {
-            is_flowing: false,
-            is_held_back: false,
+            flow: Flow::Unchecked,
             wants_records: false,
             intent: Intent::Stay,
             commits: Commits::new(config.auto_commit_ms),
@@ -120,11 +127,12 @@ impl GroupConsumer<'_> {
     /// Starts to leave the group. With automatic commits, it first commits the finished records, and
     /// [`commit_result`](Self::commit_result) has the outcome. An outage is retried without limit, so set a deadline of your own.
     ///
-    /// The record of the latest poll is not finished, because its job may have failed. If it has not, commit first.
+    /// The record of the latest poll is not finished, because its job may have failed. If it succeeded, commit first.
     pub fn close(&mut self) {
         if self.intent == Intent::Stay {
-            (self.intent, self.is_flowing) = (Intent::Finish, false);
-            self.commits.start_own(&mut self.consumer, self.commits.is_automatic() && self.ownership.has_lost());
+            (self.intent, self.flow) = (Intent::Finish, Flow::HeldBack);
+            self.commits.start_manual(&mut self.consumer, self.commits.is_automatic() && self.ownership.has_lost());
+            self.commits.refresh();
             self.commits.commit_finished(&mut self.consumer);
         }
     }
@@ -136,8 +144,13 @@ impl GroupConsumer<'_> {
     }
 
     #[inline]
+    pub(crate) fn is_closing(&self) -> bool {
+        self.intent != Intent::Stay
+    }
+
+    #[inline]
     fn check_open(&self) -> Result<(), Error> {
-        if self.intent == Intent::Stay { Ok(()) } else { Err(Invalid::Closed.into()) }
+        if self.is_closing() { Err(Invalid::Closed.into()) } else { Ok(()) }
     }
 }
 
@@ -160,7 +173,7 @@ impl GroupConsumer<'_> {
     pub fn poll_ready(&mut self) -> Poll<()> {
         self.wants_records = true;
         self.commits.finish_record();
-        if self.is_flowing && self.consumer.has_record() { Poll::Ready(()) } else { self.poll_anything() }
+        if self.flow == Flow::Open && self.consumer.has_record() { Poll::Ready(()) } else { self.poll_anything() }
     }
 
     #[inline(never)] // keeps the path of a record short
@@ -171,8 +184,10 @@ impl GroupConsumer<'_> {
         if self.ownership.poll() {
             self.commits.commit_finished(&mut self.consumer);
         }
-        self.is_flowing = !self.is_held_back && !self.ownership.has_event();
-        if self.ownership.has_event() || self.is_flowing && self.consumer.has_record() {
+        if self.flow == Flow::Unchecked && !self.ownership.has_event() {
+            self.flow = Flow::Open;
+        }
+        if self.ownership.has_event() || self.flow == Flow::Open && self.consumer.has_record() {
             return Poll::Ready(());
         }
         self.consumer.poll_error()
@@ -260,18 +275,51 @@ impl GroupConsumer<'_> {
 
 /// Committing.
 impl<'m> GroupConsumer<'m> {
-    /// Finishes the previous record, and starts to commit the positions of the owned partitions, as far as they have moved.
+    /// Finishes the previous record, and starts to commit the positions of the owned partitions. Those that have not moved
+    /// are included once a minute, which keeps them from expiring.
     ///
     /// # Errors
     ///
     /// The consumer is closed.
     pub fn commit(&mut self) -> Result<(), Error> {
         self.check_open()?;
-        self.stop_fetching();
-        self.commits.start_own(&mut self.consumer, self.ownership.has_lost());
+        self.finish_record();
+        self.commit_finished()
+    }
+
+    pub(crate) fn finish_record(&mut self) {
         self.commits.finish_record();
-        self.consumer.commit_moved(None);
+    }
+
+    /// Like [`commit`](Self::commit), but leaves out an unfinished record.
+    pub(crate) fn commit_finished(&mut self) -> Result<(), Error> {
+        self.check_open()?;
+        self.stop_fetching();
+        self.commits.start_manual(&mut self.consumer, self.ownership.has_lost());
+        self.commits.add_positions(&mut self.consumer);
         Ok(())
+    }
+
+    /// Makes the next commit include the positions that have not moved.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn refresh_commits(&mut self) {
+        self.commits.refresh();
+    }
+
+    /// Whether a commit has yet to end.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn is_committing(&mut self) -> bool {
+        self.consumer.offsets().has_commit()
+    }
+
+    /// Moves back to the unfinished record, so that it is handed over again.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn repeat_record(&mut self) {
+        if let Some((slot, position)) = self.commits.unfinished() {
+            let result = self.consumer.start_at(slot, Start::Offset(position.offset));
+            debug_assert!(result.is_ok(), "a record's offset should be a valid start");
+            self.finish_record();
+        }
     }
 
     /// Starts to commit, for one partition, the offset of the next record to process. The position stays, so an automatic
@@ -286,14 +334,14 @@ impl<'m> GroupConsumer<'m> {
         found.map_err(|error| if self.ownership.has_lost() { Error::PartitionsLost } else { error })?;
         self.consumer.commit_offset(topic, partition, offset)?;
         self.stop_fetching();
-        self.commits.start_own(&mut self.consumer, false);
+        self.commits.start_manual(&mut self.consumer, false);
         Ok(())
     }
 
     /// Takes the result of your latest commit, once it has one. It is [`Error::PartitionsLost`] if the member has lost
     /// partitions since the latest poll. Outages are retried until then.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
-        self.commits.take_own_result()
+        self.commits.take_manual_result()
     }
 
     /// Finds a partition that `is_fit`.
@@ -358,17 +406,17 @@ impl GroupConsumer<'_> {
     fn talk_to_leaders(&mut self) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
         let is_leaving = self.ownership.is_revoking() || self.intent != Intent::Stay;
-        self.is_held_back = is_leaving
+        let is_held_back = is_leaving
             || match heartbeats.health(consumer.context()) {
                 Health::Good => false,
                 Health::Late => consumer.leaders_occupy(heartbeats.member().socket()),
                 Health::Critical => true,
             };
-        self.is_flowing = false;
+        self.flow = if is_held_back { Flow::HeldBack } else { Flow::Unchecked };
         // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
-        let may_fetch = !(is_leaving || self.is_held_back && consumer.has_record());
+        let may_fetch = !(is_leaving || is_held_back && consumer.has_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
-        consumer.talk_to_leaders(self.is_held_back);
+        consumer.talk_to_leaders(is_held_back);
     }
 }
 

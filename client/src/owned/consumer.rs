@@ -25,12 +25,12 @@ struct Cell<N: 'static> {
 }
 
 impl<N: Network> Consumer<N> {
-    /// Creates a consumer with `len` bytes, and without partitions. See [`adapters::Consumer::new`].
-    pub fn new(network: N, config: &ConsumerConfig<'_>, len: usize) -> Result<Self, Error> {
+    /// Creates a consumer with `memory_len` bytes, and without partitions. See [`adapters::Consumer::new`].
+    pub fn new(network: N, config: &ConsumerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
         let cell = Cell::try_new(
             Strings::new(&config.client, config.group, &[])?,
             |strings| Ok(strings.consumer(config)),
-            Memory::on_heap(len),
+            Memory::on_heap(memory_len),
             |config, memory| adapters::Consumer::new(network, config, memory),
         );
         cell.map(Self)

@@ -30,6 +30,11 @@ macro_rules! forward {
                 self.0.with_client_mut(|client| call(client))
             }
 
+            /// Lends the wrapped client for reading, for example to ask its `machine`.
+            pub fn with_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::$client<'m, N $(, $H)?>) -> T) -> T {
+                self.0.with_client(|client| call(client))
+            }
+
             $(
                 #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($name), "`].")]
                 pub fn $name(&mut self $(, $argument: $type)*) $(-> $output)? {

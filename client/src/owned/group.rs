@@ -30,8 +30,8 @@ struct Cell<N: 'static> {
 }
 
 impl<N: Network> GroupConsumer<N> {
-    /// Creates a member with `len` bytes, which joins during the first call. See [`adapters::GroupConsumer::new`].
-    pub fn new(network: N, config: &GroupConfig<'_>, len: usize) -> Result<Self, Error> {
+    /// Creates a member with `memory_len` bytes, which joins during the first call. See [`adapters::GroupConsumer::new`].
+    pub fn new(network: N, config: &GroupConfig<'_>, memory_len: usize) -> Result<Self, Error> {
         let mut strings = Strings::new(&config.consumer.client, config.consumer.group, config.topics)?;
         strings.assignor = config.assignor.map(Into::into);
         let cell = Cell::try_new(
@@ -41,7 +41,7 @@ impl<N: Network> GroupConsumer<N> {
                 let (consumer, assignor) = (strings.consumer(&config.consumer), strings.assignor.as_deref());
                 Ok(GroupConfig { consumer, topics, assignor, ..*config })
             },
-            Memory::on_heap(len),
+            Memory::on_heap(memory_len),
             |config, memory| adapters::GroupConsumer::new(network, config, memory),
         );
         cell.map(Self)

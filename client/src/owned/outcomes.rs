@@ -2,7 +2,7 @@
 //!
 //! Consecutive records share a page, so a record costs no allocation, and reading a known outcome takes no lock.
 
-use crate::error::{Error, Invalid};
+use crate::error::Error;
 use crate::producer::{Delivery, Outcome, ProduceError};
 use core::fmt;
 use core::pin::Pin;
@@ -29,9 +29,9 @@ pub struct Stored {
     pub offset: Option<i64>,
 }
 
-/// The other [outcomes](Outcome) of a record.
+/// Why a record was not confirmed: its other [outcomes](Outcome).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NotStored {
+pub enum DeliveryError {
     /// The partition does not have the record.
     Refused(Error),
     /// The partition has the record once or not at all. Sending it again may duplicate it.
@@ -39,7 +39,7 @@ pub enum NotStored {
 }
 
 impl Future for Queued {
-    type Output = Result<Stored, NotStored>;
+    type Output = Result<Stored, DeliveryError>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         if let Some(outcome) = self.page.outcome(self.index) {
@@ -60,24 +60,24 @@ impl fmt::Debug for Queued {
     }
 }
 
-impl fmt::Display for NotStored {
+impl fmt::Display for DeliveryError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            NotStored::Refused(cause) => write!(f, "the record was refused: {cause}"),
-            NotStored::Unknown(cause) => write!(f, "the record may or may not be stored: {cause}"),
+            DeliveryError::Refused(cause) => write!(f, "the record was refused: {cause}"),
+            DeliveryError::Unknown(cause) => write!(f, "the record may or may not be stored: {cause}"),
         }
     }
 }
 
-impl core::error::Error for NotStored {}
+impl core::error::Error for DeliveryError {}
 
 struct Page {
-    outcomes: [OnceLock<Result<Stored, NotStored>>; PAGE_LEN],
+    outcomes: [OnceLock<Result<Stored, DeliveryError>>; PAGE_LEN],
     waiting: Mutex<Vec<(usize, Waker)>>,
 }
 
 impl Page {
-    fn outcome(&self, index: usize) -> Option<Result<Stored, NotStored>> {
+    fn outcome(&self, index: usize) -> Option<Result<Stored, DeliveryError>> {
         self.outcomes.get(index)?.get().copied()
     }
 
@@ -86,7 +86,7 @@ impl Page {
     }
 }
 
-/// The pages that still lack outcomes. A record's ID is its position among all of their places.
+/// The pages that still lack outcomes. A record's ID is `key * PAGE_LEN + index`.
 #[derive(Default)]
 pub(super) struct Outcomes {
     pages: Slab<Entry>,
@@ -94,8 +94,33 @@ pub(super) struct Outcomes {
     open: Option<usize>,
     /// The pages with new outcomes.
     changed: Vec<usize>,
-    /// The failures that no flush has returned yet.
-    undelivered: Option<ProduceError>,
+    failures: Failures,
+}
+
+/// Counts the records that were not confirmed, from the producer's start on.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Failures {
+    refused: usize,
+    unknown: usize,
+    latest: Option<Error>,
+}
+
+impl Failures {
+    /// Fails if there are more than at an `earlier` time.
+    pub fn since(self, earlier: Failures) -> Result<(), ProduceError> {
+        let (refused, unknown) =
+            (self.refused.wrapping_sub(earlier.refused), self.unknown.wrapping_sub(earlier.unknown));
+        let cause = self.latest.filter(|_| refused > 0 || unknown > 0);
+        cause.map_or(Ok(()), |cause| Err(ProduceError::Undelivered { refused, unknown, cause }))
+    }
+
+    fn add(&mut self, error: DeliveryError) {
+        let (count, cause) = match error {
+            DeliveryError::Refused(cause) => (&mut self.refused, cause),
+            DeliveryError::Unknown(cause) => (&mut self.unknown, cause),
+        };
+        (*count, self.latest) = (count.wrapping_add(1), Some(cause));
+    }
 }
 
 struct Entry {
@@ -129,17 +154,17 @@ impl Outcomes {
                 Outcome::Stored { base_offset } => {
                     Ok(Stored { partition, offset: base_offset.and_then(|base| base.checked_add(delta)) })
                 }
-                Outcome::Refused(cause) => Err(NotStored::Refused(cause)),
-                Outcome::Unknown(cause) => Err(NotStored::Unknown(cause)),
+                Outcome::Refused(cause) => Err(DeliveryError::Refused(cause)),
+                Outcome::Unknown(cause) => Err(DeliveryError::Unknown(cause)),
             };
             self.finish(id as usize, outcome);
         }
     }
 
     /// Ends all records that have no outcome, because the producer no longer runs.
-    pub fn abandon(&mut self) {
+    pub fn abandon(&mut self, cause: Error) {
         for id in Vec::from_iter(self.unfinished().map(|(key, _, index)| key * PAGE_LEN + index)) {
-            self.finish(id, Err(NotStored::Unknown(Invalid::Closed.into())));
+            self.finish(id, Err(DeliveryError::Unknown(cause)));
         }
         self.wake();
     }
@@ -161,8 +186,8 @@ impl Outcomes {
         self.unfinished().map(|(_, page, index)| Queued { page: Arc::clone(page), index }).collect()
     }
 
-    pub fn take_undelivered(&mut self) -> Result<(), ProduceError> {
-        self.undelivered.take().map_or(Ok(()), Err)
+    pub fn failures(&self) -> Failures {
+        self.failures
     }
 
     fn unfinished(&self) -> impl Iterator<Item = (usize, &Arc<Page>, usize)> {
@@ -170,7 +195,7 @@ impl Outcomes {
         queued.filter(|(_, page, index)| page.outcome(*index).is_none())
     }
 
-    fn finish(&mut self, id: usize, outcome: Result<Stored, NotStored>) {
+    fn finish(&mut self, id: usize, outcome: Result<Stored, DeliveryError>) {
         let (key, index) = (id / PAGE_LEN, id % PAGE_LEN);
         let entry = self.pages.get_mut(key);
         let entry =
@@ -181,12 +206,8 @@ impl Outcomes {
         if !core::mem::replace(&mut entry.is_changed, true) {
             self.changed.push(key);
         }
-        if let Err(failure @ (NotStored::Refused(cause) | NotStored::Unknown(cause))) = outcome {
-            let none = ProduceError::Undelivered { refused: 0, unknown: 0, cause };
-            if let ProduceError::Undelivered { refused, unknown, .. } = self.undelivered.get_or_insert(none) {
-                let count = if matches!(failure, NotStored::Refused(_)) { refused } else { unknown };
-                *count = count.saturating_add(1);
-            }
+        if let Err(error) = outcome {
+            self.failures.add(error);
         }
     }
 }

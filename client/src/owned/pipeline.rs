@@ -1,6 +1,6 @@
 //! Consume, transform, produce.
 
-use super::checkpoints::{Checkpoints, PipelineError};
+use super::commit_schedule::{CommitSchedule, PipelineError};
 #[cfg(feature = "tokio")]
 use super::forward::erase;
 use super::group::GroupConsumer;
@@ -8,8 +8,8 @@ use super::producer::Producer;
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
 use crate::adapters::{Blocking, Network, block_on};
-use crate::error::Error;
-use crate::group::{ConsumeError, Fetched, GroupConfig};
+use crate::error::{Error, Invalid};
+use crate::group::{ConsumeError, DEFAULT_COMMIT_MS, Fetched, GroupConfig};
 use crate::producer::{Delivery, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, millis};
 use core::fmt;
@@ -17,7 +17,7 @@ use core::time::Duration;
 #[cfg(feature = "tokio")]
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A group consumer and a producer that wait together. It commits an input only after its outputs are stored.
+/// A group consumer and a producer that are driven together. It commits an input only after its outputs are stored.
 ///
 /// ```no_run
 /// use kafka_view_client::{adapters::StdNetwork, group::GroupConfig, owned::Pipeline, producer::ProducerConfig};
@@ -34,48 +34,63 @@ use tokio::io::{AsyncRead, AsyncWrite};
 ///
 /// An input is finished when you ask for the next, with any number of outputs. The pipeline flushes whenever it runs out of
 /// inputs. It flushes and commits every [`auto_commit_ms`](GroupConfig::auto_commit_ms), and before it gives up a partition.
+/// No commit is early, so `None` does not turn them off, but selects the default.
 /// After a crash, the inputs since the last commit come again, so their outputs can be stored twice.
 ///
-/// The consumer rests while the producer waits. If that outlasts the group's session timeout, the member loses its
-/// partitions and joins again. On tokio, every call can be canceled.
+/// The consumer sends no heartbeats while the producer waits. If that outlasts the group's session timeout, the member loses
+/// its partitions and joins again.
+///
+/// On tokio, every call can be canceled. If the last call of an input's [`Output`] is canceled, that input comes again.
 pub struct Pipeline<N: 'static> {
     consumer: GroupConsumer<N>,
     output: Output<N>,
-    checkpoints: Checkpoints,
+    schedule: CommitSchedule,
 }
 
 /// Takes the outputs for one input of a [`Pipeline`].
-pub struct Output<N: 'static>(Producer<N>);
+pub struct Output<N: 'static> {
+    producer: Producer<N>,
+    /// Whether a call has started and not returned.
+    is_interrupted: bool,
+}
 
 type Input<'a, N> = (Fetched<'a>, &'a mut Output<N>);
 
-/// Runs a method of `Checkpoints` on both clients.
-macro_rules! checkpoints {
+/// Runs a method of `CommitSchedule` on both clients.
+macro_rules! schedule {
     ($pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
-        let Pipeline { consumer, output: Output(producer), checkpoints } = &mut *$pipeline;
-        consumer.with(|consumer| producer.with(|producer| $run(checkpoints.$method(consumer, producer $(, $argument)?))))
+        $pipeline.repeat_interrupted();
+        let Pipeline { consumer, output: Output { producer, .. }, schedule } = &mut *$pipeline;
+        consumer.with(|consumer| producer.with(|producer| $run(schedule.$method(consumer, producer $(, $argument)?))))
     }};
 }
 
 impl<N: Network> Pipeline<N> {
-    /// Creates both clients, each with `len` bytes. They can be for different clusters.
+    /// Creates both clients, each with `memory_len` bytes. They can be for different clusters.
     ///
     /// # Errors
     ///
-    /// A setting is invalid, or `len` is too small.
+    /// A setting is invalid, or `memory_len` is too small.
     pub fn new(
         input_network: N,
         input: &GroupConfig<'_>,
         output_network: N,
         output: &ProducerConfig<'_>,
-        len: usize,
+        memory_len: usize,
     ) -> Result<Self, Error> {
-        // With a handler, only a flush reports lost records, so the application cannot keep that from the pipeline.
+        let interval_ms = input.auto_commit_ms.unwrap_or(DEFAULT_COMMIT_MS);
+        if interval_ms == 0 {
+            return Err(Invalid::Timeout.into());
+        }
+        // With a handler, only `flush` reports lost records, so `Output::send` cannot consume that error.
         let ignore: fn(&mut Delivery<'_, '_>) = |_| ();
         Ok(Pipeline {
-            consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, len)?,
-            output: Output(Producer::with_handler(output_network, output, len, ignore)?),
-            checkpoints: Checkpoints::new(input.auto_commit_ms),
+            consumer: GroupConsumer::new(input_network, &GroupConfig { auto_commit_ms: None, ..*input }, memory_len)?,
+            output: Output {
+                producer: Producer::with_handler(output_network, output, memory_len, ignore)?,
+                is_interrupted: false,
+            },
+            schedule: CommitSchedule::new(interval_ms),
         })
     }
 
@@ -93,17 +108,26 @@ impl<N: Network> Pipeline<N> {
     /// The producer, which has the details of its errors.
     #[must_use]
     pub fn producer(&self) -> &Producer<N> {
-        &self.output.0
+        &self.output.producer
+    }
+
+    /// Keeps an input whose output was canceled from counting as finished.
+    #[inline]
+    fn repeat_interrupted(&mut self) {
+        if core::mem::take(&mut self.output.is_interrupted) {
+            self.consumer.with(|consumer| consumer.machine.repeat_record());
+        }
     }
 
     #[inline]
     fn has_input(&mut self) -> bool {
-        self.consumer.with(|consumer| self.checkpoints.has_input(consumer))
+        self.repeat_interrupted();
+        self.consumer.with(|consumer| self.schedule.has_input(consumer))
     }
 
     #[inline]
     fn take(&mut self) -> Result<Input<'_, N>, PipelineError> {
-        let input = self.consumer.with(|consumer| consumer.machine.take_record()).map_err(PipelineError::Consume)?;
+        let input = self.consumer.with(|consumer| consumer.machine.take_record())?;
         Ok((input, &mut self.output))
     }
 }
@@ -114,36 +138,41 @@ macro_rules! waiting {
         impl<$parameter: $bound $(+ $more)*> Pipeline<$network> {
             /// Finishes the previous input, and waits for the next, through any outage or rebalance.
             pub $($async)? fn recv(&mut self) -> Result<Input<'_, $network>, PipelineError> {
-                while !self.has_input() && !checkpoints!(self, $run, wait(NEVER))$(.$await)?? {}
+                while !self.has_input() && !schedule!(self, $run, wait(NEVER))$(.$await)?? {}
                 self.take()
             }
 
             /// Same as `recv`, but returns `None` if there is no input for a time. A flush or commit can take longer.
             pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Input<'_, $network>>, PipelineError> {
-                let has_input = self.has_input() || checkpoints!(self, $run, wait(millis(timeout)))$(.$await)??;
+                let has_input = self.has_input() || schedule!(self, $run, wait(millis(timeout)))$(.$await)??;
                 has_input.then(|| self.take()).transpose()
             }
 
             /// Finishes the latest input, waits until all outputs are stored, and commits.
             pub $($async)? fn commit(&mut self) -> Result<(), PipelineError> {
-                checkpoints!(self, $run, commit())$(.$await)?
+                schedule!(self, $run, commit())$(.$await)?
             }
 
-            /// Flushes, and leaves the group. It also commits, unless the latest input is unfinished: `commit` first if it is done.
+            /// Flushes, commits the finished inputs, and leaves the group. If the latest input is done too, `commit` first.
             pub $($async)? fn close(&mut self) -> Result<(), PipelineError> {
-                checkpoints!(self, $run, close())$(.$await)?
+                schedule!(self, $run, close())$(.$await)?
             }
         }
 
         impl<$parameter: $bound $(+ $more)*> Output<$network> {
-            /// Queues a record with a key and a value. See [`send`](crate::adapters::Producer::send).
+            /// Queues a record with a key and a value, as `send_record` does.
             pub $($async)? fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
-                self.0.send(topic, key, value)$(.$await)?
+                let mut record = Record::new(topic, value);
+                record.key = key;
+                self.send_record(&record)$(.$await)?
             }
 
-            /// Queues a record. After an error, asking for the next input gives this output up.
+            /// Queues a record. After an error, repeat it or `close`: asking for the next input gives this output up.
             pub $($async)? fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-                self.0.send_record(record)$(.$await)?
+                self.is_interrupted = true;
+                let result = self.producer.send_record(record)$(.$await)?;
+                self.is_interrupted = false;
+                result
             }
         }
     };

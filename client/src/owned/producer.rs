@@ -28,28 +28,28 @@ struct Cell<N: 'static, H: 'static> {
 }
 
 impl<N: Network> Producer<N> {
-    /// Creates a producer with `len` bytes, which connects on demand. See [`adapters::Producer::new`].
-    pub fn new(network: N, config: &ProducerConfig<'_>, len: usize) -> Result<Self, Error> {
-        Self::build(network, config, len, |producer| producer)
+    /// Creates a producer with `memory_len` bytes, which connects on demand. See [`adapters::Producer::new`].
+    pub fn new(network: N, config: &ProducerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
+        Self::build(network, config, memory_len, |producer| producer)
     }
 }
 
 impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
     /// Like [`new`](Producer::new), and passes every outcome to `handler`. See [`adapters::Producer::on_delivery`].
-    pub fn with_handler(network: N, config: &ProducerConfig<'_>, len: usize, handler: H) -> Result<Self, Error> {
-        Self::build(network, config, len, |producer| producer.on_delivery(handler))
+    pub fn with_handler(network: N, config: &ProducerConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
+        Self::build(network, config, memory_len, |producer| producer.on_delivery(handler))
     }
 
     fn build(
         network: N,
         config: &ProducerConfig<'_>,
-        len: usize,
+        memory_len: usize,
         finish: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
     ) -> Result<Self, Error> {
         let cell = Cell::try_new(
             Strings::new(&config.client, None, &[])?,
             |strings| Ok(strings.producer(config)),
-            Memory::on_heap(len),
+            Memory::on_heap(memory_len),
             |config, memory| adapters::Producer::new(network, config, memory).map(finish),
         );
         cell.map(Self)

@@ -30,15 +30,15 @@ struct Cell<N: 'static, H: 'static> {
 }
 
 impl<N: Network> ShareConsumer<N> {
-    /// Creates a member with `len` bytes. See [`adapters::ShareConsumer::new`].
-    pub fn new(network: N, config: &ShareConfig<'_>, len: usize) -> Result<Self, Error> {
-        Self::with_handler(network, config, len, |_| ())
+    /// Creates a member with `memory_len` bytes. See [`adapters::ShareConsumer::new`].
+    pub fn new(network: N, config: &ShareConfig<'_>, memory_len: usize) -> Result<Self, Error> {
+        Self::with_handler(network, config, memory_len, |_| ())
     }
 }
 
 impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
     /// Like [`new`](ShareConsumer::new), and passes the result of every acknowledgement to `handler`.
-    pub fn with_handler(network: N, config: &ShareConfig<'_>, len: usize, handler: H) -> Result<Self, Error> {
+    pub fn with_handler(network: N, config: &ShareConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
         let cell = Cell::try_new(
             Strings::new(&config.client, Some(config.group), config.topics)?,
             |strings| Ok(strings.topics()),
@@ -46,7 +46,7 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
                 let (client, group) = (strings.client(&config.client), strings.group.as_deref().unwrap_or_default());
                 Ok(ShareConfig { client, group, topics, ..*config })
             },
-            Memory::on_heap(len),
+            Memory::on_heap(memory_len),
             |config, memory| Ok(adapters::ShareConsumer::new(network, config, memory)?.on_acknowledged(handler)),
         );
         cell.map(Self)

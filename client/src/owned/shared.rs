@@ -1,14 +1,14 @@
 //! A producer that tokio tasks share.
 
+use super::connect_error::ConnectError;
 use super::forward::erase;
-use super::outcomes::{Queued, lock};
+use super::outcomes::{Failures, Queued, lock};
 use super::shared_state::{State, run};
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
 use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
 use core::fmt;
 use core::future::poll_fn;
-use std::string::{String, ToString};
 use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncRead, AsyncWrite};
 
@@ -27,22 +27,17 @@ use tokio::io::{AsyncRead, AsyncWrite};
 ///
 /// Dropping the last handle starts to [`close`](Self::close) it. If the runtime shuts down first, the remaining outcomes
 /// are unknown.
-#[derive(Clone)]
-pub struct SharedProducer(Arc<Handle>);
-
-struct Handle(Arc<Mutex<State>>);
-
-/// Why a [`SharedProducer`] could not connect. `Display` adds what the broker or the network said.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct ConnectError {
-    /// What went wrong.
-    pub error: Error,
-    details: Option<String>,
+pub struct SharedProducer {
+    owner: Arc<Owner>,
+    /// The failures that this handle's next flush leaves out.
+    reported: Mutex<Failures>,
 }
 
+/// Closes the producer when the last handle is gone.
+struct Owner(Arc<Mutex<State>>);
+
 impl SharedProducer {
-    /// Starts a producer with `len` bytes, once a broker has answered it.
+    /// Starts a producer with `memory_len` bytes, once a broker has answered it.
     ///
     /// # Errors
     ///
@@ -51,20 +46,19 @@ impl SharedProducer {
     pub async fn connect<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         mut network: TokioNetwork<S>,
         config: &ProducerConfig<'_>,
-        len: usize,
+        memory_len: usize,
     ) -> Result<Self, ConnectError> {
-        let state = State::new(config, len, network.entropy(), network.clock());
-        let mut state = state.map_err(|error| ConnectError { error, details: None })?;
+        let mut state = State::new(config, memory_len, network.entropy(), network.clock())?;
         let deadline = network.now().uptime() + u64::from(config.client.request_timeout_ms);
         state.machine.with_client_mut(|machine| erase(ready(&mut network, machine, deadline))).await?;
         Ok(Self::spawn(state, network))
     }
 
-    /// Starts a producer with `len` bytes, which accepts records at once and connects when it has some.
+    /// Starts a producer with `memory_len` bytes, which accepts records at once and connects when it has some.
     ///
     /// # Errors
     ///
-    /// A setting is invalid, or `len` is too small.
+    /// A setting is invalid, or `memory_len` is too small.
     ///
     /// # Panics
     ///
@@ -72,15 +66,15 @@ impl SharedProducer {
     pub fn new<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         mut network: TokioNetwork<S>,
         config: &ProducerConfig<'_>,
-        len: usize,
+        memory_len: usize,
     ) -> Result<Self, Error> {
-        Ok(Self::spawn(State::new(config, len, network.entropy(), network.clock())?, network))
+        Ok(Self::spawn(State::new(config, memory_len, network.entropy(), network.clock())?, network))
     }
 
     fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(state: State, network: TokioNetwork<S>) -> Self {
         let state = Arc::new(Mutex::new(state));
         tokio::spawn(run(Arc::clone(&state), network));
-        SharedProducer(Arc::new(Handle(state)))
+        SharedProducer { owner: Arc::new(Owner(state)), reported: Mutex::default() }
     }
 
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
@@ -97,8 +91,8 @@ impl SharedProducer {
 
     /// Waits while the memory is full, queues a record, and returns the future of its outcome. It ignores the record's ID.
     ///
-    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated. A task that waits for a
-    /// stuck partition does not hold up the others.
+    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated. Waiting for one
+    /// stuck partition does not block other senders.
     ///
     /// # Errors
     ///
@@ -107,7 +101,7 @@ impl SharedProducer {
     pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
         let mut may_yield = true;
         loop {
-            if let Some(result) = poll_fn(|context| lock(&self.0.0).poll_send(record, may_yield, context)).await {
+            if let Some(result) = poll_fn(|context| lock(&self.owner.0).poll_send(record, may_yield, context)).await {
                 return result;
             }
             may_yield = false;
@@ -119,37 +113,49 @@ impl SharedProducer {
     ///
     /// # Errors
     ///
-    /// Records of any handle were not stored. Each is counted in the error of one flush, besides having its own outcome.
+    /// Records of any handle were not confirmed since this handle was cloned or last flushed. The cause is that of the latest.
+    /// So give each task that flushes a clone of its own. To tell whose records failed, await their outcomes.
     pub async fn flush(&self) -> Result<(), ProduceError> {
+        let reported = *lock(&self.reported);
         let pending = {
-            let mut state = lock(&self.0.0);
+            let mut state = lock(&self.owner.0);
             state.flush();
             state.outcomes.pending()
         };
         for queued in pending {
             let _ = queued.await;
         }
-        lock(&self.0.0).outcomes.take_undelivered()
+        let failures = lock(&self.owner.0).outcomes.failures();
+        *lock(&self.reported) = failures;
+        failures.since(reported)
     }
 
     /// Refuses further records from all handles, and flushes. The task then ends, and closes its connections.
+    ///
+    /// Without a delivery timeout, it gives up at an error that retrying is unlikely to fix, such as a wrong password.
     ///
     /// # Errors
     ///
     /// Those of [`flush`](Self::flush).
     pub async fn close(&self) -> Result<(), ProduceError> {
-        lock(&self.0.0).close();
+        lock(&self.owner.0).close();
         self.flush().await
     }
 
     /// The latest error of a connection. It is cleared when a broker answers again after a failure.
     #[must_use]
-    pub fn last_error(&self) -> Option<Error> {
-        lock(&self.0.0).machine.with_client(|machine| machine.last_error())
+    pub fn last_error(&self) -> Option<ConnectError> {
+        lock(&self.owner.0).last_error()
     }
 }
 
-impl Drop for Handle {
+impl Clone for SharedProducer {
+    fn clone(&self) -> Self {
+        SharedProducer { owner: Arc::clone(&self.owner), reported: lock(&self.owner.0).outcomes.failures().into() }
+    }
+}
+
+impl Drop for Owner {
     fn drop(&mut self) {
         lock(&self.0).close();
     }
@@ -161,15 +167,6 @@ impl fmt::Debug for SharedProducer {
     }
 }
 
-impl fmt::Display for ConnectError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.error.fmt(f)?;
-        self.details.iter().try_for_each(|details| write!(f, " ({details})"))
-    }
-}
-
-impl core::error::Error for ConnectError {}
-
 /// Waits until a broker has answered.
 async fn ready<S: AsyncRead + AsyncWrite + Unpin>(
     network: &mut TokioNetwork<S>,
@@ -179,8 +176,5 @@ async fn ready<S: AsyncRead + AsyncWrite + Unpin>(
     machine.brokers().refresh();
     let check = |it: &mut Producer<'_>| it.take_error().map(Err).or((!it.brokers().is_refreshing()).then_some(Ok(())));
     let result = drive(network, machine, deadline, check).await.unwrap_or(Err(machine.brokers().context.cause()));
-    result.map_err(|error| {
-        let login = machine.login_failure().map(|failure| failure.to_string());
-        ConnectError { error, details: login.or(network.last_error().map(ToString::to_string)) }
-    })
+    result.map_err(|error| ConnectError::new(error, machine, network))
 }

@@ -3,9 +3,10 @@
 //! A sender writes its record straight into the sans-IO producer. The task holds the same lock for I/O that needs no
 //! waiting, and waits without it.
 
+use super::connect_error::ConnectError;
 use super::outcomes::{Outcomes, Queued, lock};
 use super::strings::Strings;
-use crate::adapters::{HostClock, Network, TokioNetwork, drive};
+use crate::adapters::{HostClock, Network, RETRY_MS, TokioNetwork, drive};
 use crate::address::Address;
 use crate::error::{Error, Invalid, NetworkError};
 use crate::producer::{Memory, Producer, ProducerConfig, Record};
@@ -16,14 +17,13 @@ use core::task::{Context, Poll, Waker};
 use std::boxed::Box;
 use std::sync::{Arc, Mutex};
 use std::vec::Vec;
-
-/// How often waiting records are offered again. They may also get room because their leader has become reachable.
-const RETRY_MS: u64 = 1000;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 pub(super) struct State {
     pub machine: Cell,
     pub outcomes: Outcomes,
     clock: HostClock,
+    last_error: Option<ConnectError>,
     is_closed: bool,
     /// Whether records were queued since the task last ran.
     has_new_records: bool,
@@ -70,6 +70,7 @@ impl State {
             machine,
             outcomes,
             clock,
+            last_error: None,
             is_closed: false,
             has_new_records: false,
             task: Task::Woken(0),
@@ -124,6 +125,10 @@ impl State {
         self.flush();
     }
 
+    pub fn last_error(&self) -> Option<ConnectError> {
+        self.last_error.clone()
+    }
+
     fn wake_task(&mut self) {
         if let Task::Waiting(waker, _) = &self.task {
             waker.wake_by_ref();
@@ -132,21 +137,35 @@ impl State {
     }
 
     /// Does the I/O that needs no waiting, and moves the senders that may have room to `ready`. Returns when to do it again.
-    fn work(&mut self, network: &mut impl Network, ready: &mut Vec<Waker>, context: &mut Context<'_>) -> Option<u64> {
-        let mut network = Impatient { network, wake_at: 0 };
+    fn work<S: AsyncRead + AsyncWrite + Unpin>(
+        &mut self,
+        network: &mut TokioNetwork<S>,
+        ready: &mut Vec<Waker>,
+        context: &mut Context<'_>,
+    ) -> Option<u64> {
+        let (mut network, mut lasting_error) = (NonWaiting { network, wake_at: 0 }, None);
         let (has_room, is_empty) = self.machine.with_client_mut(|machine| {
             let dequeued = machine.dequeued();
             let check = |machine: &mut Producer<'_>| {
                 while let Some(delivery) = machine.delivery() {
                     self.outcomes.deliver(&delivery);
                 }
-                // No caller is waiting for it. The producer retries, and the outcomes name the cause.
-                machine.take_error();
+                lasting_error = machine.take_error().or(lasting_error);
                 None::<()>
             };
             let _ = pin!(drive(&mut network, machine, NEVER, check)).poll(context);
+            let error = lasting_error.or(machine.last_error());
+            if lasting_error.is_some() || error != self.last_error.as_ref().map(|last| last.error) {
+                self.last_error = error.map(|error| ConnectError::new(error, machine, network.network));
+            }
             (machine.dequeued() != dequeued, machine.is_empty())
         });
+        // The producer retries until the delivery timeout. Without one, nothing else would end the task.
+        let is_endless = self.is_closed && self.machine.with_config(|config| config.delivery_timeout_ms.is_none());
+        if let Some(cause) = lasting_error.filter(|_| is_endless) {
+            self.outcomes.abandon(cause);
+            return None;
+        }
         self.outcomes.wake();
         let now = network.now().uptime();
         if has_room || now >= self.retry_at {
@@ -161,8 +180,11 @@ impl State {
     }
 }
 
-/// The task of a shared producer. `network` must wake it, as a `TokioNetwork` does, and end a `wait` at any wake-up.
-pub(super) fn run(state: Arc<Mutex<State>>, mut network: impl Network) -> impl Future<Output = ()> {
+/// The task of a shared producer. It relies on a `TokioNetwork` ending a `wait` at any wake-up.
+pub(super) fn run<S: AsyncRead + AsyncWrite + Unpin>(
+    state: Arc<Mutex<State>>,
+    mut network: TokioNetwork<S>,
+) -> impl Future<Output = ()> {
     let (running, mut ready) = (Running(state), Vec::new());
     async move {
         loop {
@@ -182,17 +204,17 @@ impl Drop for Running {
     fn drop(&mut self) {
         let mut state = lock(&self.0);
         state.close();
-        state.outcomes.abandon();
+        state.outcomes.abandon(Invalid::Closed.into());
     }
 }
 
 /// A network whose `wait` only notes its deadline, and never ends.
-struct Impatient<'a, N> {
+struct NonWaiting<'a, N> {
     network: &'a mut N,
     wake_at: u64,
 }
 
-impl<N: Network> Network for Impatient<'_, N> {
+impl<N: Network> Network for NonWaiting<'_, N> {
     fn now(&mut self) -> Time {
         self.network.now()
     }

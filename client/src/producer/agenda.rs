@@ -16,7 +16,7 @@ const FLOWING_MS: u64 = 100;
 pub(super) struct Agenda<'m>(OnHeap<Lists<'m>>);
 
 struct Lists<'m> {
-    threads: Threads<'m>,
+    chains: Chains<'m>,
     /// The partitions whose state has changed.
     changed: List<0>,
     /// Those whose oldest batch may have its outcome.
@@ -39,7 +39,7 @@ struct Leader {
 type Requests = heapless::Vec<(Ticket, usize), MAX_IN_FLIGHT>;
 
 pub(super) struct Memory {
-    threads: Rows<Thread, 1>,
+    chains: Rows<Successors, 1>,
     requests: SocketRows<Requests, 1>,
     leaders: Reserved<Leader>,
 }
@@ -47,11 +47,11 @@ pub(super) struct Memory {
 #[cfg(feature = "alloc")]
 impl Memory {
     pub fn new() -> Self {
-        use crate::slot::limits;
-        let (mut threads, mut requests) = (Rows::filled([None; 3]), SocketRows::new(Requests::new));
-        threads.reserve(limits::PARTITIONS, || [None; 3]);
+        use crate::limits;
+        let (mut chains, mut requests) = (Rows::filled([None; 3]), SocketRows::new(Requests::new));
+        chains.reserve(limits::PARTITIONS, || [None; 3]);
         requests.reserve(Requests::new);
-        Memory { threads, requests, leaders: Reserved::new(limits::BROKERS) }
+        Memory { chains, requests, leaders: Reserved::new(limits::BROKERS) }
     }
 }
 
@@ -60,7 +60,7 @@ impl<'m> Agenda<'m> {
     pub fn new(memory: Option<&'m mut Memory>) -> Result<Self, Error> {
         let Some(memory) = memory else { return Ok(Agenda(OnHeap::NONE)) };
         let lists = Lists {
-            threads: memory.threads.table()?,
+            chains: memory.chains.table()?,
             changed: List::EMPTY,
             finished: List::EMPTY,
             leaders: &mut memory.leaders,
@@ -118,22 +118,22 @@ impl<'m> Agenda<'m> {
 
     #[inline]
     pub fn push_changed(&mut self, slot: PartitionSlot) {
-        self.with(|lists| lists.changed.push(&mut lists.threads, slot));
+        self.with(|lists| lists.changed.push(&mut lists.chains, slot));
     }
 
     #[inline]
     pub fn pop_changed(&mut self) -> Option<PartitionSlot> {
-        self.with(|lists| lists.changed.pop(&mut lists.threads))?
+        self.with(|lists| lists.changed.pop(&mut lists.chains))?
     }
 
     #[inline]
     pub fn push_finished(&mut self, slot: PartitionSlot) {
-        self.with(|lists| lists.finished.push(&mut lists.threads, slot));
+        self.with(|lists| lists.finished.push(&mut lists.chains, slot));
     }
 
     #[inline]
     pub fn pop_finished(&mut self) -> Option<PartitionSlot> {
-        self.with(|lists| lists.finished.pop(&mut lists.threads))?
+        self.with(|lists| lists.finished.pop(&mut lists.chains))?
     }
 
     // Batches that wait for their leader
@@ -141,7 +141,7 @@ impl<'m> Agenda<'m> {
     /// Adds a partition to those of a leader, unless it is among them.
     #[inline]
     pub fn push_waiting(&mut self, slot: PartitionSlot, node: i32, ready_at: u64) {
-        self.with(|Lists { threads, leaders, sweep_at, .. }| {
+        self.with(|Lists { chains, leaders, sweep_at, .. }| {
             let known = leaders.iter().position(|leader| leader.node == node);
             let index = known.or_else(|| leaders.iter().position(|leader| leader.waiting.is_empty()));
             let index = index.or_else(|| {
@@ -151,7 +151,7 @@ impl<'m> Agenda<'m> {
             let Some(leader) = index.and_then(|index| leaders.get_mut(index)) else { return *sweep_at = 0 };
             leader.node = node;
             leader.ready_at = if leader.waiting.is_empty() { ready_at } else { leader.ready_at.min(ready_at) };
-            leader.waiting.push(threads, slot);
+            leader.waiting.push(chains, slot);
         });
     }
 
@@ -170,20 +170,20 @@ impl<'m> Agenda<'m> {
 
     #[inline]
     pub fn pop_waiting(&mut self, index: usize) {
-        self.with(|lists| lists.leaders.get_mut(index)?.waiting.pop(&mut lists.threads));
+        self.with(|lists| lists.leaders.get_mut(index)?.waiting.pop(&mut lists.chains));
     }
 
     /// Moves the partitions that no longer wait for the same leader to the changed ones. The others keep their order.
     #[inline]
     pub fn retain_waiting(&mut self, mut waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
-        self.with(|Lists { threads, leaders, changed, .. }| {
+        self.with(|Lists { chains, leaders, changed, .. }| {
             for leader in leaders.iter_mut() {
                 let mut old = core::mem::replace(&mut leader.waiting, List::EMPTY);
-                while let Some(slot) = old.pop(threads) {
+                while let Some(slot) = old.pop(chains) {
                     if waits_for(slot, leader.node) {
-                        leader.waiting.push(threads, slot);
+                        leader.waiting.push(chains, slot);
                     } else {
-                        changed.push(threads, slot);
+                        changed.push(chains, slot);
                     }
                 }
             }
@@ -210,7 +210,7 @@ impl<'m> Agenda<'m> {
         self.with(|lists| {
             let request = lists.requests[ticket.socket()].iter_mut().find(|(sent, _)| *sent == ticket);
             request.into_iter().for_each(|(_, unanswered)| *unanswered -= 1);
-            lists.changed.push(&mut lists.threads, slot);
+            lists.changed.push(&mut lists.chains, slot);
             lists.flows_until = now + FLOWING_MS;
         });
     }
@@ -224,16 +224,16 @@ impl<'m> Agenda<'m> {
     /// Whether a round is going to visit a partition, or send its batch, by an uptime.
     pub fn attends_to(&self, slot: PartitionSlot, time: u64) -> bool {
         self.0.get().is_none_or(|lists| {
-            let [changed, _, waiting] = lists.threads[slot];
+            let [changed, _, waiting] = lists.chains[slot];
             changed.is_some() || waiting.is_some() || lists.sweep_at <= time
         })
     }
 }
 
 /// A partition's successor in each kind of list that it is in. The last one is its own.
-type Thread = [Option<PartitionSlot>; 3];
+type Successors = [Option<PartitionSlot>; 3];
 
-type Threads<'m> = Table<'m, PartitionSlot, Thread>;
+type Chains<'m> = Table<'m, PartitionSlot, Successors>;
 
 /// A queue of partitions. Each is in at most one list of a `KIND`, and only once.
 struct List<const KIND: usize> {
@@ -249,20 +249,20 @@ impl<const KIND: usize> List<KIND> {
     }
 
     #[allow(clippy::indexing_slicing, reason = "the compiler checks a constant index")]
-    fn successor<'t>(threads: &'t mut Threads<'_>, slot: PartitionSlot) -> &'t mut Option<PartitionSlot> {
-        &mut threads[slot][KIND]
+    fn successor<'t>(chains: &'t mut Chains<'_>, slot: PartitionSlot) -> &'t mut Option<PartitionSlot> {
+        &mut chains[slot][KIND]
     }
 
-    fn push(&mut self, threads: &mut Threads<'_>, slot: PartitionSlot) {
-        if Self::successor(threads, slot).is_none() {
-            *Self::successor(threads, slot) = Some(slot);
-            *self.last.replace(slot).map_or(&mut self.first, |last| Self::successor(threads, last)) = Some(slot);
+    fn push(&mut self, chains: &mut Chains<'_>, slot: PartitionSlot) {
+        if Self::successor(chains, slot).is_none() {
+            *Self::successor(chains, slot) = Some(slot);
+            *self.last.replace(slot).map_or(&mut self.first, |last| Self::successor(chains, last)) = Some(slot);
         }
     }
 
-    fn pop(&mut self, threads: &mut Threads<'_>) -> Option<PartitionSlot> {
+    fn pop(&mut self, chains: &mut Chains<'_>) -> Option<PartitionSlot> {
         let slot = self.first?;
-        self.first = Self::successor(threads, slot).take().filter(|next| *next != slot);
+        self.first = Self::successor(chains, slot).take().filter(|next| *next != slot);
         self.last = self.first.and(self.last);
         Some(slot)
     }

@@ -165,8 +165,8 @@ impl<'m, T> Arena<'m, T> {
 
     fn find_gap(&self, len: usize) -> Option<Gap> {
         // A ring through all bytes would make them resident, however few are in use.
-        let has_strayed = IS_HOST && self.gap(self.latest).start / 4 > self.used + SMALL_LEN;
-        let mut gap = if has_strayed { Gap(None) } else { self.latest };
+        let is_far_ahead = IS_HOST && self.gap(self.latest).start / 4 > self.used + SMALL_LEN;
+        let mut gap = if is_far_ahead { Gap(None) } else { self.latest };
         for _ in 0..=self.count {
             if self.gap(gap).len() >= len {
                 return Some(gap);

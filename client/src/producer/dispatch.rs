@@ -9,7 +9,7 @@ use super::sequencer::Clock;
 use crate::cluster::{Brokers, Channel, Lane, Ticket};
 use crate::config::IS_HOST;
 use crate::connection::{Payload, Splice};
-use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table, slots_from};
+use crate::slot::{BlockSlot, OnHeap, PartitionSlot, Slot, SocketSlot, Table, slots_from};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -33,7 +33,8 @@ const WINDOW_FOR_MESSAGES: usize = 4096;
 
 pub(super) struct Dispatcher<'m> {
     requests: Table<'m, SocketSlot, Request>,
-    /// With compression, room for one batch per socket. Splices count it as following the pool's bytes.
+    /// With compression, regions of one batch for the requests that are being written. Splices count it as following the
+    /// pool's bytes.
     scratch: &'m mut [u8],
 }
 
@@ -42,11 +43,16 @@ pub(super) struct Dispatcher<'m> {
 pub(super) struct Request {
     splices: [Splice; BATCHES_PER_REQUEST],
     blocks: [Option<BlockSlot>; BATCHES_PER_REQUEST],
+    /// Its region of the scratch, where there can be fewer regions than sockets.
+    region: OnHeap<usize>,
 }
 
 impl Request {
-    pub const NONE: Self =
-        Request { splices: [Splice::EMPTY; BATCHES_PER_REQUEST], blocks: [None; BATCHES_PER_REQUEST] };
+    pub const NONE: Self = Request {
+        splices: [Splice::EMPTY; BATCHES_PER_REQUEST],
+        blocks: [None; BATCHES_PER_REQUEST],
+        region: OnHeap::NONE,
+    };
 }
 
 /// A request that is being filled.
@@ -82,7 +88,7 @@ impl<'m> Dispatcher<'m> {
     /// Finds the batches of the requests that are being written again, after they have moved.
     pub fn follow(&mut self, brokers: &Brokers<'_>, pool: &Pool<'_>) {
         for socket in brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records()) {
-            let Request { splices, blocks } = &mut self.requests[socket];
+            let Request { splices, blocks, .. } = &mut self.requests[socket];
             for (splice, block) in splices.iter_mut().zip(blocks) {
                 if let Some(block) = block.filter(|_| splice.start < pool.bytes().len()) {
                     let len = pool[block].batch.front.len;
@@ -112,12 +118,26 @@ impl<'m> Dispatcher<'m> {
             };
             if brokers.context.poll_timer(due_at).is_ready() {
                 if let Some(channel) = open(brokers, partitions, leader) {
-                    let mut draft = Draft::new(partitions, channel.socket, leader);
+                    let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
+                    let mut draft = Draft::new(partitions, channel.socket, leader, region);
                     self.fill(brokers, partitions, &mut draft, index, identity, clock);
                     self.send_draft(brokers, partitions, channel, &draft.batches);
                 }
             }
         }
+    }
+
+    /// The region of the scratch for a socket's next request. If all are in use, one is free once a request is written.
+    #[inline]
+    fn take_region(&mut self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot) -> Option<usize> {
+        if !partitions.agenda.is_kept() || self.scratch.is_empty() {
+            return Some(socket.index());
+        }
+        let writing = || brokers.links.slots().filter(|other| brokers.links[*other].connection.is_writing_records());
+        let mut regions = 0..self.scratch.len().checked_div(partitions.pool.batch_len())?;
+        let region = regions.find(|region| writing().all(|other| self.requests[other].region.get() != Some(region)))?;
+        self.requests[socket].region = OnHeap::new(|| Some(region));
+        Some(region)
     }
 
     /// Adds a batch of each of the leader's partitions, until the request is full. The agenda has the leader at `index`.
@@ -257,7 +277,7 @@ impl<'m> Dispatcher<'m> {
                 start = end;
             }
         }
-        let Request { splices, blocks } = &mut self.requests[channel.socket];
+        let Request { splices, blocks, .. } = &mut self.requests[channel.socket];
         for (index, (splice, block)) in splices.iter_mut().zip(blocks).enumerate() {
             (*splice, *block) = batches.get(index).map_or((Splice::EMPTY, None), |new| (new.splice, Some(new.block)));
         }
@@ -270,7 +290,7 @@ impl<'m> Dispatcher<'m> {
 
 impl Draft {
     #[inline]
-    fn new(partitions: &Partitions<'_>, socket: SocketSlot, leader: i32) -> Self {
+    fn new(partitions: &Partitions<'_>, socket: SocketSlot, leader: i32, region: usize) -> Self {
         let scratch_len = partitions.pool.batch_len();
         Draft {
             socket,
@@ -278,7 +298,7 @@ impl Draft {
             batches: heapless::Vec::new(),
             message_len: MESSAGE_OVERHEAD + partitions.config().client.client_id.len(),
             payload_len: 0,
-            scratch: socket.index() * scratch_len..(socket.index() + 1) * scratch_len,
+            scratch: region * scratch_len..(region + 1) * scratch_len,
             previous_len: 0,
         }
     }

@@ -16,7 +16,7 @@ use crate::slot::{OnHeap, Rows, SocketRows};
 use crate::{
     cluster::{on_heap_limits, set_max_sockets},
     config::IS_HOST,
-    slot::limits,
+    limits,
 };
 
 const MIN_BLOCK_LEN: usize = 96;
@@ -103,8 +103,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     /// Memory on the heap: tables for a host, and `len` bytes for batches, of which there can be any number.
     ///
-    /// The sockets' buffers come on top, unless you raise their size. So does, with compression, the room for one compressed
-    /// request per socket: a quarter of `len`, up to 1 MiB, which is then also the limit for a batch.
+    /// The sockets' buffers come on top, unless you raise their size. So does, with compression, the room for the 16
+    /// requests that can be written at a time. Each has a quarter of `len`, up to 1 MiB, which is then also the limit for a batch.
     ///
     #[doc = on_heap_limits!()]
     #[must_use]
@@ -153,7 +153,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             #[cfg(feature = "alloc")]
             (Some(heap), Some(_)) => {
                 batch_len = batch_len.min(super::dispatch::MAX_PAYLOAD_LEN);
-                let len = batch_len * limits::SOCKETS;
+                let len = batch_len * S;
                 heap.scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
                 (&mut heap.scratch[..], Some(&mut heap.agenda))
             }

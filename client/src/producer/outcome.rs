@@ -41,14 +41,14 @@ impl fmt::Display for Outcome {
 pub enum ProduceError {
     /// The record is invalid, or the client cannot work. Records accepted earlier stay queued.
     Client(Error),
-    /// Records accepted earlier were not stored, or may not have been. Each is counted in one error.
+    /// Records accepted earlier were not stored, or may not have been. A client or handle counts each in one error.
     #[non_exhaustive]
     Undelivered {
         /// The number of [refused](Outcome::Refused) records.
         refused: usize,
         /// The number of records whose outcome is [unknown](Outcome::Unknown).
         unknown: usize,
-        /// The error of the first of them.
+        /// The error of the first of them, or with a shared producer of the last.
         cause: Error,
     },
 }

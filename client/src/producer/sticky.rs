@@ -8,7 +8,7 @@ use crate::slot::{PartitionSlot, TopicSlot};
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
 
-/// In a topic with more partitions, a good one among the next so many will do.
+/// In a larger topic, only the next so many partitions are compared, unless none of them is good.
 const SAMPLE: usize = 16;
 
 /// The current partition of one topic.

@@ -30,6 +30,7 @@ keys! { GENERAL:
     MAX_IN_FLIGHT        "max.in.flight.requests.per.connection" "max.in.flight";
     COMPRESSION          "compression.type" "compression.codec";
     DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
+    TRANSACTIONAL_ID     "transactional.id";
 
     GROUP                "group.id";
     RESET                "auto.offset.reset";
@@ -44,7 +45,6 @@ keys! { GENERAL:
     ASSIGNOR             "group.remote.assignor";
     AUTO_COMMIT          "enable.auto.commit";
     AUTO_COMMIT_INTERVAL "auto.commit.interval.ms";
-    REBALANCE_TIMEOUT    "max.poll.interval.ms";
 }
 
 keys! { SASL:

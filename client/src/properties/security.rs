@@ -75,7 +75,7 @@ impl Security {
             (None, None) => Ok(None),
             (Some(Login::Password { sasl, user, password }), None) => Ok(Some(sasl(user, password))),
             (Some(Login::Token), Some(tokens)) => Ok(Some(Sasl::oauth_bearer(tokens))),
-            (Some(Login::Token), None) => error("OAUTHBEARER needs `Properties::set_token_source`"),
+            (Some(Login::Token), None) => error("OAUTHBEARER needs `Properties::with_token_source`"),
             (_, Some(_)) => error("must be OAUTHBEARER, because there is a token source"),
         }
     }

@@ -50,7 +50,7 @@ const RESETS: [(&str, Reset); 8] = [
 /// ```
 /// use kafka_view_client::{Properties, owned::Producer};
 ///
-/// let properties = Properties::new().set("bootstrap.servers", "localhost:9092").set("linger.ms", "20");
+/// let properties = Properties::new().with("bootstrap.servers", "localhost:9092").with("linger.ms", "20");
 /// let producer = Producer::new(properties.std_network()?, &properties.producer()?, 4 << 20)?;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -95,7 +95,7 @@ impl Properties {
 
     /// Sets a property. It replaces an earlier value, also one under the other client's name.
     #[must_use]
-    pub fn set(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
+    pub fn with(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
         self.pairs.remove(key.as_ref());
         self.pairs.push(key.as_ref(), value.as_ref());
         Properties { security: OnceLock::new(), ..self }
@@ -103,15 +103,21 @@ impl Properties {
 
     /// Removes a property, under all of its names.
     #[must_use]
-    pub fn remove(mut self, key: impl AsRef<str>) -> Self {
+    pub fn without(mut self, key: impl AsRef<str>) -> Self {
         self.pairs.remove(key.as_ref());
         Properties { security: OnceLock::new(), ..self }
     }
 
     /// Supplies the tokens for `sasl.mechanism=OAUTHBEARER`.
     #[must_use]
-    pub fn set_token_source(self, tokens: impl TokenSource + Send + 'static) -> Self {
+    pub fn with_token_source(self, tokens: impl TokenSource + Send + 'static) -> Self {
         Properties { tokens: Some(Arc::new(tokens)), ..self }
+    }
+
+    /// The last value under exactly this name, for a key of your own.
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.pairs.iter().filter(|pair| pair.name == key).last().map(|pair| pair.value)
     }
 
     /// The keys that no client of this crate has. With the feature `log`, their first use also logs a warning.
@@ -195,7 +201,7 @@ impl Properties {
     /// Those of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions.
     pub fn producer(&self) -> Result<ProducerConfig<'_>, PropertyError> {
         let (mut config, pairs) = (ProducerConfig { client: self.client()?, ..ProducerConfig::new("") }, &self.pairs);
-        pairs.read(&["transactional.id"], &mut (), |pair| Err(pair.error("transactions are not supported")))?;
+        pairs.read(keys::TRANSACTIONAL_ID, &mut (), |pair| Err(pair.error("transactions are not supported")))?;
         pairs.read(keys::ACKS, &mut config.acks, |pair| pair.one_of(&ACKS))?;
         config.idempotent = config.acks == Acks::All;
         pairs.read(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.boolean()? {
@@ -223,8 +229,17 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`client`](Self::client).
+    /// Those of [`client`](Self::client), or the properties ask for automatic commits.
     pub fn consumer(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
+        self.pairs.read(keys::AUTO_COMMIT, &mut (), |pair| match pair.boolean()? {
+            true => Err(pair.error("only a group consumer commits automatically")),
+            false => Ok(()),
+        })?;
+        self.fetching()
+    }
+
+    /// What a partition consumer and a group consumer share.
+    fn fetching(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
         let (mut config, pairs) = (ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") }, &self.pairs);
         config.group = pairs.get(keys::GROUP).map(|pair| pair.value);
         pairs.read(keys::RESET, &mut config.reset, |pair| pair.one_of(&RESETS))?;
@@ -244,7 +259,7 @@ impl Properties {
     ///
     /// Those of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
     pub fn group<'a>(&'a self, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, PropertyError> {
-        let (mut consumer, pairs) = (self.consumer()?, &self.pairs);
+        let (mut consumer, pairs) = (self.fetching()?, &self.pairs);
         let mut config = GroupConfig::new("", pairs.require(keys::GROUP)?.value, topics);
         consumer.client.request_buffer_len = config.consumer.client.request_buffer_len;
         config.consumer = consumer;
@@ -254,7 +269,6 @@ impl Properties {
         if pairs.get(keys::AUTO_COMMIT).map(Pair::boolean).transpose()? == Some(false) {
             config.auto_commit_ms = None;
         }
-        pairs.read(keys::REBALANCE_TIMEOUT, &mut config.rebalance_timeout_ms, Pair::positive)?;
         Ok(config)
     }
 

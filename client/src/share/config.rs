@@ -3,8 +3,6 @@
 use crate::config::{Config, IS_HOST};
 use crate::fetched::DEFAULT_WINDOW_LEN;
 
-pub(super) const MAX_TOPICS: usize = if IS_HOST { 2048 } else { 8 };
-
 /// The default's limit on a host, until it grows to whole batches.
 pub(super) const STRICT_RECORDS: u32 = 500;
 /// It differs from that limit, because an assigned 500 must not grow.

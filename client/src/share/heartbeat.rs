@@ -1,9 +1,9 @@
 //! ShareGroupHeartbeat, for the member's [`Membership`].
 
-use super::config::{MAX_TOPICS, ShareConfig};
+use super::config::ShareConfig;
 use super::sessions::Sessions;
 use crate::cluster::{Brokers, Channel, Ticket};
-use crate::coordination::{Answer, Assignment, Intent, MemberChange, Membership};
+use crate::coordination::{Answer, Assignment, Intent, MAX_TOPICS, MemberChange, Membership};
 use crate::slot::SocketSlot;
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, Str};

@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, Tables};
 use crate::error::{Error, Resource};
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
-use crate::slot::limits;
+use crate::limits;
 use crate::slot::{OnHeap, Reserved, Rows, SocketRows};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.

@@ -1,6 +1,6 @@
 //! The public face of the share consumer, and its round.
 
-use super::config::{MAX_TOPICS, ShareConfig};
+use super::config::ShareConfig;
 use super::demand::Demand;
 use super::handover::{Acquired, Handover};
 use super::heartbeat;
@@ -11,7 +11,7 @@ use super::response::Responses;
 use super::sessions::Sessions;
 use crate::cluster::{Brokers, Cluster, Context, Coverage, Topics};
 use crate::connection::LoginFailure;
-use crate::coordination::{Intent, Membership};
+use crate::coordination::{Intent, MAX_TOPICS, Membership};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};

@@ -8,15 +8,6 @@ use heapless::VecView;
 
 const HAS_HEAP: bool = IS_HOST && cfg!(feature = "alloc");
 
-/// The sizes of the tables. The reference of each `on_heap` states them.
-#[cfg(feature = "alloc")]
-pub(crate) mod limits {
-    pub const SOCKETS: usize = 128;
-    pub const PARTITIONS: usize = 16_384;
-    pub const TOPICS: usize = 2048;
-    pub const BROKERS: usize = 512;
-}
-
 /// An `Option` that can only be `Some` on a host with the feature `alloc`. Elsewhere it takes neither room nor code.
 #[derive(Clone, Copy)]
 pub(crate) struct OnHeap<T>([Option<T>; HAS_HEAP as usize]);

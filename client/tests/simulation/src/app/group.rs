@@ -264,9 +264,9 @@ impl<'m> GroupApp<'_, 'm> {
                 at.inspect(|at| self.check_record(number, *at, &entry));
                 return true;
             }
-            Ok(Some(Event::Assigned { topic, partition })) => (Change::Assigned, find(topic, partition)),
-            Ok(Some(Event::Revoked { topic, partition })) => (Change::Revoked, find(topic, partition)),
-            Ok(Some(Event::Lost { topic, partition })) => (Change::Lost, find(topic, partition)),
+            Ok(Some(Event::Assigned { topic, partition, .. })) => (Change::Assigned, find(topic, partition)),
+            Ok(Some(Event::Revoked { topic, partition, .. })) => (Change::Revoked, find(topic, partition)),
+            Ok(Some(Event::Lost { topic, partition, .. })) => (Change::Lost, find(topic, partition)),
             Ok(Some(event)) => panic!("unknown {event:?}"),
             Err(error) => {
                 event!("error", "member {number}: {error:?}");

@@ -86,8 +86,8 @@ fn a_job_that_outlasts_the_session_is_not_committed_and_comes_again() {
         assert_eq!(consumer.recv().unwrap().offset, 0);
         pass(&world, 46_000);
         assert_eq!((consumer.commit(), committed(&world)), (Err(Error::PartitionsLost), None));
-        assert_eq!(consumer.recv_event(), Ok(Event::Lost { topic: TOPIC, partition: 0 }));
-        assert_eq!(consumer.recv_event(), Ok(Event::Assigned { topic: TOPIC, partition: 0 }));
+        assert!(matches!(consumer.recv_event(), Ok(Event::Lost { topic: TOPIC, partition: 0, .. })));
+        assert!(matches!(consumer.recv_event(), Ok(Event::Assigned { topic: TOPIC, partition: 0, .. })));
         assert!(matches!(consumer.recv_event(), Ok(Event::Record(record)) if record.offset == 0));
     });
 }
@@ -99,7 +99,7 @@ fn a_revocation_waits_for_the_applications_commit() {
         assert_eq!(consumer.recv().unwrap().offset, 0);
         world.borrow_mut().cause(Incident::Withhold(0));
         pass(&world, 20_000);
-        assert_eq!(consumer.recv_event(), Ok(Event::Revoked { topic: TOPIC, partition: 0 }));
+        assert!(matches!(consumer.recv_event(), Ok(Event::Revoked { topic: TOPIC, partition: 0, .. })));
         consumer.run_for(MINUTE).unwrap();
         assert_eq!((committed(&world), consumer.commit(), committed(&world)), (None, Ok(()), Some(1)));
         assert_eq!(consumer.recv_event_timeout(Duration::from_millis(50)), Ok(None));
@@ -114,4 +114,61 @@ fn connecting_reports_a_broker_without_kip_848() {
     let mut memory = Memory::on_heap(4 << 20);
     let result = GroupConsumer::connect(Wire::new(&world), &config, &mut memory);
     assert_eq!(result.err(), Some(Error::Unsupported(ApiKey::CONSUMER_GROUP_HEARTBEAT)));
+}
+
+/// Such a network may keep its sockets in an array.
+#[test]
+fn a_network_that_does_not_name_its_sockets_gets_only_those_of_the_memorys_type() {
+    let (world, config) = (world(12, 1), GroupConfig::new("broker-0", "group", &[TOPIC]));
+    let mut memory = Memory::on_heap(4 << 20);
+    let mut consumer = GroupConsumer::connect(Wire::new(&world), &config, &mut memory).unwrap();
+    for _ in 0..12 {
+        consumer.recv_timeout(MINUTE).unwrap().unwrap();
+        assert!(consumer.network().highest_socket() < Some(8));
+    }
+}
+
+/// A broker expires an offset by the time of its commit.
+#[test]
+fn the_offset_of_a_quiet_partition_is_committed_again_each_minute_and_at_the_end() {
+    let world = world(1, 5);
+    let commits = || world.borrow().cluster.partitions[0].commits.iter().filter(|commit| commit.0 == 5).count();
+    with_member(&world, Some(5000), |consumer| {
+        while consumer.recv_timeout(10 * MINUTE).unwrap().is_some() {}
+        let before = commits();
+        assert!((9..=11).contains(&before), "{before} commits");
+        consumer.close().unwrap();
+        assert_eq!(commits(), before + 1);
+    });
+}
+
+#[test]
+fn a_backlog_at_one_leader_does_not_starve_another() {
+    fn jobs_before_the_late_record(consumer: &mut GroupConsumer<'_, Wire<'_>>, world: &RefCell<World>) -> usize {
+        let (mut writer, mut jobs) = (Writer::new(Codec::None), 0);
+        (0..400).for_each(|_| writer.write(&mut world.borrow_mut(), 0, 10));
+        while !matches!(consumer.recv().unwrap(), record if (record.partition, record.offset) == (1, 1)) {
+            pass(world, 20);
+            jobs += 1;
+            if jobs == 500 {
+                writer.write(&mut world.borrow_mut(), 1, 1);
+            }
+        }
+        jobs - 500
+    }
+    let mut config = GroupConfig::new("broker-0", "group", &[TOPIC]);
+    config.consumer.max_partition_bytes = Some(2000);
+    let worlds = [(); 3].map(|()| world(2, 1));
+    let mut one_socket = Memory::<_, 1>::new(vec![0; config.memory_len(1, 2000)]);
+    let mut three_sockets = Memory::<_, 3>::new(vec![0; config.memory_len(3, 2000)]);
+    let mut on_heap = Memory::on_heap(config.memory_len(8, 2000));
+    let consumers = [
+        GroupConsumer::connect(Wire::new(&worlds[0]), &config, &mut one_socket),
+        GroupConsumer::connect(Wire::new(&worlds[1]), &config, &mut three_sockets),
+        GroupConsumer::connect(Wire::new(&worlds[2]), &config, &mut on_heap),
+    ];
+    for (index, (consumer, world)) in consumers.into_iter().zip(&worlds).enumerate() {
+        let jobs = jobs_before_the_late_record(&mut consumer.unwrap(), world);
+        assert!(jobs < 400, "{jobs} jobs with memory {index}");
+    }
 }

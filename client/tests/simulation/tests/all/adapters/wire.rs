@@ -15,6 +15,10 @@ impl<'a> Wire<'a> {
     pub fn new(world: &'a RefCell<World>) -> Self {
         Wire(world, BTreeMap::new())
     }
+
+    pub fn highest_socket(&self) -> Option<usize> {
+        self.1.keys().last().copied()
+    }
 }
 
 impl Blocking for Wire<'_> {}

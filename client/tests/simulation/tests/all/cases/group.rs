@@ -389,10 +389,8 @@ fn too_many_partitions_are_an_error_and_those_that_fit_are_read() {
 }
 
 #[test]
+#[cfg_attr(kafka_view_small, ignore = "devices have only fixed tables")]
 fn two_hosts_share_hundreds_of_partitions() {
-    if kafka_view::IS_MICROCONTROLLER {
-        return;
-    }
     let mut world = World::new(0, 3);
     world.cluster.create(Topic::new("t", 600));
     run_with(

@@ -1,16 +1,19 @@
 //! `Memory::on_heap` with 10,000 partitions, 1,000 topics and 100 brokers, and beyond its limits.
 //!
-//! A microcontroller has only the tables that the const parameters name, so it skips these tests.
+//! A microcontroller has only the tables that the const parameters name, so it lacks these tests.
+
+#![cfg(not(kafka_view_small))]
 
 use super::requests;
 use client_simulation::World;
 use client_simulation::model::Topic;
 use client_simulation::writer::{Writer, id_of};
+use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
-use kafka_view::{ApiKey, IS_MICROCONTROLLER};
 use kafka_view_client::cluster::{self, Cluster, Route, Target};
 use kafka_view_client::consumer::{self, ConsumeError, Consumer, ConsumerConfig, Start};
-use kafka_view_client::producer::{self, Outcome, Producer, ProducerConfig, Record};
+use kafka_view_client::group::{self, Event, GroupConfig, GroupConsumer};
+use kafka_view_client::producer::{self, Compression, Outcome, Producer, ProducerConfig, Record};
 use kafka_view_client::share::{self, AcknowledgeType, ShareConfig, ShareConsumer};
 use kafka_view_client::{Config, Error, Machine, Resource};
 use std::collections::BTreeSet;
@@ -112,9 +115,6 @@ fn are_stored(outcomes: &[Outcome]) -> bool {
 
 #[test]
 fn a_cluster_finds_the_leaders_of_many_topics_and_refreshes_them_in_four_requests() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let (mut world, names) = world(100, 1000, 10);
     let (config, mut memory) = (Config::new(BOOTSTRAP), cluster::Memory::on_heap(LEN));
     memory.set_max_sockets(usize::MAX);
@@ -139,9 +139,6 @@ fn a_cluster_finds_the_leaders_of_many_topics_and_refreshes_them_in_four_request
 
 #[test]
 fn brokers_take_turns_on_the_sockets_that_are_allowed() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     for (allowed, expected) in [(None, 4), (Some(0), 4), (Some(9), 9), (Some(usize::MAX), 128)] {
         let (mut world, _) = world(140, 0, 0);
         let (config, mut memory) = (Config::new(BOOTSTRAP), cluster::Memory::on_heap(LEN));
@@ -158,9 +155,6 @@ fn brokers_take_turns_on_the_sockets_that_are_allowed() {
 
 #[test]
 fn the_other_brokers_are_found_after_one_has_left() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let (mut world, _) = world(20, 0, 0);
     let (config, mut memory) = (Config::new(BOOTSTRAP), cluster::Memory::on_heap(LEN));
     let mut cluster = Cluster::new(&config, &mut memory, world.entropy()).unwrap();
@@ -176,9 +170,6 @@ fn the_other_brokers_are_found_after_one_has_left() {
 
 #[test]
 fn a_cluster_names_the_limit_that_is_exceeded() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let first_error = |brokers, topics, partitions| {
         let (mut world, names) = world(brokers, topics, partitions);
         let (config, mut memory) = (Config::new(BOOTSTRAP), cluster::Memory::on_heap(LEN));
@@ -193,9 +184,6 @@ fn a_cluster_names_the_limit_that_is_exceeded() {
 
 #[test]
 fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     for (topics, partitions) in [(1000, 10), (1, 10_000)] {
         let (mut world, names) = world(100, topics, partitions);
         let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
@@ -219,11 +207,26 @@ fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
     }
 }
 
+/// There is room to compress only 16 requests at a time.
+#[test]
+fn a_producer_compresses_for_more_brokers_than_it_has_room_for() {
+    let (mut world, names) = world(40, 1, 40);
+    let (mut config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
+    config.compression = Some(Compression::LZ4);
+    memory.set_max_sockets(usize::MAX);
+    let mut producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
+    let values = Vec::from_iter((0..120_u32).map(|number| number.to_be_bytes().repeat(100)));
+    for round in values.chunks(40) {
+        let records = round.iter().zip(0..).map(|(value, partition)| Record::new(names[0], value).partition(partition));
+        assert!(are_stored(&produce(&mut world, &mut producer, records)));
+    }
+    for (number, partition) in world.cluster.partitions.iter().enumerate() {
+        assert!(partition.log.entries().map(id_of).eq([number, number + 40, number + 80]));
+    }
+}
+
 #[test]
 fn records_without_a_key_spread_over_a_topic_or_get_an_error() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let (mut world, names) = world(3, 2, 8170);
     ["fits", "exceeds"].iter().for_each(|name| world.cluster.create(Topic::new(name, 40)));
     let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
@@ -241,9 +244,6 @@ fn records_without_a_key_spread_over_a_topic_or_get_an_error() {
 
 #[test]
 fn a_consumer_reads_many_partitions_with_one_connection_per_broker() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     for (topics, partitions) in [(1000, 10), (1, 10_000)] {
         let (mut world, names) = world(100, topics, partitions);
         let mut missing = BTreeSet::from_iter(0..fill(&mut world, 1));
@@ -268,16 +268,37 @@ fn a_consumer_reads_many_partitions_with_one_connection_per_broker() {
 }
 
 #[test]
+fn a_group_consumer_reads_and_commits_many_partitions() {
+    let (mut world, names) = world(100, 1000, 10);
+    let mut missing = BTreeSet::from_iter(0..fill(&mut world, 1));
+    let (config, mut memory) = (GroupConfig::new(BOOTSTRAP, "group", &names), group::Memory::on_heap(LEN));
+    memory.set_max_sockets(usize::MAX);
+    let mut consumer = GroupConsumer::new(&config, &mut memory, world.entropy()).unwrap();
+    run(&mut world, &mut consumer, |consumer| {
+        while let Some(event) = consumer.poll().unwrap() {
+            match event {
+                Event::Record(record) => assert!(missing.remove(&id(record.value))),
+                event => assert!(matches!(event, Event::Assigned { .. }), "{event:?}"),
+            }
+        }
+        missing.is_empty().then_some(())
+    });
+    consumer.close();
+    run(&mut world, &mut consumer, |consumer| consumer.is_closed().then_some(()));
+    assert!(world.cluster.partitions.iter().all(|partition| matches!(partition.commits[..], [.., (1, _)])));
+}
+
+#[test]
 fn a_consumer_names_the_limit_that_is_exceeded() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let (mut world, names) = world(1, 1, 16_385);
     let (config, mut memory) = (ConsumerConfig::new(BOOTSTRAP), consumer::Memory::on_heap(LEN));
     let mut consumer = Consumer::new(&config, &mut memory, world.entropy()).unwrap();
     consumer.assign_all(names[0], Start::Earliest).unwrap();
     let error = run(&mut world, &mut consumer, |consumer| consumer.poll().err());
-    assert!(error.to_string().contains("PARTITIONS must be at least 16385"), "{error}");
+    assert!(
+        error.to_string().contains("PARTITIONS must be at least 16385; Memory::on_heap has room for 16384"),
+        "{error}"
+    );
 
     let error = (1..).find_map(|number| consumer.assign(&format!("more-{number}"), 0, Start::Earliest).err());
     assert_eq!(error.map(needs), Some((Resource::Topics, 2049)));
@@ -285,9 +306,6 @@ fn a_consumer_names_the_limit_that_is_exceeded() {
 
 #[test]
 fn a_share_consumer_accepts_records_of_many_partitions_with_one_connection_per_broker() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     for (topics, partitions) in [(1000, 10), (1, 10_000)] {
         let (mut world, names) = world(100, topics, partitions);
         let mut missing = BTreeSet::from_iter(0..fill(&mut world, 33));
@@ -312,9 +330,6 @@ fn a_share_consumer_accepts_records_of_many_partitions_with_one_connection_per_b
 
 #[test]
 fn a_share_consumer_names_the_limit_that_is_exceeded() {
-    if IS_MICROCONTROLLER {
-        return;
-    }
     let (mut world, names) = world(1, 1, 16_385);
     let (config, mut memory) = (ShareConfig::new(BOOTSTRAP, "group", &names), share::Memory::on_heap(LEN));
     let mut consumer = ShareConsumer::new(&config, &mut memory, world.entropy()).unwrap();

@@ -226,17 +226,14 @@ fn aborted_batches_are_left_out_and_compressed_ones_are_verified_first() {
 }
 
 /// The cases for hosts, whose memory has tables on the heap.
+#[cfg(not(kafka_view_small))]
 mod hosts {
     use super::*;
     use client_simulation::model::Topic;
-    use kafka_view::IS_MICROCONTROLLER;
     use kafka_view_client::consumer::{Consumer, Memory};
 
     /// Runs a case without a trace, with all partitions of a single broker assigned.
     fn on_heap(topics: usize, partitions: i32, len: usize, case: impl FnOnce(&mut ConsumerApp<'_, '_>)) {
-        if IS_MICROCONTROLLER {
-            return;
-        }
         let mut world = World::new(0, 1);
         for number in 0..topics {
             world.cluster.create(Topic::new(format!("topic-{number}").leak(), partitions));

@@ -5,6 +5,7 @@ use client_simulation::model::{PASSWORD, Topic, USER};
 use kafka_view::ErrorCode;
 use kafka_view::messages::consumer_group_describe::ConsumerGroupDescribeRequest;
 use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use kafka_view::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
@@ -116,7 +117,7 @@ async fn a_shared_producer_logs_in_over_tls_from_properties() {
     ));
     let connect =
         async |it: Properties| SharedProducer::connect(it.tokio_network().unwrap(), &it.producer().unwrap(), LEN).await;
-    let error = connect(properties.clone().unwrap().remove("ssl.ca.location")).await.unwrap_err().to_string();
+    let error = connect(properties.clone().unwrap().without("ssl.ca.location")).await.unwrap_err().to_string();
     assert!(error.starts_with("TLS failed") && error.contains("UnknownIssuer"), "{error}");
     let producer = connect(properties.unwrap()).await.unwrap();
     for number in (0..50_000).map(|number| number.to_string()) {
@@ -130,7 +131,7 @@ async fn a_shared_producer_logs_in_over_tls_from_properties() {
 #[ignore = "needs Kafka 4: tests/kafka/run client"]
 fn a_pipeline_stores_its_outputs_while_it_waits() {
     let (input, output) = (filled("waiting-in", 200), create(Topic::new("waiting-out", 3)));
-    let mut pipeline = blocking_pipeline(&properties(input).set("enable.auto.commit", "false"), input);
+    let mut pipeline = blocking_pipeline(&properties(input).with("auto.commit.interval.ms", "3600000"), input);
     for _ in 0..200 {
         let (record, to) = pipeline.recv().unwrap();
         to.send(output, record.key, record.value.unwrap()).unwrap();
@@ -147,15 +148,57 @@ fn a_pipeline_commits_neither_a_refused_output_nor_an_unfinished_input() {
     let (input, output) =
         (filled("refused-in", 10), create(Topic { max_message_bytes: 200, ..Topic::new("refused-out", 3) }));
     let mut pipeline = blocking_pipeline(&properties(input), input);
+    let finished = [(); 3].map(|()| number(pipeline.recv().unwrap().0.value));
     pipeline.recv().unwrap();
-    pipeline.close().unwrap();
+    assert_eq!([pipeline.close(), pipeline.close()], [Ok(()); 2]);
 
     let mut pipeline = blocking_pipeline(&properties(input), input);
     pipeline.recv().unwrap().1.send(output, None, &[0; 300]).unwrap();
     let error = pipeline.commit().unwrap_err();
     assert!(matches!(error, PipelineError::Produce(ProduceError::Undelivered { refused: 1, .. })), "{error}");
     assert_eq!([pipeline.recv().err(), pipeline.commit().err(), pipeline.close().err()], [Some(error); 3]);
-    assert_eq!((numbers(input, Some(input)), members(input)), (vec![], vec![]));
+    assert_eq!((numbers(input, Some(input)), members(input)), (Vec::from_iter(BTreeSet::from(finished)), vec![]));
+}
+
+#[tokio::test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+async fn a_pipeline_repeats_an_input_whose_output_was_canceled() {
+    let (input, output) = (filled("canceled-in", 30), create(Topic::new("canceled-out", 3)));
+    let (mut pipeline, mut sent, mut canceled) = (tokio_pipeline(&properties(input), input), 0, 0);
+    while sent < 30 {
+        let (record, to) = pipeline.recv_timeout(PATIENCE).await.unwrap().unwrap();
+        std::thread::sleep(Duration::from_millis(3)); // the producer is due for a round, and yields in it
+        tokio::select! {
+            biased;
+            result = to.send(output, record.key, record.value.unwrap()) => sent += result.map(|()| 1).unwrap(),
+            () = async {}, if canceled <= sent / 3 => canceled += 1,
+        }
+    }
+    pipeline.commit().await.unwrap();
+    assert!(canceled > 0);
+    assert_eq!((numbers(output, None), numbers(input, Some(input)).len()), (Vec::from_iter(0..30), 30));
+}
+
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn a_pipeline_goes_on_after_one_of_its_topics_is_deleted() {
+    let (topics, properties) = ([filled("deleted-in", 30), create(Topic::new("kept-in", 3))], properties("deleted-in"));
+    let properties = properties.with("auto.commit.interval.ms", "3600000");
+    let (input, output) = (properties.group(&topics).unwrap(), properties.producer().unwrap());
+    let mut pipeline = Pipeline::new(tcp(), &input, tcp(), &output, LEN).unwrap();
+    (0..30).for_each(|_| _ = pipeline.recv().unwrap());
+    let deleted = [DeleteTopicState { name: Some(topics[0].into()), ..Default::default() }];
+    let request = DeleteTopicsRequest { topics: (&deleted).into(), timeout_ms: 30_000, ..Default::default() };
+    assert_eq!(controller().call(&request).unwrap().responses.iter().next().unwrap().error_code, ErrorCode::NONE);
+    let mut writer = producer(tcp(), config(Plain), |_| ());
+    send(&mut writer, topics[1], 0..1);
+    writer.flush().unwrap();
+    std::thread::sleep(Duration::from_secs(2));
+
+    let _ = pipeline.commit(); // refused, unless the member has lost the partitions first
+    until(
+        || matches!(pipeline.recv_timeout(Duration::from_secs(1)), Ok(Some((record, _))) if record.topic == topics[1]),
+    );
 }
 
 /// Without periodic commits, only the commit at a revocation keeps the new owner from repeating inputs.
@@ -164,7 +207,8 @@ fn a_pipeline_commits_neither_a_refused_output_nor_an_unfinished_input() {
 async fn a_pipeline_hands_over_its_partitions_with_their_outputs_stored() {
     const COUNT: u32 = 30_000;
     let (input, output) = (filled("handover-in", COUNT), create(Topic::new("handover-out", 3)));
-    let (properties, taken) = (properties(input).set("enable.auto.commit", "false"), Arc::new(Mutex::new([0; 2])));
+    let (properties, taken) =
+        (properties(input).with("auto.commit.interval.ms", "3600000"), Arc::new(Mutex::new([0; 2])));
     let member = |index: usize| {
         let (mut pipeline, taken) = (tokio_pipeline(&properties, input), Arc::clone(&taken));
         tokio::spawn(async move {
@@ -213,7 +257,7 @@ impl Worker {
     fn run_if_asked() {
         let Ok(arguments) = std::env::var(Self::VARIABLE) else { return };
         let [form, input, output] = Vec::from_iter(arguments.split(' '))[..] else { unreachable!() };
-        let properties = properties(input).set("client.id", form).set("auto.commit.interval.ms", "50");
+        let properties = properties(input).with("client.id", form).with("auto.commit.interval.ms", "50");
         let job = Duration::from_millis(1);
         if form == "blocking" {
             let mut pipeline = blocking_pipeline(&properties, input);
@@ -293,7 +337,7 @@ async fn long_jobs_are_renewed_and_run_eight_at_a_time() {
     }
     let topic = filled("jobs", 40);
     configure_group(topic, &[("share.auto.offset.reset", "earliest"), ("share.record.lock.duration.ms", "15000")]);
-    let (properties, log) = (properties(topic).set("max.poll.records", "1"), Arc::new(Mutex::new(Log::default())));
+    let (properties, log) = (properties(topic).with("max.poll.records", "1"), Arc::new(Mutex::new(Log::default())));
     let mut worker =
         ShareConsumer::new(TokioNetwork::new().unwrap(), &properties.share(&[topic]).unwrap(), LEN).unwrap();
     let mut panicked = None;

@@ -4,8 +4,9 @@ use crate::adapters::{TOPIC, answer, assert_stored, cluster};
 use client_simulation::model::{Cluster, Connection, PASSWORD, Topic, USER};
 use kafka_view_client::adapters::{StdNetwork, TokioNetwork};
 use kafka_view_client::consumer::{ConsumerConfig, Start};
-use kafka_view_client::owned::{Consumer, NotStored, Producer, SharedProducer};
+use kafka_view_client::owned::{Consumer, DeliveryError, Producer, ShareConsumer, SharedProducer};
 use kafka_view_client::producer::{Delivery, ProduceError, ProducerConfig, Record};
+use kafka_view_client::share::{AcknowledgeType, ShareConfig};
 use kafka_view_client::{AuthError, Error, Invalid, Sasl, TokenSource};
 use std::io::ErrorKind;
 use std::sync::{Arc, Mutex};
@@ -181,15 +182,17 @@ async fn closing_sends_lingering_records_and_refuses_more() {
 }
 
 #[tokio::test]
-async fn a_refused_record_has_its_outcome_and_fails_one_flush() {
+async fn a_refused_record_has_its_outcome_and_fails_one_flush_of_each_handle() {
     let cluster = shared(1);
     cluster.lock().unwrap().create(Topic { max_message_bytes: 200, ..Topic::new("small", 1) });
     let producer = SharedProducer::new(network(&cluster), &config(), LEN).unwrap();
     assert_eq!(producer.send("no spaces", None, b"").await.err(), Some(Invalid::TopicName.into()));
     let refused = producer.send_record(&Record::new("small", &[0; 300]).timestamp(0)).await.unwrap();
     let stored = producer.send_record(&record(b"fine")).await.unwrap();
-    assert!(matches!(producer.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
-    assert_eq!(producer.flush().await, Ok(()));
+    for handle in [&producer.clone(), &producer] {
+        assert!(matches!(handle.flush().await, Err(ProduceError::Undelivered { refused: 1, unknown: 0, .. })));
+        assert_eq!([handle.flush().await, producer.clone().flush().await], [Ok(()); 2]);
+    }
     let error = refused.await.unwrap_err().to_string();
     assert_eq!(error, "the record was refused: Produce failed with MESSAGE_TOO_LARGE");
     assert_eq!(stored.await.unwrap().offset, Some(0));
@@ -220,7 +223,7 @@ fn a_runtime_that_shuts_down_leaves_no_outcome_open() {
         let producer = SharedProducer::new(network(&shared(1)), &config(), LEN).unwrap();
         (producer.clone(), producer.send_record(&record(b"")).await.unwrap())
     });
-    assert_eq!(runtime().block_on(queued), Err(NotStored::Unknown(Invalid::Closed.into())));
+    assert_eq!(runtime().block_on(queued), Err(DeliveryError::Unknown(Invalid::Closed.into())));
     assert!(matches!(runtime().block_on(producer.close()), Err(ProduceError::Undelivered { unknown: 1, .. })));
 }
 
@@ -232,4 +235,27 @@ async fn a_failed_login_is_explained_without_the_password() {
     let error = SharedProducer::connect(network(&cluster), &config, LEN).await.unwrap_err();
     assert_eq!(error.error, AuthError::Rejected.into());
     assert!(!format!("{error} {error:?}").contains("hunter2"));
+}
+
+#[tokio::test]
+async fn closing_without_a_delivery_timeout_ends_at_a_failed_login() {
+    let (cluster, mut config) = (shared(1), config());
+    cluster.lock().unwrap().sasl_lifetime_ms = Some(0);
+    (config.client.sasl, config.delivery_timeout_ms) = (Some(Sasl::plain(USER, "wrong")), None);
+    let producer = SharedProducer::new(network(&cluster), &config, LEN).unwrap();
+    let (queued, cause) = (producer.send_record(&record(b"")).await.unwrap(), AuthError::Rejected.into());
+    let closed = timeout(Duration::from_secs(60), producer.close()).await.unwrap();
+    assert!(matches!(closed, Err(ProduceError::Undelivered { unknown: 1, .. })));
+    assert_eq!((queued.await, producer.last_error().unwrap().error), (Err(DeliveryError::Unknown(cause)), cause));
+}
+
+#[tokio::test]
+async fn serving_needs_a_place_for_a_job_and_an_open_consumer() {
+    let config = ShareConfig::new("broker-0", "workers", &[TOPIC]);
+    let mut worker = ShareConsumer::new(network(&shared(1)), &config, 4 * LEN).unwrap();
+    worker.close().await.unwrap();
+    for (limit, expected) in [(0, Invalid::JobLimit), (1, Invalid::Closed)] {
+        let result = worker.serve(limit, std::future::pending::<()>(), |_| async { AcknowledgeType::ACCEPT }).await;
+        assert_eq!(result, Err(Error::from(expected).into()));
+    }
 }

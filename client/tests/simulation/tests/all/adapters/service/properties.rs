@@ -202,9 +202,9 @@ fn the_rest_of_a_secret_is_not_taken_for_a_key() {
 
 #[test]
 fn a_token_source_goes_with_oauthbearer() {
-    let properties = parse("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER").set_token_source("token");
+    let properties = parse("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER").with_token_source("token");
     assert_eq!(properties.client().unwrap().sasl.unwrap().mechanism(), "OAUTHBEARER");
-    assert_eq!(parse("").set_token_source("token").client().unwrap_err().key(), Some("sasl.mechanism"));
+    assert_eq!(parse("").with_token_source("token").client().unwrap_err().key(), Some("sasl.mechanism"));
 }
 
 #[test]
@@ -243,9 +243,10 @@ fn a_group_keeps_its_defaults_unless_they_are_given() {
         "group.id=g\ngroup.protocol=CONSUMER\nauto.commit.interval.ms=1\nmax.poll.interval.ms=2\ngroup.remote.assignor=range",
     );
     let config = properties.group(&topics).unwrap();
-    assert_eq!((config.auto_commit_ms, config.rebalance_timeout_ms, config.assignor), (Some(1), 2, Some("range")));
-    assert_eq!(properties.clone().set("enable.auto.commit", "false").group(&topics).unwrap().auto_commit_ms, None);
-    assert_eq!(properties.set("group.protocol", "classic").group(&topics).unwrap_err().key(), Some("group.protocol"));
+    assert_eq!((config.auto_commit_ms, config.assignor), (Some(1), Some("range")));
+    assert!(properties.unsupported().eq(["max.poll.interval.ms"]), "it would promise long jobs");
+    assert_eq!(properties.clone().with("enable.auto.commit", "false").group(&topics).unwrap().auto_commit_ms, None);
+    assert_eq!(properties.with("group.protocol", "classic").group(&topics).unwrap_err().key(), Some("group.protocol"));
 }
 
 #[test]
@@ -256,6 +257,7 @@ fn a_value_that_cannot_be_honored_is_an_error() {
         assert_eq!(parse(line).producer().expect_err(line).key(), line.split('=').next());
     }
     assert_eq!(Properties::new().client().unwrap_err().to_string(), "bootstrap.servers: is missing");
+    assert_eq!(parse("enable.auto.commit=true").consumer().unwrap_err().key(), Some("enable.auto.commit"));
     assert_eq!(parse("").share(&["t"]).unwrap_err().key(), Some("group.id"));
     let error = parse("group.id=g\nauto.offset.reset=earliest").share(&["t"]).unwrap_err();
     assert_eq!(error.to_string(), "auto.offset.reset: set share.auto.offset.reset on the group instead");
@@ -266,7 +268,8 @@ fn a_program_overrides_the_file_under_either_name() {
     let properties =
         Properties::from_iter([("metadata.broker.list", "a"), ("sasl.mechanisms", "GSSAPI"), ("retries", "3")]);
     assert!(properties.client().is_err());
-    let properties = properties.set("bootstrap.servers", "b").remove("sasl.mechanism").set("group.id", "g");
+    assert_eq!([properties.get("retries"), properties.get("bootstrap.servers")], [Some("3"), None]);
+    let properties = properties.with("bootstrap.servers", "b").without("sasl.mechanism").with("group.id", "g");
     assert_eq!(
         (properties.share(&["t"]).unwrap().client.bootstrap, properties.unsupported().next()),
         ("b", Some("retries"))

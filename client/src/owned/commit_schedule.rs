@@ -6,7 +6,6 @@ use crate::adapters::{GroupConsumer, Network, Producer};
 use crate::error::Error;
 use crate::group::{ConsumeError, Event};
 use crate::producer::ProduceError;
-use crate::time::NEVER;
 use core::fmt;
 
 /// Why a call to a [`Pipeline`](super::Pipeline) failed.
@@ -16,7 +15,7 @@ pub enum PipelineError {
     /// The consumer failed. The pipeline stays usable.
     Consume(ConsumeError),
     /// The producer failed. After [`ProduceError::Undelivered`] the pipeline commits nothing more, and repeats the error.
-    /// Close it: its successor gets the inputs again.
+    /// Close it; the next owner of its partitions gets the inputs again.
     Produce(ProduceError),
 }
 
@@ -31,34 +30,36 @@ impl fmt::Display for PipelineError {
 
 impl core::error::Error for PipelineError {}
 
-impl From<Error> for PipelineError {
-    fn from(error: Error) -> Self {
-        PipelineError::Consume(error.into())
+impl From<ConsumeError> for PipelineError {
+    fn from(error: ConsumeError) -> Self {
+        PipelineError::Consume(error)
     }
 }
 
-pub(super) struct Checkpoints {
+impl From<ProduceError> for PipelineError {
+    fn from(error: ProduceError) -> Self {
+        PipelineError::Produce(error)
+    }
+}
+
+pub(super) struct CommitSchedule {
     interval_ms: u64,
     /// The consumer's uptime at which the next commit is due.
     due_at: u64,
-    /// Whether the application may still be working on the latest input.
-    has_open_input: bool,
     /// Why outputs are missing for good.
     loss: Option<ProduceError>,
 }
 
-impl Checkpoints {
-    pub fn new(interval_ms: Option<u32>) -> Self {
-        let interval_ms = interval_ms.map_or(NEVER, |ms| ms.max(1).into());
-        Checkpoints { interval_ms, due_at: 0, has_open_input: false, loss: None }
+impl CommitSchedule {
+    pub fn new(interval_ms: u32) -> Self {
+        CommitSchedule { interval_ms: interval_ms.into(), due_at: 0, loss: None }
     }
 
     /// Whether an input or an error can be taken, with nothing to do before.
     #[inline]
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         // After a revocation, a poll would give the partition up.
-        self.has_open_input = !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_change();
-        self.has_open_input
+        !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_change()
     }
 
     /// Waits until an input or an error can be taken. Returns `false` after the timeout, or that of a commit.
@@ -72,7 +73,9 @@ impl Checkpoints {
         loop {
             if self.is_due(consumer) {
                 match self.commit(consumer, producer).await {
-                    Err(PipelineError::Consume(ConsumeError::Client(error))) if error.is_retriable() => {
+                    Err(PipelineError::Consume(ConsumeError::Client(error)))
+                        if error.is_retriable() && consumer.machine.is_committing() =>
+                    {
                         return Ok(false);
                     }
                     result => result?,
@@ -91,7 +94,6 @@ impl Checkpoints {
                 }
             }
             if !consumer.machine.has_change() {
-                self.has_open_input = true;
                 return Ok(true);
             }
             if let Ok(Event::Revoked { .. }) = consumer.machine.take() {
@@ -106,15 +108,9 @@ impl Checkpoints {
         consumer: &mut GroupConsumer<'_, N>,
         producer: &mut Producer<'_, N>,
     ) -> Result<(), PipelineError> {
-        (self.due_at, self.has_open_input) = (0, false);
-        self.flush(producer).await?;
-        match consumer.commit().await {
-            // The next owner of the partitions repeats the inputs.
-            Ok(()) | Err(Error::PartitionsLost) => {}
-            Err(error) => return Err(error.into()),
-        }
-        self.due_at = consumer.machine.context().now().saturating_add(self.interval_ms);
-        Ok(())
+        self.due_at = 0;
+        consumer.machine.finish_record();
+        self.commit_finished(consumer, producer).await
     }
 
     /// Leaves the group, even if the last flush or commit fails.
@@ -123,12 +119,31 @@ impl Checkpoints {
         consumer: &mut GroupConsumer<'_, N>,
         producer: &mut Producer<'_, N>,
     ) -> Result<(), PipelineError> {
-        let result = match self.has_open_input {
-            true => self.flush(producer).await,
-            false => self.commit(consumer, producer).await,
+        let result = if consumer.machine.is_closing() {
+            self.flush(producer).await
+        } else {
+            consumer.machine.refresh_commits();
+            self.commit_finished(consumer, producer).await
         };
-        self.has_open_input = true; // a repeated call has nothing to commit
-        result.and(consumer.close().await.map_err(Into::into))
+        result.and(consumer.close().await.map_err(|error| ConsumeError::from(error).into()))
+    }
+
+    async fn commit_finished<N: Network>(
+        &mut self,
+        consumer: &mut GroupConsumer<'_, N>,
+        producer: &mut Producer<'_, N>,
+    ) -> Result<(), PipelineError> {
+        self.flush(producer).await?;
+        let result = consumer.commit_finished().await;
+        // A refused commit, such as one for a deleted topic, must not hold up the other inputs.
+        if !consumer.machine.is_committing() {
+            self.due_at = consumer.machine.context().now().saturating_add(self.interval_ms);
+        }
+        match result {
+            // The next owner of the partitions repeats the inputs.
+            Ok(()) | Err(Error::PartitionsLost) => Ok(()),
+            Err(error) => Err(ConsumeError::from(error).into()),
+        }
     }
 
     #[inline]
