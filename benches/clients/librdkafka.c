@@ -79,11 +79,32 @@ static void received(rd_kafka_message_t *record, void *opaque) {
     seen[number / 8] |= bit;
 }
 
-static void consume(rd_kafka_conf_t *config, const char *name, int partitions) {
+static rd_kafka_t *create_consumer(rd_kafka_conf_t *config) {
     set(config, "check.crcs", "true");
     set(config, "fetch.queue.backoff.ms", "1"); // by default, a full queue stops fetching for a second
     if (!(seen = calloc(count / 8 + 1, 1))) err(1, "calloc");
-    rd_kafka_t *client = create(RD_KAFKA_CONSUMER, config);
+    return create(RD_KAFKA_CONSUMER, config);
+}
+
+static void consume_in_group(rd_kafka_conf_t *config, const char *name, const char *group) {
+    set(config, "group.id", group);
+    set(config, "group.protocol", "consumer");
+    set(config, "auto.offset.reset", "earliest");
+    rd_kafka_t *client = create_consumer(config);
+    rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
+    rd_kafka_topic_partition_list_add(topics, name, RD_KAFKA_PARTITION_UA);
+    rd_kafka_resp_err_t error = rd_kafka_subscribe(client, topics);
+    if (error) errx(1, "%s", rd_kafka_err2str(error));
+    while (done < count) {
+        rd_kafka_message_t *record = rd_kafka_consumer_poll(client, 100);
+        if (!record) continue;
+        received(record, NULL);
+        rd_kafka_message_destroy(record);
+    }
+}
+
+static void consume(rd_kafka_conf_t *config, const char *name, int partitions) {
+    rd_kafka_t *client = create_consumer(config);
     rd_kafka_topic_t *topic = rd_kafka_topic_new(client, name, NULL);
     rd_kafka_queue_t *queue = rd_kafka_queue_new(client);
     for (int partition = 0; partition < partitions; partition++) {
@@ -105,6 +126,8 @@ int main(int argc, char **argv) {
         produce(config, topic, argv[7], atof(argv[6]), !strcmp(work, "latency"));
     } else if (!strcmp(work, "consume")) {
         consume(config, topic, atoi(argv[4]));
+    } else if (!strcmp(work, "group")) {
+        consume_in_group(config, topic, argv[9]);
     } else {
         errx(2, "unknown work %s", work);
     }

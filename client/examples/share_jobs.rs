@@ -13,7 +13,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let [broker, group, topic] = args.as_slice() else { return Err("usage: share_jobs BROKER GROUP TOPIC".into()) };
     let topics = [topic.as_str()];
     let mut config = ShareConfig::new(broker, group, &topics);
-    config.max_records = 1; // leaves waiting jobs to other members
+    config.max_records = 1; // leaves waiting jobs to other members; Kafka 4.1 still hands out whole batches
     let mut worker = ShareConsumer::new(TokioNetwork::new()?, &config, 4 << 20)?;
 
     let start = |record: Acquired<'_>| run(record.offset, record.value.unwrap_or_default().to_vec());

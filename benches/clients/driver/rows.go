@@ -11,10 +11,11 @@ const (
 	produce work = "produce"
 	latency work = "latency" // produces one record at a time
 	consume work = "consume"
+	group   work = "group" // consumes as the only member of a consumer group
 	share   work = "share"
 )
 
-func (w work) reads() bool { return w == consume || w == share }
+func (w work) reads() bool { return w == consume || w == group || w == share }
 
 const (
 	far        = 40 * time.Millisecond
@@ -47,6 +48,7 @@ var rows = []row{
 	{consume, 12, 0, "lz4", defaultMiB, 2_000_000},
 	{consume, 1, far, "none", defaultMiB, 300_000},
 	{consume, 100, far, "none", defaultMiB, 2_000_000},
+	{group, 100, 0, "none", defaultMiB, 2_000_000},
 	{share, 12, 0, "none", defaultMiB, 500_000},
 	{share, 12, 0, "lz4", defaultMiB, 500_000},
 	{share, 12, far, "none", defaultMiB, 100_000},

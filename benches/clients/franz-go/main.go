@@ -46,6 +46,9 @@ func main() {
 		t.count, elapsed = t.produce(work == "latency")
 	case "consume":
 		elapsed = t.receive(t.client(kgo.ConsumeTopics(t.topic)), func(*kgo.Record) {})
+	case "group":
+		member := t.client(kgo.ConsumeTopics(t.topic), kgo.ConsumerGroup(t.group), kgo.ServerSideBalancer())
+		elapsed = t.receive(member, func(*kgo.Record) {})
 	case "share":
 		elapsed = t.share()
 	default:

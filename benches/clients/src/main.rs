@@ -1,8 +1,9 @@
 //! The benchmark's program for kafka-view-client. `driver/measure.go` describes its arguments and output.
 
 use kafka_view_client::adapters::StdNetwork;
-use kafka_view_client::blocking::{Consumer, Producer, ShareConsumer};
+use kafka_view_client::blocking::{Consumer, GroupConsumer, Producer, ShareConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
+use kafka_view_client::group::{self, GroupConfig};
 use kafka_view_client::producer::{self, Compression, ProducerConfig};
 use kafka_view_client::share::{self, ShareConfig};
 use std::time::{Duration, Instant};
@@ -41,6 +42,7 @@ fn main() -> Result<()> {
         "produce" => task.produce(false)?,
         "latency" => task.produce(true)?,
         "consume" => task.consume()?,
+        "group" => task.group()?,
         "share" => task.share()?,
         _ => return Err(format!("unknown work {work}").into()),
     };
@@ -78,6 +80,19 @@ impl Task {
         let mut memory = consumer::Memory::on_heap(self.memory_len);
         let mut consumer = Consumer::new(StdNetwork::new()?, &config, &mut memory)?;
         consumer.assign_all(&self.topic, Start::Earliest)?;
+        let mut arrivals = Arrivals::new(self);
+        for _ in 0..self.count {
+            let record = consumer.recv()?;
+            arrivals.check(record.key, record.value)?;
+        }
+        Ok((self.count, arrivals.elapsed()))
+    }
+
+    fn group(&self) -> Result<(usize, Duration)> {
+        let topics = [self.topic.as_str()];
+        let config = GroupConfig::new(&self.broker, &self.group, &topics);
+        let mut memory = group::Memory::on_heap(self.memory_len);
+        let mut consumer = GroupConsumer::new(StdNetwork::new()?, &config, &mut memory)?;
         let mut arrivals = Arrivals::new(self);
         for _ in 0..self.count {
             let record = consumer.recv()?;

@@ -19,7 +19,7 @@ pub enum LoginFailure<'a> {
     Rejected(Option<Str<'a>>),
     /// The mechanisms that the broker listed with [`AuthError::Mechanism`].
     Mechanisms(Array<'a, Str<'a>>),
-    /// The peer closed the connection without answering ApiVersions, as a TLS listener may.
+    /// The peer closed the connection without answering ApiVersions, as it may if only one side uses TLS.
     MayExpectTls,
     /// The broker answered ApiVersions, and closed the connection at the next request, as a SASL listener does.
     MayExpectSasl,
@@ -47,7 +47,7 @@ impl fmt::Display for LoginFailure<'_> {
                 f.debug_list().entries(offered.iter().take(MAX_SHOWN)).finish()
             }
             LoginFailure::MayExpectTls => {
-                f.write_str("the peer closed the connection without answering, so it may expect TLS")
+                f.write_str("the peer closed the connection without answering, so it may expect TLS, or refuse it")
             }
             LoginFailure::MayExpectSasl => {
                 f.write_str("the broker closed the connection after ApiVersions, so it may expect SASL")

@@ -133,7 +133,6 @@ impl Partition {
         (0..self.min_leader_epoch).contains(&known)
     }
 
-    /// Starts a query. A vacant slot keeps it for the partition that takes the slot.
     pub fn query(&mut self, has_group: bool) {
         self.query = if has_group { Query::Both } else { Query::End };
     }

@@ -188,7 +188,14 @@ impl<'m> Positions<'m> {
     pub fn start_query(&mut self) {
         self.query = Some(Ok(()));
         self.fetcher.touch_all();
-        self.partitions.for_each(|partition| partition.query(self.config.group.is_some()));
+        self.partitions.slots().for_each(|slot| self.join_query(slot));
+    }
+
+    /// Adds a partition to the query, if there is one.
+    pub fn join_query(&mut self, slot: PartitionSlot) {
+        if self.has_query() {
+            self.partitions[slot].query(self.config.group.is_some());
+        }
     }
 
     pub fn has_query(&self) -> bool {

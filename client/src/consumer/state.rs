@@ -197,6 +197,7 @@ impl Consumer<'_> {
             if !self.positions.partitions[gained.slot].is_explicit() {
                 self.offsets.await_start(gained.slot, gained.is_awaited);
                 self.positions.restart(gained.slot, gained.start);
+                self.positions.join_query(gained.slot);
             }
         });
         if let Err(error) = result {

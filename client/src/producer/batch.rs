@@ -161,7 +161,8 @@ impl Batch {
     }
 
     /// Adds a record if the batch stays within `limit`, and returns the place for its content.
-    #[inline]
+    #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn push<'b>(&mut self, memory: &'b mut [u8], limit: usize, head: &Head) -> Option<&'b mut [u8]> {
         let Extent { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);

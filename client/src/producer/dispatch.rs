@@ -141,7 +141,6 @@ impl<'m> Dispatcher<'m> {
     }
 
     /// Adds a batch of each of the leader's partitions, until the request is full. The agenda has the leader at `index`.
-    #[inline(never)]
     fn fill(
         &mut self,
         brokers: &mut Brokers<'_>,

@@ -93,6 +93,7 @@ impl Sequencer {
     }
 
     /// The oldest batch that is not stored.
+    #[cfg_attr(target_os = "none", inline(never))]
     pub fn head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
         pool.iter(self.queue.first()).find(|(_, block)| !block.is_stored()).map(|(slot, _)| slot)
     }

@@ -214,6 +214,7 @@ fn append(pool: &mut Pool<'_>, block: BlockSlot, limit: usize, head: &Head, reco
 }
 
 impl<'m> Machine<'m> for Producer<'m> {
+    #[cfg_attr(target_os = "none", inline(always))]
     fn advance(&mut self, now: Time) -> u64 {
         self.excuse_absence(now.uptime());
         self.cluster.begin(now);

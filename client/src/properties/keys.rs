@@ -65,6 +65,8 @@ keys! { TLS:
     KEY_PEM              "ssl.keystore.key" "ssl.key.pem";
     KEYSTORE             "ssl.keystore.location";
     KEYSTORE_TYPE        "ssl.keystore.type";
+    TLS_PROTOCOL         "ssl.protocol";
+    TLS_VERSIONS         "ssl.enabled.protocols";
     HOST_CHECK           "ssl.endpoint.identification.algorithm";
     VERIFICATION         "enable.ssl.certificate.verification";
 }

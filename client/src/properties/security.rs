@@ -132,6 +132,12 @@ fn refuse_weaker_tls(pairs: &Pairs) -> Result<(), PropertyError> {
     if let Some(pair) = pairs.get(keys::VERIFICATION).filter(|pair| pair.boolean() != Ok(true)) {
         return Err(pair.error(refusal));
     }
+    // Each of these lets Java fall back to TLS 1.2, as this client does.
+    pairs.read(keys::TLS_PROTOCOL, &mut (), |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;
+    if let Some(pair) = pairs.get(keys::TLS_VERSIONS).filter(|it| !it.value.split(',').any(|it| it.trim() == "TLSv1.2"))
+    {
+        return Err(pair.error("must include TLSv1.2, because the client offers TLS 1.2 and 1.3"));
+    }
     let types = [keys::TRUSTSTORE_TYPE, keys::KEYSTORE_TYPE].into_iter().filter_map(|key| pairs.get(key));
     types.filter(|pair| !pair.value.eq_ignore_ascii_case("PEM")).try_for_each(|pair| Err(pair.error(ONLY_PEM)))
 }

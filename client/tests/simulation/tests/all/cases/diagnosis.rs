@@ -198,7 +198,7 @@ fn a_connection_that_closes_early_hints_at_sasl_or_tls() {
     world.cluster.faults.script(ApiKey::API_VERSIONS, [Fault::LoseRequest; 5]);
     assert_eq!(
         login_failures(&mut world, None),
-        ["the peer closed the connection without answering, so it may expect TLS"; 5]
+        ["the peer closed the connection without answering, so it may expect TLS, or refuse it"; 5]
     );
 }
 

@@ -268,6 +268,18 @@ fn a_consumer_reads_many_partitions_with_one_connection_per_broker() {
 }
 
 #[test]
+fn the_first_query_has_the_end_of_every_partition() {
+    let (mut world, names) = world(3, 1, 700);
+    fill(&mut world, 1);
+    let (config, mut memory) = (ConsumerConfig::new(BOOTSTRAP), consumer::Memory::on_heap(LEN));
+    let mut consumer = Consumer::new(&config, &mut memory, world.entropy()).unwrap();
+    consumer.assign_all(names[0], Start::Earliest).unwrap();
+    consumer.query_offsets();
+    run(&mut world, &mut consumer, Consumer::query_result).unwrap();
+    assert!(consumer.partitions().map(|status| status.end).eq([Some(1); 700]));
+}
+
+#[test]
 fn a_group_consumer_reads_and_commits_many_partitions() {
     let (mut world, names) = world(100, 1000, 10);
     let mut missing = BTreeSet::from_iter(0..fill(&mut world, 1));

@@ -235,6 +235,13 @@ fn both_spellings_give_the_same_settings() {
 }
 
 #[test]
+fn versions_of_tls_are_accepted_if_they_allow_what_the_client_offers() {
+    let client = |line| parse(&format!("security.protocol=SSL\n{line}")).client().map(drop).is_ok();
+    let lines = ["ssl.protocol=TLSv1.2", "ssl.enabled.protocols=TLSv1.3, TLSv1.2", "ssl.protocol=SSLv3"];
+    assert_eq!(lines.map(client), [true, true, false]);
+}
+
+#[test]
 fn a_group_keeps_its_defaults_unless_they_are_given() {
     let (properties, topics) = (parse("group.id=g"), ["t"]);
     let expected = kafka_view_client::group::GroupConfig::new("host:9092", "g", &topics);
