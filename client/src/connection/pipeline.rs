@@ -207,6 +207,7 @@ impl<'m> Pipeline<'m> {
         self.outgoing.start(*encoded.as_ref().map_err(|error| encode_error(api, error))?, false);
         let id = self.in_flight.push(api, version, wait_ms);
         if self.in_flight.len() == 1 {
+            self.timers.sent_alone();
             self.restart_timeout();
         }
         if wait_ms > 0 {
@@ -322,6 +323,7 @@ impl<'m> Pipeline<'m> {
             self.incoming.end();
             self.in_flight.pop();
             self.login_progress.answered();
+            self.timers.answered();
             self.has_answered |= self.phase == Phase::Ready;
             self.has_changed = true;
             self.restart_timeout();

@@ -238,6 +238,11 @@ impl<'m> Connection<'m> {
         self.pipeline.send_spliced(request, version, splices)
     }
 
+    #[inline]
+    pub(crate) fn is_near(&self) -> bool {
+        self.pipeline.timers.is_near()
+    }
+
     /// Whether the splices of the latest request are still needed.
     pub(crate) fn is_writing_records(&self) -> bool {
         self.pipeline.is_writing_records()

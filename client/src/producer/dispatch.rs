@@ -28,6 +28,11 @@ const PARTITION_OVERHEAD: usize = 40;
 /// The most bytes of records in a request with several batches, like `max.request.size` of the Java client.
 pub(super) const MAX_PAYLOAD_LEN: usize = 1 << 20;
 
+/// A broker works on one request of a connection at a time, so two in flight keep a near one busy. Its work is mostly per
+/// batch, so open batches below this size rather wait for more records.
+const NEAR_IN_FLIGHT: usize = 2;
+const SMALL_BATCH_LEN: usize = 32 << 10;
+
 /// Kafka's longest error message quotes three invalid records.
 const WINDOW_FOR_MESSAGES: usize = 4096;
 
@@ -117,7 +122,7 @@ impl<'m> Dispatcher<'m> {
                 return;
             };
             if brokers.context.poll_timer(due_at).is_ready() {
-                if let Some(channel) = open(brokers, partitions, leader) {
+                if let Some(channel) = open(brokers, partitions, leader, index) {
                     let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
                     let mut draft = Draft::new(partitions, channel.socket, leader, region);
                     self.fill(brokers, partitions, &mut draft, index, identity, clock);
@@ -310,10 +315,14 @@ impl Draft {
     }
 }
 
-fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32) -> Option<Channel> {
+/// The agenda has the leader at `index`.
+fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32, index: usize) -> Option<Channel> {
     let (socket, config) = (brokers.socket_to(leader, Lane::Data)?, partitions.config());
     let connection = &brokers.links[socket].connection;
-    if connection.in_flight() >= config.max_in_flight {
+    let is_kept_busy = connection.is_near() && connection.in_flight() >= NEAR_IN_FLIGHT;
+    if connection.in_flight() >= config.max_in_flight
+        || is_kept_busy && partitions.waits_with_less(index, SMALL_BATCH_LEN)
+    {
         return None;
     }
     // Version 8 adds error messages, each of which has to fit into the window.

@@ -237,6 +237,13 @@ impl Partitions<'_> {
         Some(due_at.max(sequencer.backoff.until()))
     }
 
+    /// Whether the partition that is next for the agenda's leader at `index` has only an open batch below `len` to send.
+    pub fn waits_with_less(&self, index: usize, len: usize) -> bool {
+        let Some(slot) = self.agenda.first_waiting(index) else { return false };
+        let mut queue = self.pool.iter(self.sequencers[slot].queue.first()).map(|(_, block)| block);
+        queue.find(|block| block.is_queued()).is_some_and(|block| block.is_open() && block.batch.front.len < len)
+    }
+
     fn has_outcome(&self, slot: PartitionSlot) -> bool {
         self.sequencers[slot].queue.first().is_some_and(|first| self.pool[first].outcome().is_some())
     }

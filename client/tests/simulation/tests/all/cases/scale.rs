@@ -207,6 +207,26 @@ fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
     }
 }
 
+#[test]
+fn small_batches_for_a_near_broker_grow_while_two_requests_keep_it_busy() {
+    for (latency_ms, expected) in [(1, 2), (20, 5)] {
+        let (mut world, names) = world(1, 1, 1);
+        world.network.latency_ms = latency_ms;
+        let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
+        let mut producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
+        let record = Record::new(names[0], b"small");
+        assert!(are_stored(&produce(&mut world, &mut producer, [record].into_iter())));
+        for _ in 0..8 {
+            producer.send(&record, world.time()).unwrap();
+            producer.flush();
+            (0..2).for_each(|_| _ = world.advance(&mut producer));
+        }
+        assert!(are_stored(&produce(&mut world, &mut producer, [].into_iter())));
+        let batches = world.cluster.partitions[0].produced.iter().skip(1);
+        assert_eq!(batches.take_while(|(batch, _)| batch.entries.len() == 1).count(), expected, "{latency_ms} ms");
+    }
+}
+
 /// There is room to compress only 16 requests at a time.
 #[test]
 fn a_producer_compresses_for_more_brokers_than_it_has_room_for() {
