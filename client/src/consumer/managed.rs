@@ -82,8 +82,7 @@ impl<'m> Consumer<'m> {
                 Some((held, position)) if held == slot => Some(position),
                 _ => self.positions.partitions[slot].position(),
             };
-            if let Some(position) = position.filter(|position| all || !self.offsets.is_committed(slot, position.offset))
-            {
+            if let Some(position) = position.filter(|position| all || !self.offsets.is_committed(slot, *position)) {
                 self.offsets.commit(slot, position);
             }
         }

@@ -277,7 +277,7 @@ impl Consumer<'_> {
             self.offsets.await_start(slot, matches!(*partition.place(), Place::Seeking(start) if is_awaited(start)));
             let is_repeated = !partition.is_paused() && self.positions.repeats_commits();
             match *partition.place() {
-                Place::At(position) if is_repeated || !self.offsets.is_committed(slot, position.offset) => {
+                Place::At(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
                     self.offsets.commit(slot, position);
                 }
                 Place::Orphaned(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
@@ -308,7 +308,7 @@ impl Consumer<'_> {
         self.wants_records = false;
         self.offsets.start_commit();
         self.offsets.await_start(slot, false);
-        if self.positions.repeats_commits() || !self.offsets.is_committed(slot, offset) {
+        if self.positions.repeats_commits() || !self.offsets.is_committed(slot, position) {
             self.offsets.commit(slot, position);
         }
         Ok(())

@@ -36,8 +36,9 @@ pub(crate) struct Offsets<'m> {
 /// The group's offset of one partition.
 #[derive(Clone, Copy)]
 pub(crate) struct GroupOffset {
-    /// The latest that the coordinator has confirmed, or -1.
+    /// The latest that the coordinator has confirmed, or -1, and its leader epoch.
     committed: i64,
+    committed_epoch: i32,
     /// What the application wants committed.
     wanted: Option<Position>,
     /// Whether the commit also waits for the partition's start to be looked up.
@@ -85,7 +86,8 @@ impl Sender for &Membership {
 }
 
 impl GroupOffset {
-    pub const NEW: Self = GroupOffset { committed: -1, wanted: None, awaits_start: false, asked: Asked::Nothing };
+    pub const NEW: Self =
+        GroupOffset { committed: -1, committed_epoch: -1, wanted: None, awaits_start: false, asked: Asked::Nothing };
 }
 
 impl<'m> Offsets<'m> {
@@ -97,10 +99,11 @@ impl<'m> Offsets<'m> {
         Some(self.partitions[slot].committed).filter(|offset| *offset >= 0)
     }
 
-    /// Whether the group has this offset, and no other is on its way.
-    pub fn is_committed(&self, slot: PartitionSlot, offset: i64) -> bool {
+    /// Whether the group has this position, and no other is on its way. After a truncation, only the epoch may differ.
+    pub fn is_committed(&self, slot: PartitionSlot, position: Position) -> bool {
         let partition = &self.partitions[slot];
-        partition.committed == offset && partition.wanted.is_none()
+        Position { offset: partition.committed, leader_epoch: partition.committed_epoch } == position
+            && partition.wanted.is_none()
     }
 
     /// Drops a partition, with its unsent commit.
@@ -324,11 +327,11 @@ impl GroupOffset {
     /// Takes an answer without an error, and returns the result of a lookup.
     fn answered(&mut self, asked: Asked, position: Position) -> Option<Committed> {
         if let Asked::Commit(sent) = asked {
-            self.committed = sent.offset;
+            (self.committed, self.committed_epoch) = (sent.offset, sent.leader_epoch);
             self.wanted.take_if(|latest| *latest == sent);
             return None;
         }
-        self.committed = position.offset;
+        (self.committed, self.committed_epoch) = (position.offset, position.leader_epoch);
         Some(Committed { position, is_stale: self.wanted.is_some() })
     }
 }
@@ -448,6 +451,15 @@ mod tests {
                 offsets.partitions[SLOT].answered(Asked::Commit(Position::at(offset)), Position::at(-1));
                 assert_eq!((offsets.committed(SLOT), offsets.take_result()), (Some(offset), result));
             }
+        });
+    }
+
+    #[test]
+    fn the_same_offset_in_another_epoch_is_not_committed() {
+        with_commit(|offsets| {
+            offsets.partitions[SLOT].answered(Asked::Commit(Position::at(5)), Position::at(-1));
+            let positions = [Position::at(5), Position { offset: 5, leader_epoch: 2 }];
+            assert_eq!(positions.map(|position| offsets.is_committed(SLOT, position)), [true, false]);
         });
     }
 
