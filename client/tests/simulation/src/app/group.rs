@@ -270,6 +270,11 @@ impl<'m> GroupApp<'_, 'm> {
             Ok(Some(event)) => panic!("unknown {event:?}"),
             Err(error) => {
                 event!("error", "member {number}: {error:?}");
+                // An injected OFFSET_OUT_OF_RANGE makes the member start over.
+                if let ConsumeError::OutOfRange { topic, partition, .. } = &error {
+                    let at = find(member.consumer.topic(topic), *partition);
+                    at.and_then(|at| member.partitions.get_mut(&at)).into_iter().for_each(|next| *next = Some(0));
+                }
                 self.errors.push(error);
                 return true;
             }
