@@ -103,7 +103,9 @@ fn one_request_carries_the_batches_of_all_of_a_leaders_partitions() {
 #[test]
 #[cfg_attr(kafka_view_small, ignore = "a microcontroller's tables do not grow")]
 fn a_far_partition_has_all_of_the_memory_in_flight() {
-    ProducerApp::on_heap(&mut world(1), &CONFIG, 128 << 10, |app| {
+    let mut world = world(1);
+    world.network.latency_ms = 20;
+    ProducerApp::on_heap(&mut world, &CONFIG, 128 << 10, |app| {
         app.try_send(&keyed(app)).unwrap();
         app.settle();
         app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::Silence]);

@@ -219,7 +219,8 @@ fn small_batches_for_a_near_broker_grow_while_two_requests_keep_it_busy() {
         for _ in 0..8 {
             producer.send(&record, world.time()).unwrap();
             producer.flush();
-            (0..2).for_each(|_| _ = world.advance(&mut producer));
+            world.advance(&mut producer);
+            world.wait(&mut producer, world.now());
         }
         assert!(are_stored(&produce(&mut world, &mut producer, [].into_iter())));
         let batches = world.cluster.partitions[0].produced.iter().skip(1);
