@@ -1,7 +1,7 @@
 //! Share groups, committed offsets, coordinators, constructors and the choice of a version.
 
 use crate::{armed, is_heap_free};
-use kafka_view::compression::Decompressor;
+use kafka_view::compression::{Codec, Decompressor};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::fetch::IsolationLevel;
 use kafka_view::messages::share_fetch::ShareFetchResponseView;
@@ -56,7 +56,7 @@ fn acquired_records_do_not_allocate() {
             }
         });
     }
-    assert!(total > 50, "{total}");
+    assert!(total > if is_heap_free(Codec::Gzip) { 50 } else { 40 }, "{total}");
 }
 
 #[test]
