@@ -95,7 +95,7 @@ impl Crew {
 
     /// Starts a member, and waits until it has had records.
     pub fn join(&mut self, kind: Kind) -> usize {
-        println!("{kind:?} joins");
+        println!("{kind:?} joins after {} records", self.sent);
         let (shared, bootstrap, topic) = (Arc::new(Mutex::new(Shared::default())), self.bootstrap, self.topic);
         let mut process = self.command(kind).map(|mut command| command.stdout(Stdio::piped()).spawn().unwrap());
         let (output, ours) = (process.as_mut().and_then(|process| process.stdout.take()), shared.clone());
@@ -127,13 +127,14 @@ impl Crew {
         });
     }
 
-    /// Stops producing, and waits until every number has arrived, and Kafka's tool shows our members without lag.
+    /// Stops producing, and waits until Kafka's tool shows our members without lag. Every number must have arrived by then.
     pub fn drain(&mut self) {
         self.produce_until("our members have all partitions", |crew| crew.owners().len() == PARTITIONS as usize);
         self.producer.flush().unwrap();
         let all = BTreeSet::from_iter(0..self.sent);
-        self.wait_until("every number has arrived", |crew| BTreeSet::from_iter(crew.numbers()) == all);
         self.wait_until("the group has no lag", |crew| crew.describe().iter().all(|row| row.lag == 0));
+        let missed = Vec::from_iter(all.difference(&self.numbers().into_iter().collect()).copied());
+        assert!(missed.is_empty(), "missed {missed:?}");
         println!("all {} records have arrived", self.sent);
     }
 
@@ -194,7 +195,7 @@ impl Crew {
                 project("tests/kafka/cluster"),
                 format!(
                     "tool console-consumer --bootstrap-server {bootstrap} --group {topic} --topic {topic} --from-beginning \
-                     --command-property group.protocol=consumer"
+                     --consumer-property group.protocol=consumer"
                 ),
             ),
             Kind::FranzGo => {
@@ -220,7 +221,7 @@ impl Crew {
     }
 
     fn end(&mut self, number: usize, order: Order, signal: &str) {
-        println!("member {number} ends with {signal}");
+        println!("member {number} ends with {signal} after {} records", self.sent);
         let member = &mut self.members[number];
         member.shared.lock().unwrap().order = order;
         if let Some(process) = &member.process {
