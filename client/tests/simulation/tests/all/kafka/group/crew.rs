@@ -55,6 +55,7 @@ pub enum Order {
 }
 
 struct Member {
+    kind: Kind,
     shared: Arc<Mutex<Shared>>,
     /// Runs our client, or reads another's output. It is `None` once the member has ended.
     thread: Option<JoinHandle<()>>,
@@ -106,7 +107,7 @@ impl Crew {
                 numbers.for_each(|number| ours.lock().unwrap().numbers.push(number));
             }
         });
-        self.members.push(Member { shared: shared.clone(), thread: Some(thread), process });
+        self.members.push(Member { kind, shared: shared.clone(), thread: Some(thread), process });
         self.produce_until("the new member has records", |_| shared.lock().unwrap().numbers.len() >= 20);
         self.members.len() - 1
     }
@@ -132,7 +133,7 @@ impl Crew {
         self.produce_until("our members have all partitions", |crew| crew.owners().len() == PARTITIONS as usize);
         self.producer.flush().unwrap();
         let all = BTreeSet::from_iter(0..self.sent);
-        self.wait_until("the group has no lag", |crew| crew.describe().iter().all(|row| row.lag == 0));
+        self.wait_until("the group has no lag", Self::has_no_lag);
         let missed = Vec::from_iter(all.difference(&self.numbers().into_iter().collect()).copied());
         assert!(missed.is_empty(), "missed {missed:?}");
         println!("all {} records have arrived", self.sent);
@@ -222,14 +223,26 @@ impl Crew {
 
     fn end(&mut self, number: usize, order: Order, signal: &str) {
         println!("member {number} ends with {signal} after {} records", self.sent);
+        // After SIGTERM, kcat commits one more record without printing it. So none may be on its way.
+        let needs_silence = matches!((self.members[number].kind, order), (Kind::Librdkafka, Order::Leave));
+        if needs_silence {
+            self.producer.flush().unwrap();
+            self.wait_until("no record is on its way", Self::has_no_lag);
+        }
         let member = &mut self.members[number];
         member.shared.lock().unwrap().order = order;
         if let Some(process) = &member.process {
             assert!(Command::new("kill").args([signal, &process.id().to_string()]).status().unwrap().success());
         }
         let thread = member.thread.take().unwrap();
-        self.produce_until("the member has ended", |_| thread.is_finished());
+        if !needs_silence {
+            self.produce_until("the member has ended", |_| thread.is_finished());
+        }
         thread.join().unwrap();
+    }
+
+    fn has_no_lag(&mut self) -> bool {
+        self.describe().iter().all(|row| row.lag == 0)
     }
 
     fn living(&self) -> impl Iterator<Item = &Member> {
