@@ -7,6 +7,9 @@
 //! | `StdNetwork` | `std` | [`blocking`](crate::blocking) |
 //! | your own [`Network`] | | these, and `blocking` if it is [`Blocking`] |
 //!
+//! An [`Outbox`] also needs a storage: `FileStorage` with the feature `file`, or `Flash` or `BlockingFlash` with
+//! `embedded-storage`.
+//!
 //! # Cancellation safety
 //!
 //! All protocol state is in the clients, and none in their futures. You can drop any future, for example in a `select!`,
@@ -20,12 +23,17 @@ mod driver;
 mod embassy;
 #[cfg(feature = "embedded")]
 mod embedded;
+#[cfg(all(feature = "file", unix))]
+mod file;
+#[cfg(feature = "embedded-storage")]
+mod flash;
 mod group;
 #[cfg(feature = "std")]
 mod host;
 #[cfg(feature = "tokio")]
 mod jobs;
 mod network;
+mod outbox;
 mod producer;
 mod share;
 #[cfg(feature = "std")]
@@ -45,10 +53,15 @@ pub use driver::{block_on, drive};
 pub use embassy::{EmbassyConnector, EmbassyStream};
 #[cfg(feature = "embedded")]
 pub use embedded::{Clock, Connector, EmbeddedNetwork, NalConnector};
+#[cfg(all(feature = "file", unix))]
+pub use file::FileStorage;
+#[cfg(feature = "embedded-storage")]
+pub use flash::{BlockingFlash, Flash, FlashError};
 pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
 pub(crate) use host::HostClock;
 pub use network::{Blocking, Network};
+pub use outbox::Outbox;
 pub use producer::Producer;
 #[cfg(feature = "tokio")]
 pub(crate) use producer::RETRY_MS;

@@ -8,6 +8,7 @@ mod cluster;
 mod connection;
 mod consumer;
 mod group;
+mod outbox;
 mod producer;
 mod share;
 
@@ -15,5 +16,6 @@ pub use cluster::Cluster;
 pub use connection::Connection;
 pub use consumer::Consumer;
 pub use group::GroupConsumer;
+pub use outbox::Outbox;
 pub use producer::Producer;
 pub use share::ShareConsumer;

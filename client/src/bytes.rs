@@ -41,6 +41,13 @@ pub(crate) fn decimal(digits: &[u8]) -> Option<u32> {
     digits.iter().try_fold(0u32, |sum, digit| sum.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?))
 }
 
+/// Cuts a signed varint from the front of `bytes`.
+pub(crate) fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
+    let (value, len) = kafka_view::varint::signed_long(bytes).ok()?;
+    *bytes = bytes.get(len..)?;
+    Some(value)
+}
+
 /// Appends to a buffer, and keeps counting when it is full.
 pub(crate) struct Writer<'b> {
     buffer: &'b mut [u8],
@@ -71,5 +78,16 @@ impl<'b> Writer<'b> {
     pub fn bytes(&mut self, bytes: &[u8]) {
         copy(self.buffer.get_mut(self.len..).unwrap_or_default(), bytes);
         self.len = self.len.saturating_add(bytes.len());
+    }
+
+    /// Appends a signed varint.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    pub fn varint(&mut self, value: i64) {
+        let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
+        while zigzag >= 0x80 {
+            self.byte(zigzag.to_le_bytes()[0] | 0x80);
+            zigzag >>= 7;
+        }
+        self.byte(zigzag.to_le_bytes()[0]);
     }
 }

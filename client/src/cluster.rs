@@ -36,6 +36,7 @@ pub(crate) use memory::Tables;
 pub(crate) use memory::with_brokers;
 #[cfg(feature = "alloc")]
 pub(crate) use memory::{on_heap_limits, set_max_sockets};
+pub(crate) use metadata::hash_cluster_id;
 pub(crate) use queue::Lane;
 pub(crate) use refusal::Refusal;
 pub use routing::{Route, Target};

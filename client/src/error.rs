@@ -254,6 +254,10 @@ pub enum Invalid {
     SessionTimeout,
     /// The limit of concurrent jobs is 0.
     JobLimit,
+    /// The producer of an outbox is not idempotent, or has a delivery timeout.
+    Outbox,
+    /// The [`Geometry`](crate::outbox::Geometry) of a storage does not suit an outbox.
+    Geometry,
 }
 
 impl fmt::Display for Invalid {
@@ -277,6 +281,10 @@ impl fmt::Display for Invalid {
             Invalid::Receipt => "the receipt is not for a single record",
             Invalid::Closed => "the client is closed",
             Invalid::JobLimit => "the limit of concurrent jobs must not be 0",
+            Invalid::Outbox => "an outbox needs an idempotent producer without delivery_timeout_ms",
+            Invalid::Geometry => {
+                "an outbox needs at least 4 whole sectors of 1 KiB to 16 MiB, each with at least 8 units of a power of two"
+            }
             Invalid::TokenSource => "an owned client needs its token source in an Arc",
             Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),
@@ -316,6 +324,10 @@ pub enum Resource {
     HostName,
     /// A share consumer's `max_records`, which sizes its table of acquired ranges.
     MaxRecords,
+    /// [`OutboxConfig::buffer_len`](crate::outbox::OutboxConfig::buffer_len).
+    OutboxBuffer,
+    /// The bytes of one sector of an outbox's storage.
+    Sector,
 }
 
 impl fmt::Display for Resource {
@@ -330,6 +342,8 @@ impl fmt::Display for Resource {
             Resource::Topics => "TOPICS",
             Resource::Brokers => "BROKERS",
             Resource::MaxRecords => "max_records",
+            Resource::OutboxBuffer => "the outbox's buffer_len",
+            Resource::Sector => "the bytes of a sector",
             Resource::HostName => "the room for a host name",
         })
     }

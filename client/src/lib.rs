@@ -29,6 +29,8 @@
 //! | `tokio` | `TokioNetwork`, `owned::SharedProducer`, and `serve` for the jobs of a share group |
 //! | `rustls` | `Tls` for both; it needs a C compiler |
 //! | `properties` | `rustls`, and `Properties`, which reads the settings of Java and librdkafka clients |
+//! | `file` | `std`, and `FileStorage` for an [`outbox`] on Unix |
+//! | `embedded-storage` | `Flash` and `BlockingFlash` for an outbox |
 //! | `gzip`, `lz4`, `snappy`, `zstd` | the codec; zstd needs a heap |
 //! | `native` | for hosts: all codecs with their fastest decompressors, and the hardware CRC; it needs a C compiler and Rust 1.87 |
 //! | `legacy` (with `std`) | consuming messages of magic 0 and 1, the formats before Kafka 0.11 |
@@ -73,6 +75,7 @@ mod fetched;
 pub mod group;
 mod limits;
 mod machine;
+pub mod outbox;
 #[cfg(feature = "alloc")]
 pub mod owned;
 pub mod producer;

@@ -3,12 +3,14 @@
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
 // `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
-// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, and `pool` the memory.
+// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, and `pool` the memory. `courier`
+// is the facade for the outbox.
 mod agenda;
 mod arena;
 mod batch;
 mod block;
 mod config;
+mod courier;
 mod delivery;
 mod dispatch;
 mod identity;
@@ -24,7 +26,9 @@ mod sequencer;
 mod state;
 mod sticky;
 
+pub(crate) use batch::Numbers;
 pub use config::{Acks, Compression, ProducerConfig};
+pub(crate) use courier::{Courier, Failure, Fit};
 pub use delivery::Delivery;
 pub use memory::Memory;
 pub use outcome::{Outcome, ProduceError};

@@ -40,8 +40,18 @@ fn the_folders_of_the_gateway_import_only_lower_ones() {
 fn the_folders_of_the_client_import_only_lower_ones() {
     let base =
         ["trace", "bytes", "time", "limits", "error", "address", "sasl", "config", "slot", "connection", "machine"];
-    let clients =
-        ["cluster", "fetched", "coordination", "producer", "consumer", "group", "share", "adapters", "blocking"];
+    let clients = [
+        "cluster",
+        "fetched",
+        "coordination",
+        "producer",
+        "outbox",
+        "consumer",
+        "group",
+        "share",
+        "adapters",
+        "blocking",
+    ];
     assert_layers("client/src", &[&base[..], &clients, &["owned", "properties"]].concat());
 }
 

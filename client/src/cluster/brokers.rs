@@ -187,7 +187,7 @@ impl<'m> Brokers<'m> {
     }
 
     /// The hash of the cluster ID, if the brokers are known to be that cluster's.
-    pub(super) fn cluster_id(&self) -> Option<u32> {
+    pub fn cluster_id(&self) -> Option<u32> {
         match self.binding {
             Binding::To(id) => Some(id),
             Binding::New | Binding::Left(_) => None,
@@ -309,7 +309,7 @@ impl<'m> Brokers<'m> {
     }
 
     /// Closes all connections, forgets all brokers, and starts again from the bootstrap list (KIP-1102).
-    pub(super) fn rebootstrap(&mut self, reason: Error) {
+    pub fn rebootstrap(&mut self, reason: Error) {
         self.links.for_each(|link| link.connection.close());
         self.nodes.clear();
         self.binding = self.cluster_id().map_or(self.binding, Binding::Left);

@@ -106,7 +106,7 @@ impl<'m> Context<'m> {
         self.last_error
     }
 
-    pub(super) fn clear_last_error(&mut self) {
+    pub fn clear_last_error(&mut self) {
         self.last_error = None;
     }
 

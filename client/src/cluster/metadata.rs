@@ -154,7 +154,8 @@ impl Listing {
             match &events.next_part(window) {
                 Ok((Next::Event(Event::MetadataResponse(part)), _)) => {
                     let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
-                    let cluster_id = part.cluster_id().filter(|_| has_brokers).map(|id| hash(id.unwrap_or_default()));
+                    let cluster_id =
+                        part.cluster_id().filter(|_| has_brokers).map(|id| hash_cluster_id(id.unwrap_or_default()));
                     ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
                     match cluster_id {
                         _ if !code.is_ok() => return Poll::Ready(Err(Error::Broker(API, code))),
@@ -254,7 +255,7 @@ fn calls_for_bootstrap(brokers: &Brokers<'_>, socket: SocketSlot, purpose: Purpo
     }
 }
 
-/// The FNV-1a hash of a cluster ID, which can have any length.
-fn hash(id: Str<'_>) -> u32 {
+/// The FNV-1a hash of a cluster ID, which can have any length. An outbox stores it.
+pub(crate) fn hash_cluster_id(id: Str<'_>) -> u32 {
     id.as_bytes().iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

@@ -37,7 +37,7 @@ impl Extent {
 
 /// What lets a broker recognize a batch.
 #[derive(Clone, Copy)]
-pub(super) struct Numbers {
+pub(crate) struct Numbers {
     pub producer_id: i64,
     pub epoch: i16,
     pub sequence: i32,

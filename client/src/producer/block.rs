@@ -159,6 +159,12 @@ impl Block {
         self.is_in_doubt
     }
 
+    /// Notes that the numbered batch may have been stored before a restart.
+    pub fn doubt(&mut self) {
+        debug_assert!(self.sequence.is_some());
+        self.is_in_doubt = true;
+    }
+
     // In flight
 
     pub fn ticket(&self) -> Option<Ticket> {
@@ -203,6 +209,12 @@ impl Block {
     /// Queues the batch as one that was never sent.
     pub fn requeue(&mut self) {
         (self.state, self.sequence, self.is_in_doubt) = (State::Closed, None, false);
+    }
+
+    /// Queues the batch again after its outcome, with the numbers and the doubt that it had.
+    pub fn repeat(&mut self) {
+        debug_assert!(self.sequence.is_some() && self.ticket().is_none());
+        (self.state, self.needs_pause) = (State::Closed, true);
     }
 
     /// Gives a requeued batch a new delivery timeout, which starts with a pause.

@@ -6,9 +6,10 @@ use super::identity::Identity;
 use super::partitions::Partitions;
 use super::pool::Pool;
 use super::sequencer::Clock;
-use crate::cluster::{Brokers, Channel, Lane, Ticket};
+use crate::cluster::{Brokers, Channel, Cluster, Lane, Ticket};
 use crate::config::IS_HOST;
 use crate::connection::{Payload, Splice};
+use crate::machine::{Machine, Socket};
 use crate::slot::{BlockSlot, OnHeap, PartitionSlot, Slot, SocketSlot, Table, slots_from};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
@@ -86,12 +87,23 @@ impl<'m> Dispatcher<'m> {
         Dispatcher { requests, scratch }
     }
 
-    pub fn payload<'a>(&'a self, pool: &'a Pool<'_>, socket: SocketSlot) -> Payload<'a> {
-        Payload { bytes: [pool.bytes(), self.scratch], splices: &self.requests[socket].splices }
+    /// A socket, with the batches that its latest request refers to.
+    #[inline]
+    pub fn socket<'a>(
+        &'a mut self,
+        cluster: &'a mut Cluster<'m>,
+        pool: &'a mut Pool<'_>,
+        index: usize,
+    ) -> Option<Socket<'a, 'm>> {
+        if pool.take_moved() {
+            self.follow(&cluster.brokers, pool);
+        }
+        let splices = &self.requests[cluster.brokers.links.slot(index)?].splices;
+        Some(cluster.socket(index)?.with_payload(Payload { bytes: [pool.bytes(), self.scratch], splices }))
     }
 
     /// Finds the batches of the requests that are being written again, after they have moved.
-    pub fn follow(&mut self, brokers: &Brokers<'_>, pool: &Pool<'_>) {
+    fn follow(&mut self, brokers: &Brokers<'_>, pool: &Pool<'_>) {
         for socket in brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records()) {
             let Request { splices, blocks, .. } = &mut self.requests[socket];
             for (splice, block) in splices.iter_mut().zip(blocks) {

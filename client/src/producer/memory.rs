@@ -140,11 +140,18 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         self.tables.offer_sockets(sockets)
     }
 
-    /// Divides the memory among the parts of a producer.
+    /// Divides the memory among the parts of a producer, and returns them with `spare_len` bytes for its owner.
     #[inline]
-    pub(super) fn divide(&'m mut self, config: &'m ProducerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
+    pub(super) fn divide(
+        &'m mut self,
+        config: &'m ProducerConfig<'m>,
+        spare_len: usize,
+        entropy: [u8; 32],
+    ) -> Result<(Parts<'m>, &'m mut [u8]), Error> {
+        config.check()?;
         let mut bytes = self.bytes.as_mut();
-        Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN))?;
+        Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN).saturating_add(spare_len))?;
+        let spare = take(&mut bytes, spare_len);
         let for_sockets = take(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
         let mut batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
@@ -164,12 +171,14 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             (None, None) => (&mut [][..], None),
         };
         let pool = Pool::new(self.blocks.table()?, bytes, batch_len);
-        Ok((
+        let mut parts = (
             Cluster::with_tables(&config.client, &mut self.tables, for_sockets, entropy)?,
             Partitioner::new(self.topics.table()?),
             Partitions::new(config, pool, self.sequencers.table()?, Agenda::new(agenda)?),
             Dispatcher::new(self.requests.table()?, scratch),
             Responses::new(self.readings.table()?),
-        ))
+        );
+        parts.0.brokers.topics.allow_sparse();
+        Ok((parts, spare))
     }
 }

@@ -26,6 +26,11 @@ impl Numbering {
     pub const NEW: Self =
         Numbering { producer_id: -1, epoch: -1, sequence: -1, renewal: Some(Renewal::Epoch), has_repeated: false };
 
+    /// The epoch that an outbox has chosen.
+    pub fn of(Numbers { producer_id, epoch, sequence }: Numbers) -> Self {
+        Numbering { producer_id, epoch, sequence, renewal: None, has_repeated: false }
+    }
+
     pub fn needs_renewal(&self) -> bool {
         self.renewal.is_some()
     }

@@ -11,11 +11,10 @@ use crate::config::IS_HOST;
 use crate::error::{Error, Invalid};
 use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot};
 use core::ops::ControlFlow::{self, Break, Continue};
-use kafka_view::compression::Codec;
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 
-const NO_SUCH_PARTITION: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+pub(super) const NO_SUCH_PARTITION: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
 
 pub(super) struct Partitioner<'m> {
     topics: Table<'m, TopicSlot, Topic>,
@@ -104,6 +103,17 @@ impl<'m> Partitioner<'m> {
         Ok(Destination { topic, partition, slot, is_sticky })
     }
 
+    /// Moves on to the best partition for records without a key.
+    #[inline]
+    pub fn next_keyless(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &Partitions<'_>,
+        topic: TopicSlot,
+    ) -> Option<i32> {
+        self.topics[topic].sticky.advance(brokers, partitions, topic)
+    }
+
     /// The open batch that a record may join, and the limit of its size.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn joinable(&self, partitions: &Partitions<'_>, to: Destination) -> Option<(BlockSlot, usize)> {
@@ -147,7 +157,7 @@ impl<'m> Partitioner<'m> {
             if !core::mem::take(&mut to.is_sticky) || to.slot.is_none() {
                 break;
             }
-            to.partition = self.topics[to.topic].sticky.advance(brokers, partitions, to.topic);
+            to.partition = self.next_keyless(brokers, partitions, to.topic);
             to.slot = to.partition.and_then(|index| brokers.topics.find_partition(to.topic, index));
         }
         let len = head.content_len.saturating_add(OVERHEAD);
@@ -161,7 +171,7 @@ impl<'m> Partitioner<'m> {
         partitions: &mut Partitions<'_>,
         to: Destination,
         batch: Batch,
-        mut len: usize,
+        len: usize,
         origin: &Origin,
     ) -> Result<BlockSlot, Error> {
         let (pool, mut block) = (&partitions.pool, Block::new(batch, origin.now));
@@ -169,14 +179,7 @@ impl<'m> Partitioner<'m> {
         if let Some(source) = origin.source {
             block.inherit(&pool[source]);
         }
-        if len > pool.batch_len() || batch.finished.is_some() {
-            block.close();
-        }
-        // The compressed copy may not fit into a socket's scratch, and later there may be no free memory.
-        let is_plain = matches!(batch.finished, None | Some(Codec::None));
-        if partitions.config().compression.is_some() && is_plain && len > pool.batch_len() {
-            len = len.saturating_mul(2).min(pool.max_len()).max(len);
-        }
+        let len = partitions.prepare(&mut block, len);
         let slot = partitions.allocate(brokers, to.slot, &block, len, origin)?;
         match to.slot {
             Some(partition) => partitions.push(partition, slot),

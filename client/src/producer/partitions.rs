@@ -14,9 +14,10 @@ use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
 use crate::slot::{BlockSlot, PartitionSlot, Table, slots};
 use crate::time::NEVER;
+use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
 
-const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
+pub(super) const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
 
 /// Up to this many partitions, or batches, are cheap enough to look at for each new batch or round.
 const FEW: usize = 32;
@@ -118,6 +119,20 @@ impl Partitions<'_> {
         self.unless_full(result).map(|()| true)
     }
 
+    /// Closes a new batch of `len` bytes if it can take no more records, and returns the memory that it needs.
+    #[inline]
+    pub fn prepare(&self, block: &mut Block, len: usize) -> usize {
+        let (pool, finished) = (&self.pool, block.batch.finished);
+        if len > pool.batch_len() || finished.is_some() {
+            block.close();
+        }
+        // The compressed copy may not fit into a socket's scratch, and later there may be no free memory.
+        if self.config.compression.is_some() && matches!(finished, None | Some(Codec::None)) && len > pool.batch_len() {
+            return len.saturating_mul(2).min(pool.max_len()).max(len);
+        }
+        len
+    }
+
     /// Takes `len` bytes for a new batch.
     pub fn allocate(
         &mut self,
@@ -151,7 +166,7 @@ impl Partitions<'_> {
         origin: &Origin,
     ) -> Terms {
         if origin.source.is_some() {
-            return Terms { spare: 0, effort: Effort::Compact };
+            return Terms::ANY;
         }
         let (most, mut idle, mut reachable) = (self.pool.capacity() / 2, 0, 0);
         if IS_HOST && brokers.topics.partition_len() > FEW && self.pool.len() < most {

@@ -37,6 +37,11 @@ pub(super) struct Terms {
     pub effort: Effort,
 }
 
+impl Terms {
+    /// Any free memory will do.
+    pub const ANY: Self = Terms { spare: 0, effort: Effort::Compact };
+}
+
 /// Batches in the order in which they were accepted.
 #[derive(Clone, Copy)]
 pub(super) struct Queue {
@@ -143,12 +148,19 @@ impl<'m> Pool<'m> {
 
     // Taking memory and giving it back
 
-    /// Takes `len` bytes for a new batch.
-    pub fn allocate(&mut self, block: &Block, len: usize, terms: Terms) -> Result<BlockSlot, Error> {
+    /// Checks that a batch of `len` bytes can ever fit.
+    #[inline]
+    pub fn check(&self, len: usize) -> Result<(), Error> {
         if len > self.max_len() {
             let capacity = self.capacity();
             return Err(Resource::Batches.needs(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
         }
+        Ok(())
+    }
+
+    /// Takes `len` bytes for a new batch.
+    pub fn allocate(&mut self, block: &Block, len: usize, terms: Terms) -> Result<BlockSlot, Error> {
+        self.check(len)?;
         if self.len() + terms.spare >= self.capacity() {
             return Err(Error::Full);
         }
@@ -306,11 +318,6 @@ impl IndexMut<BlockSlot> for Pool<'_> {
 #[cfg(test)]
 pub(super) fn with_pool(test: impl FnOnce(&mut Pool<'_>)) {
     test(&mut Pool::new(Table::new(&mut [VACANT; 4]).unwrap(), &mut [0; 4000], 2000));
-}
-
-#[cfg(test)]
-impl Terms {
-    pub const ANY: Self = Terms { spare: 0, effort: Effort::Compact };
 }
 
 #[cfg(test)]

@@ -12,12 +12,12 @@ use kafka_view::records::RecordHeader;
 #[derive(Clone, Copy)]
 #[must_use]
 pub struct Record<'a> {
-    pub(super) topic: &'a str,
-    pub(super) partition: Option<i32>,
+    pub(crate) topic: &'a str,
+    pub(crate) partition: Option<i32>,
     pub(crate) key: Option<&'a [u8]>,
     value: Option<&'a [u8]>,
     headers: &'a [RecordHeader<'a>],
-    pub(super) timestamp: Option<i64>,
+    pub(crate) timestamp: Option<i64>,
     pub(super) id: u32,
 }
 
@@ -29,7 +29,12 @@ impl<'a> Record<'a> {
 
     /// A record with a null value, which deletes its key from a compacted topic.
     pub const fn tombstone(topic: &'a str, key: &'a [u8]) -> Self {
-        Record { value: None, ..Self::new(topic, &[]).key(key) }
+        Self::new(topic, &[]).key(key).without_value()
+    }
+
+    /// Makes the value null, with or without a key.
+    pub const fn without_value(self) -> Self {
+        Record { value: None, ..self }
     }
 
     /// Sets the key, which selects the same partition as in the Java client (murmur2).
@@ -59,17 +64,17 @@ impl<'a> Record<'a> {
 
     /// The length of key, value and headers on the wire.
     #[inline]
-    pub(super) fn content_len(&self) -> usize {
+    pub(crate) fn content_len(&self) -> usize {
         let mut counter = Writer::new(&mut []);
         self.write_content(&mut counter);
         counter.len()
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(super) fn write_content(&self, out: &mut Writer<'_>) {
+    pub(crate) fn write_content(&self, out: &mut Writer<'_>) {
         write_field(self.key, out);
         write_field(self.value, out);
-        write_varint(self.headers.len() as i64, out);
+        out.varint(self.headers.len() as i64);
         for header in self.headers {
             write_field(Some(header.key.as_bytes()), out);
             write_field(header.value, out);
@@ -85,18 +90,8 @@ impl fmt::Debug for Record<'_> {
 
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn write_field(field: Option<&[u8]>, out: &mut Writer<'_>) {
-    write_varint(field.map_or(-1, |bytes| bytes.len() as i64), out);
+    out.varint(field.map_or(-1, |bytes| bytes.len() as i64));
     if let Some(bytes) = field {
         out.bytes(bytes);
     }
-}
-
-#[cfg_attr(target_pointer_width = "64", inline(always))]
-fn write_varint(value: i64, out: &mut Writer<'_>) {
-    let mut zigzag = ((value << 1) ^ (value >> 63)) as u64;
-    while zigzag >= 0x80 {
-        out.byte(zigzag.to_le_bytes()[0] | 0x80);
-        zigzag >>= 7;
-    }
-    out.byte(zigzag.to_le_bytes()[0]);
 }

@@ -25,7 +25,7 @@ use crate::time::Time;
 use kafka_view::{ErrorAction, ErrorCode};
 
 /// A wall clock that shows an earlier time (September 2001) has not been set.
-const MIN_UNIX_MS: i64 = 1_000_000_000_000;
+pub(super) const MIN_UNIX_MS: i64 = 1_000_000_000_000;
 
 /// Each stored batch raises a lowered batch size by this fraction, because the topic's limit may have been raised. If it
 /// has not, one batch in about 45 is refused and split.
@@ -48,6 +48,22 @@ impl Clock {
         // The margins are for a clock that lags, and for the time until a request arrives.
         let safe_ms = (config.producer_expiry_ms / 16 * 15).saturating_sub(config.client.request_timeout_ms);
         Clock { append_time, horizon: time.map_or(i64::MAX, |time| time - i64::from(safe_ms)) }
+    }
+
+    /// For a caller that decides itself whether a batch may be repeated.
+    pub const TIMELESS: Self = Clock { append_time: None, horizon: i64::MIN };
+
+    /// Whether a broker that has stored the numbered batch may have forgotten its producer.
+    pub fn has_expired(&self, block: &Block) -> bool {
+        block.stamp().is_some_and(|stamp| stamp <= self.horizon)
+    }
+
+    /// The stamp of a batch that was first sent `age_ms` ago, if that is known.
+    pub fn earlier_stamp(&self, block: &Block, age_ms: Option<i64>) -> i64 {
+        match self.append_time {
+            Some(now) => age_ms.map_or(i64::MIN + 1, |age_ms| now - age_ms),
+            None => block.batch.front.max_timestamp.max(i64::MIN + 1),
+        }
     }
 
     fn stamp(&self, block: &Block) -> i64 {
@@ -115,7 +131,7 @@ impl Sequencer {
 
     /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
     fn is_remembered(pool: &Pool<'_>, first: BlockSlot, clock: &Clock) -> bool {
-        find_sent(pool, Some(first), &|block| block.stamp().is_some_and(|stamp| stamp <= clock.horizon)).is_none()
+        find_sent(pool, Some(first), &|block| clock.has_expired(block)).is_none()
     }
 
     /// Whether the resting head can be sent without the risk of a duplicate or a wrong order.
@@ -148,6 +164,19 @@ impl Sequencer {
             let Some(slot) = next else { break };
             pool[slot].forget_sequence();
             next = pool.next(slot);
+        }
+    }
+
+    /// Whether the head would get other numbers before it is sent again.
+    pub fn needs_renewal(&self) -> bool {
+        self.numbering.needs_renewal()
+    }
+
+    /// Uses the epoch that an outbox has chosen. A pause and its cause carry over only to another attempt at the same batch.
+    pub fn pin(&mut self, numbers: Numbers, is_new: bool) {
+        self.numbering = Numbering::of(numbers);
+        if is_new {
+            (self.backoff, self.error) = (Backoff::NONE, None);
         }
     }
 

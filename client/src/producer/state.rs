@@ -49,9 +49,7 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        config.check()?;
-        let (mut cluster, partitioner, partitions, dispatcher, responses) = memory.divide(config, entropy)?;
-        cluster.brokers.topics.allow_sparse();
+        let ((cluster, partitioner, partitions, dispatcher, responses), _) = memory.divide(config, 0, entropy)?;
         let identity = Identity::new(config.idempotent);
         Ok(Producer { is_awaited: false, partitions, partitioner, dispatcher, identity, cluster, responses })
     }
@@ -239,11 +237,7 @@ impl<'m> Machine<'m> for Producer<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        if self.partitions.pool.take_moved() {
-            self.dispatcher.follow(&self.cluster.brokers, &self.partitions.pool);
-        }
-        let payload = self.dispatcher.payload(&self.partitions.pool, self.cluster.brokers.links.slot(index)?);
-        Some(self.cluster.socket(index)?.with_payload(payload))
+        self.dispatcher.socket(&mut self.cluster, &mut self.partitions.pool, index)
     }
 }
 

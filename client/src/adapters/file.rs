@@ -1,0 +1,158 @@
+//! A file as the storage of an outbox.
+
+use super::network::Blocking;
+use crate::outbox::{Geometry, Medium, Storage};
+use rustix::fs::{FlockOperation, flock};
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::{format, vec};
+
+/// It takes the largest record that a broker takes by default.
+const SECTOR_LEN: u32 = 2 << 20;
+
+/// A locked file of fixed size, as the storage of an outbox. Its calls block, also in an async outbox.
+///
+/// Like SQLite and PostgreSQL, it appends within blocks that have been synced, and relies on the device not to damage their
+/// other bytes in a power cut.
+#[derive(Debug)]
+pub struct FileStorage {
+    file: File,
+    sectors: u32,
+    /// Whether the kernel's cache may have bytes that the disk lacks.
+    has_doubtful_cache: bool,
+}
+
+impl FileStorage {
+    /// The bytes of a sector. The size of a file is a multiple of it.
+    pub const SECTOR_LEN: u64 = SECTOR_LEN as u64;
+
+    /// The smallest size: four sectors, of which two take records.
+    pub const MIN_LEN: u64 = 4 * Self::SECTOR_LEN;
+
+    /// Opens and locks a file. If it is missing or empty, this creates it with `len` bytes, rounded down to whole sectors.
+    /// An existing one keeps its size.
+    ///
+    /// Creating writes all bytes once, so that a full disk cannot stop the outbox later, and a sync writes no metadata.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be opened or created, another outbox has it ([`ErrorKind::WouldBlock`]), or its size is not that of an
+    /// outbox. Each error names the file.
+    pub fn open(path: impl AsRef<Path>, len: u64) -> io::Result<Self> {
+        let path = path.as_ref();
+        let open = || {
+            let mut file = lock(path)?;
+            if file.metadata()?.len() == 0 {
+                file = create(path, len).inspect_err(|_| _ = fs::remove_file(path))?;
+            }
+            let len = file.metadata()?.len();
+            match u32::try_from(len / Self::SECTOR_LEN) {
+                Ok(sectors) if len >= Self::MIN_LEN && len % Self::SECTOR_LEN == 0 => {
+                    Ok(FileStorage { file, sectors, has_doubtful_cache: true })
+                }
+                _ => Err(io::Error::new(ErrorKind::InvalidData, format!("a file of {len} bytes is not an outbox"))),
+            }
+        };
+        open().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    }
+
+    /// The bytes of the file.
+    #[must_use]
+    pub fn size(&self) -> u64 {
+        position(self.sectors, 0)
+    }
+
+    fn note(&mut self, result: io::Result<()>) -> io::Result<()> {
+        self.has_doubtful_cache |= result.is_err();
+        result
+    }
+}
+
+fn position(sector: u32, offset: u32) -> u64 {
+    u64::from(sector) * FileStorage::SECTOR_LEN + u64::from(offset)
+}
+
+/// Opens or creates a file, and takes its lock.
+fn lock(path: &Path) -> io::Result<File> {
+    loop {
+        let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)?;
+        flock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|error| match io::Error::from(error) {
+            error if error.kind() == ErrorKind::WouldBlock => {
+                io::Error::new(error.kind(), "another outbox is using it")
+            }
+            error => error,
+        })?;
+        let own = file.metadata()?;
+        if !own.is_file() {
+            return Err(io::Error::new(ErrorKind::InvalidInput, "it is not a regular file"));
+        }
+        // The last owner of the lock may have replaced the file.
+        if fs::metadata(path).is_ok_and(|current| (current.dev(), current.ino()) == (own.dev(), own.ino())) {
+            return Ok(file);
+        }
+    }
+}
+
+/// Replaces an empty file with one of zeros. A crash cannot leave a shorter one in its place.
+fn create(path: &Path, len: u64) -> io::Result<File> {
+    if len < FileStorage::MIN_LEN {
+        let message = format!("an outbox needs at least {} bytes, not {len}", FileStorage::MIN_LEN);
+        return Err(io::Error::new(ErrorKind::InvalidInput, message));
+    }
+    let path = fs::canonicalize(path)?;
+    let mut draft = path.clone().into_os_string();
+    draft.push(".creating");
+    let (draft, zeros) = (PathBuf::from(draft), vec![0; 64 << 10]);
+    let file = lock(&draft)?;
+    let fill = || {
+        file.set_len(0)?;
+        (0..len - len % FileStorage::SECTOR_LEN)
+            .step_by(zeros.len())
+            .try_for_each(|at| file.write_all_at(&zeros, at))?;
+        file.sync_all()?;
+        fs::rename(&draft, &path)?;
+        File::open(path.parent().unwrap_or(&path))?.sync_all()
+    };
+    fill().inspect_err(|_| _ = fs::remove_file(&draft)).map(|()| file)
+}
+
+impl Storage for FileStorage {
+    type Error = io::Error;
+
+    fn geometry(&self) -> Geometry {
+        Geometry::new(Medium::Disk, self.sectors, SECTOR_LEN, 1)
+    }
+
+    async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> io::Result<()> {
+        self.file.read_exact_at(bytes, position(sector, offset))
+    }
+
+    async fn write(&mut self, sector: u32, offset: u32, bytes: &[u8]) -> io::Result<()> {
+        // A write into a page that is not cached would have to wait for a read.
+        #[cfg(any(target_os = "linux", target_os = "android"))]
+        if offset == 0 {
+            let len = core::num::NonZeroU64::new(Self::SECTOR_LEN);
+            let _ = rustix::fs::fadvise(&self.file, position(sector, 0), len, rustix::fs::Advice::WillNeed);
+        }
+        self.note(self.file.write_all_at(bytes, position(sector, offset)))
+    }
+
+    async fn erase(&mut self, _: u32) -> io::Result<()> {
+        Ok(())
+    }
+
+    async fn sync(&mut self) -> io::Result<()> {
+        self.note(self.file.sync_data())?;
+        // Linux marks the pages of a failed sync as clean and keeps them, so the next sync succeeds without writing them.
+        #[cfg(any(target_os = "linux", target_os = "android"))]
+        if self.has_doubtful_cache {
+            rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed)?;
+        }
+        self.has_doubtful_cache = false;
+        Ok(())
+    }
+}
+
+impl Blocking for FileStorage {}

@@ -1,0 +1,194 @@
+//! The one buffer between the log and its storage. It joins small writes, reads ahead, and keeps all I/O aligned.
+
+use super::entry::PADDING;
+use super::error::{Fault, OutboxError};
+use super::storage::{Geometry, Storage};
+use crate::error::{Error, Resource};
+
+/// The most bytes in one read or write, unless an entry is longer. The rest of a large buffer then stays untouched.
+const CHUNK_LEN: u32 = 128 << 10;
+
+/// The DMA of some flash controllers needs this.
+const ALIGNMENT: usize = 4;
+
+pub(super) struct Buffer<'m, S: Storage> {
+    storage: S,
+    geometry: Geometry,
+    bytes: &'m mut [u8],
+    /// The place in the storage that the first `len` bytes belong to.
+    sector: u32,
+    offset: u32,
+    len: u32,
+    mode: Mode,
+    /// Whether the storage has writes that are not synced.
+    is_dirty: bool,
+    /// Whether a write has failed or was canceled.
+    is_torn: bool,
+    /// The details of the latest `Fault`.
+    error: Option<S::Error>,
+    needed: u32,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Mode {
+    Reading,
+    Writing,
+}
+
+impl<'m, S: Storage> Buffer<'m, S> {
+    /// The geometry has to be valid.
+    pub fn new(storage: S, bytes: &'m mut [u8]) -> Self {
+        let (geometry, start) = (storage.geometry(), bytes.as_ptr().align_offset(ALIGNMENT));
+        // The length must not depend on the address, or a firmware update could make it too short for stored entries.
+        let len = u32::try_from(bytes.len().saturating_sub(ALIGNMENT)).unwrap_or(u32::MAX).min(geometry.sector_len);
+        let bytes = bytes.get_mut(start..).and_then(|rest| rest.get_mut(..geometry.round_down(len) as usize));
+        Buffer {
+            storage,
+            geometry,
+            bytes: bytes.unwrap_or_default(),
+            sector: 0,
+            offset: 0,
+            len: 0,
+            mode: Mode::Reading,
+            is_dirty: false,
+            is_torn: false,
+            error: None,
+            needed: 0,
+        }
+    }
+
+    pub fn storage(&self) -> &S {
+        &self.storage
+    }
+
+    pub fn geometry(&self) -> &Geometry {
+        &self.geometry
+    }
+
+    #[allow(clippy::cast_possible_truncation, reason = "it is no longer than a sector")]
+    pub fn capacity(&self) -> u32 {
+        self.bytes.len() as u32
+    }
+
+    /// The longest entry that can be read, wherever it starts within a unit.
+    pub fn max_entry_len(&self) -> u32 {
+        self.capacity().saturating_sub(self.geometry.unit_len - 1)
+    }
+
+    /// The error for a buffer that cannot take an entry of `len` bytes.
+    pub fn needs(&self, len: u32) -> Error {
+        let len = self.geometry.round_down(len.saturating_add(2 * (self.geometry.unit_len - 1)));
+        Resource::OutboxBuffer.needs((len as usize).saturating_add(ALIGNMENT))
+    }
+
+    /// The same as a fault.
+    pub fn too_small(&mut self, len: u32) -> Fault {
+        self.needed = len;
+        Fault::Buffer
+    }
+
+    pub fn has_error(&self) -> bool {
+        self.error.is_some()
+    }
+
+    pub fn explain(&mut self, fault: Fault) -> OutboxError<S::Error> {
+        match (fault, self.error.take()) {
+            (_, Some(error)) => OutboxError::Storage(error),
+            (Fault::Foreign, _) => OutboxError::Foreign,
+            (Fault::NewerFormat, _) => OutboxError::NewerFormat,
+            (Fault::OtherGeometry, _) => OutboxError::OtherGeometry,
+            (Fault::Buffer | Fault::Storage, None) => {
+                debug_assert_eq!(fault, Fault::Buffer, "the storage's error should have been kept");
+                self.needs(self.needed).into()
+            }
+        }
+    }
+
+    /// Forgets the contents, and makes the next sync reach the storage. Returns whether the last write may be torn.
+    pub fn reset(&mut self) -> bool {
+        (self.len, self.mode, self.is_dirty) = (0, Mode::Reading, true);
+        self.is_torn
+    }
+
+    fn check(&mut self, result: Result<(), S::Error>) -> Result<(), Fault> {
+        self.error = result.err();
+        if self.error.is_some() { Err(Fault::Storage) } else { Ok(()) }
+    }
+
+    // Reading
+
+    /// The loaded bytes from a place on.
+    pub fn loaded(&self, sector: u32, offset: u32) -> &[u8] {
+        let start = offset.checked_sub(self.offset).filter(|_| sector == self.sector && self.mode == Mode::Reading);
+        start.and_then(|start| self.bytes.get(start as usize..self.len as usize)).unwrap_or_default()
+    }
+
+    /// Loads `len` bytes, and more as far as `limit`. There must be no unwritten bytes.
+    pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), Fault> {
+        debug_assert!(self.mode == Mode::Reading && offset + len <= limit);
+        let start = self.geometry.round_down(offset);
+        let end = self.geometry.round_up(limit.min(start + CHUNK_LEN.min(self.capacity())).max(offset + len));
+        let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.too_small(len)) };
+        self.len = 0;
+        let result = self.storage.read(sector, start, bytes).await;
+        self.check(result)?;
+        (self.sector, self.offset, self.len) = (sector, start, end - start);
+        Ok(())
+    }
+
+    // Writing
+
+    /// Whether there are unwritten bytes that `len` more cannot join.
+    pub fn is_full(&self, len: u32) -> bool {
+        self.mode == Mode::Writing && self.len + len > CHUNK_LEN.min(self.capacity())
+    }
+
+    /// Returns the room for `len` bytes at a place, which follows the unwritten bytes or else starts a unit.
+    pub fn push(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
+        if core::mem::replace(&mut self.mode, Mode::Writing) == Mode::Reading {
+            debug_assert_eq!(self.geometry.round_down(offset), offset);
+            (self.sector, self.offset, self.len) = (sector, offset, 0);
+        }
+        debug_assert!((sector, offset) == (self.sector, self.offset + self.len) && self.len + len <= self.capacity());
+        let start = self.len as usize;
+        self.len += len;
+        self.bytes.get_mut(start..self.len as usize).unwrap_or_default()
+    }
+
+    /// Where the next bytes go, if the last ones ended at `offset`. A unit that has been written is closed.
+    pub fn next_offset(&self, offset: u32) -> u32 {
+        if self.mode == Mode::Writing { offset } else { self.geometry.round_up(offset) }
+    }
+
+    /// Writes the unwritten bytes, and pads their last unit. They stay loaded.
+    pub async fn flush(&mut self) -> Result<(), Fault> {
+        if core::mem::replace(&mut self.mode, Mode::Reading) == Mode::Reading {
+            return Ok(());
+        }
+        let len = self.len as usize;
+        self.len = self.geometry.round_up(self.len);
+        let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
+        bytes.iter_mut().skip(len).for_each(|byte| *byte = PADDING);
+        (self.is_dirty, self.is_torn) = (true, true);
+        let result = self.storage.write(self.sector, self.offset, bytes).await;
+        self.is_torn = result.is_err();
+        self.check(result)
+    }
+
+    /// Makes all bytes durable.
+    pub async fn sync(&mut self) -> Result<(), Fault> {
+        self.flush().await?;
+        if core::mem::take(&mut self.is_dirty) {
+            let result = self.storage.sync().await;
+            self.check(result)?;
+        }
+        Ok(())
+    }
+
+    pub async fn erase(&mut self, sector: u32) -> Result<(), Fault> {
+        debug_assert!(self.mode == Mode::Reading);
+        self.len = 0;
+        let result = self.storage.erase(sector).await;
+        self.check(result)
+    }
+}

@@ -1,0 +1,54 @@
+//! The settings of an outbox.
+
+use crate::config::IS_HOST;
+use crate::error::{Error, Invalid};
+use crate::producer::ProducerConfig;
+
+/// How to store and forward. Start with [`OutboxConfig::new`], and assign to the fields.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct OutboxConfig<'a> {
+    /// How to forward. It has to stay idempotent and without a delivery timeout. `linger_ms` is how long a record waits for
+    /// others before its round starts.
+    pub producer: ProducerConfig<'a>,
+    /// What `send` does when the storage is full. Default: it waits.
+    pub when_full: WhenFull,
+    /// The bytes of the producer's `Memory` that go to reading and writing the storage. A record has to fit, with its topic
+    /// and about 40 bytes more. Default: 516 on microcontrollers, and on hosts 1,152 KiB, of which small records touch 128.
+    pub buffer_len: usize,
+}
+
+/// What an outbox does with a record for which the storage has no room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum WhenFull {
+    /// Backpressure: `send` waits, and `try_send` fails with [`Error::Full`].
+    Wait,
+    /// The records of the oldest sector make room, and count as [dropped](super::Status::dropped).
+    DropOldest,
+}
+
+impl<'a> OutboxConfig<'a> {
+    /// The default settings, with a [bootstrap list](crate::Config::bootstrap).
+    #[must_use]
+    pub const fn new(bootstrap: &'a str) -> Self {
+        let mut producer = ProducerConfig::new(bootstrap);
+        producer.delivery_timeout_ms = None;
+        OutboxConfig { producer, when_full: WhenFull::Wait, buffer_len: if IS_HOST { 1152 << 10 } else { 516 } }
+    }
+
+    /// Like [`ProducerConfig::memory_len`], with the outbox's buffer.
+    #[must_use]
+    pub const fn memory_len(&self, sockets: usize, batches: usize, block_len: usize) -> usize {
+        self.producer.memory_len(sockets, batches, block_len).saturating_add(self.buffer_len)
+    }
+
+    pub(super) fn check(&self) -> Result<(), Error> {
+        match self.producer {
+            ProducerConfig { idempotent: true, delivery_timeout_ms: None, .. } => Ok(()),
+            _ => Err(Invalid::Outbox.into()),
+        }
+    }
+}

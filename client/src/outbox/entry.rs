@@ -1,0 +1,194 @@
+//! The entries of a sector: how they are framed, and how they are found among padding, stale bytes and damage.
+
+use super::header::Header;
+use core::ops::Range;
+use kafka_view::records::crc32c;
+use zerocopy::little_endian::{U16, U32};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
+
+/// The bytes before an entry's body.
+pub(super) const FRAME_LEN: u32 = 14;
+
+/// What fills a unit after the last entry of a write. It is also what erased flash reads as.
+pub(super) const PADDING: u8 = 0xff;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Kind {
+    Record = 1,
+    Checkpoint = 2,
+    /// Everything before it has been synced.
+    Mark = 3,
+    Note = 4,
+    /// The note that sums up the earlier sectors.
+    Summary = 5,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Entry {
+    pub kind: Kind,
+    /// The number of records before it in its sector. A gap shows how many were damaged.
+    pub index: u16,
+    /// The same for checkpoints. It wraps.
+    pub checkpoints: u16,
+    pub offset: u32,
+    /// With the frame.
+    pub len: u32,
+}
+
+#[derive(FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+struct Frame {
+    crc: U32,
+    /// Rules out nearly all other bytes without the cost of a checksum.
+    tag: U16,
+    index: U16,
+    checkpoints: U16,
+    kind_and_len: U32,
+}
+
+/// What a sector holds up to some entry.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Tally {
+    /// Where that entry ends.
+    pub end: u32,
+    pub records: u16,
+    pub checkpoints: u16,
+}
+
+/// A pass over the entries of a sector.
+#[derive(Clone, Copy)]
+pub(super) struct Scan {
+    pub offset: u32,
+    /// Whether it has passed bytes that are neither an entry nor padding.
+    pub has_garbage: bool,
+}
+
+pub(super) enum Step {
+    Found(Entry),
+    /// The scan needs this many bytes at its offset.
+    Needs(u32),
+    End,
+}
+
+impl Entry {
+    pub fn end(&self) -> u32 {
+        self.offset + self.len
+    }
+
+    /// The tally of its sector, up to and including it.
+    pub fn tally(&self) -> Tally {
+        Tally {
+            end: self.end(),
+            records: self.index.saturating_add((self.kind == Kind::Record).into()),
+            checkpoints: self.checkpoints.wrapping_add((self.kind == Kind::Checkpoint).into()),
+        }
+    }
+
+    pub fn body(&self) -> Range<usize> {
+        FRAME_LEN as usize..self.len as usize
+    }
+
+    /// Writes the frame in front of the body in `bytes`.
+    pub fn seal(&self, sector: &Header, bytes: &mut [u8]) {
+        let (tag, key) = checks(sector, self.offset);
+        let kind_and_len = (self.len << 8 | self.kind as u32).into();
+        let (index, checkpoints) = (self.index.into(), self.checkpoints.into());
+        let frame = Frame { crc: U32::ZERO, tag: tag.into(), index, checkpoints, kind_and_len };
+        crate::bytes::copy(bytes, frame.as_bytes());
+        let crc = checksum(bytes) ^ key;
+        crate::bytes::copy(bytes, &crc.to_le_bytes());
+    }
+}
+
+impl Scan {
+    pub fn at(offset: u32) -> Self {
+        Scan { offset, has_garbage: false }
+    }
+
+    /// Moves past the next entry that ends by `limit`. `bytes` are those from the scan's offset on, as far as they are loaded.
+    pub fn step(&mut self, sector: &Header, limit: u32, mut bytes: &[u8]) -> Step {
+        while self.offset + FRAME_LEN <= limit {
+            let Ok((frame, _)) = Frame::ref_from_prefix(bytes) else { return Step::Needs(FRAME_LEN) };
+            let ((tag, key), len) = (checks(sector, self.offset), frame.kind_and_len.get() >> 8);
+            let fits = (FRAME_LEN..=sector.max_entry_len.min(limit - self.offset)).contains(&len);
+            if let Some(kind) = kind(frame.kind_and_len.to_bytes()[0]).filter(|_| frame.tag.get() == tag && fits) {
+                let Some(whole) = bytes.get(..len as usize) else { return Step::Needs(len) };
+                if checksum(whole) ^ key == frame.crc.get() {
+                    let (index, checkpoints) = (frame.index.get(), frame.checkpoints.get());
+                    let entry = Entry { kind, index, checkpoints, offset: self.offset, len };
+                    self.offset += len;
+                    return Step::Found(entry);
+                }
+            }
+            self.has_garbage |= frame.crc.to_bytes()[0] != PADDING;
+            (self.offset, bytes) = (self.offset + 1, bytes.get(1..).unwrap_or_default());
+        }
+        Step::End
+    }
+}
+
+fn kind(byte: u8) -> Option<Kind> {
+    Some(match byte {
+        1 => Kind::Record,
+        2 => Kind::Checkpoint,
+        3 => Kind::Mark,
+        4 => Kind::Note,
+        5 => Kind::Summary,
+        _ => return None,
+    })
+}
+
+/// The tag of an entry at an offset, and the key of its checksum.
+#[allow(clippy::cast_possible_truncation, reason = "each takes a part of the salt")]
+fn checks(sector: &Header, offset: u32) -> (u16, u32) {
+    (((sector.salt >> 32) as u16).wrapping_add(offset as u16), (sector.salt as u32).wrapping_add(offset))
+}
+
+fn checksum(entry: &[u8]) -> u32 {
+    crc32c(entry.get(size_of::<U32>()..).unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ENTRY: Entry = Entry { kind: Kind::Record, index: 3, checkpoints: 1, offset: 100, len: 20 };
+
+    fn sector(salt: u64) -> Header {
+        Header { salt, max_entry_len: 100, ..Header::default() }
+    }
+
+    fn sealed() -> [u8; 200] {
+        let mut bytes = [PADDING; 200];
+        bytes[114..120].copy_from_slice(b"a body");
+        ENTRY.seal(&sector(7), &mut bytes[100..120]);
+        bytes
+    }
+
+    fn first(salt: u64, bytes: &[u8]) -> (Option<Entry>, bool) {
+        let mut scan = Scan::at(0);
+        let found = if let Step::Found(entry) = scan.step(&sector(salt), 200, bytes) { Some(entry) } else { None };
+        (found, scan.has_garbage)
+    }
+
+    #[test]
+    fn an_entry_is_found_after_padding_or_garbage() {
+        let mut bytes = sealed();
+        assert_eq!(first(7, &bytes), (Some(ENTRY), false));
+        bytes[50] = 0;
+        assert_eq!(first(7, &bytes), (Some(ENTRY), true));
+    }
+
+    #[test]
+    fn an_entry_counts_only_in_its_own_place_and_unchanged() {
+        assert_eq!(first(8, &sealed()), (None, true));
+        let mut moved = sealed();
+        moved.rotate_left(1);
+        assert_eq!(first(7, &moved), (None, true));
+        for bit in 800..960 {
+            let mut bytes = sealed();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(first(7, &bytes), (None, true));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! Why a call to an outbox failed.
+
+use super::status::Obstacle;
+use crate::error::Error;
+use core::fmt;
+
+/// Why a call to an outbox failed. `E` is the error of its [`Storage`](super::Storage).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub enum OutboxError<E> {
+    /// The storage failed. The next call reads it again, as after a start.
+    Storage(E),
+    /// The storage holds something other than an outbox. Only `format` overwrites it.
+    Foreign,
+    /// A later release has written the storage.
+    NewerFormat,
+    /// The outbox in the storage was made for another size, position or kind of sectors.
+    OtherGeometry,
+    /// A setting or the record is invalid, the memory is too small, or there is no room ([`Error::Full`]).
+    Client(Error),
+    /// The storage failed or a call was canceled before these records were synced. Each of them may be forwarded or not.
+    #[non_exhaustive]
+    Unconfirmed {
+        /// The number of records.
+        records: u64,
+    },
+    /// The records wait for something that an operator has to repair. They stay in the outbox.
+    Held(Obstacle),
+    /// The cluster will never take these records. They have left the outbox through its handler, and all others are stored.
+    #[non_exhaustive]
+    Refused {
+        /// The number of records.
+        records: u64,
+        /// The reason for the last of them.
+        cause: Error,
+    },
+}
+
+impl<E> From<Error> for OutboxError<E> {
+    fn from(error: Error) -> Self {
+        OutboxError::Client(error)
+    }
+}
+
+impl<E: fmt::Display> fmt::Display for OutboxError<E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            OutboxError::Storage(error) => write!(f, "the storage failed: {error}"),
+            OutboxError::Foreign => f.write_str("the storage holds something other than an outbox"),
+            OutboxError::NewerFormat => f.write_str("the outbox has the format of a later release"),
+            OutboxError::OtherGeometry => f.write_str("the outbox was made for a storage of another size or layout"),
+            OutboxError::Client(Error::Full) => f.write_str("the outbox is full"),
+            OutboxError::Client(error) => error.fmt(f),
+            OutboxError::Unconfirmed { records } => write!(f, "{records} records may not have reached the storage"),
+            OutboxError::Held(obstacle) => write!(f, "the outbox holds its records: {obstacle}"),
+            OutboxError::Refused { records, cause } => write!(f, "the cluster refused {records} records: {cause}"),
+        }
+    }
+}
+
+impl<E: fmt::Debug + fmt::Display> core::error::Error for OutboxError<E> {}
+
+/// An error on its way to the application. The details wait in the `Buffer`, which keeps futures and their code small.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Fault {
+    Storage,
+    Foreign,
+    NewerFormat,
+    OtherGeometry,
+    /// An entry was written with a larger buffer.
+    Buffer,
+}

@@ -1,0 +1,461 @@
+//! Takes rounds through their attempts. It does no I/O on the storage: `state` reads the records and saves the checkpoint.
+
+use super::checkpoint::Checkpoint;
+use super::record::Body;
+use super::round::{Attempt, Lane, Layout, Limits, Stage};
+use super::status::Obstacle;
+use crate::error::{Error, ProtocolError};
+use crate::producer::{Courier, Failure, Fit};
+use crate::time::{NEVER, Time};
+use core::ops::ControlFlow;
+use kafka_view::ErrorCode;
+use kafka_view::records::{crc32c, partition_for_key};
+
+/// How often a refused record is offered to a handler that does not take it.
+const HANDLER_RETRY_MS: u64 = 1000;
+
+pub(super) struct Forwarder<'m> {
+    pub courier: Courier<'m>,
+    pub checkpoint: Checkpoint,
+    /// Whether the storage has the checkpoint.
+    is_saved: bool,
+    phase: Phase,
+    /// The uptime at which there is work on the storage.
+    due_at: u64,
+    limits: Limits,
+    /// The most records in the next piece of a repair.
+    piece_len: usize,
+    /// The application wants the next record refused with this error.
+    ordered_refusal: Option<Error>,
+    /// While the bootstrap list leads to another cluster: when to look again.
+    bootstrap_at: Option<u64>,
+}
+
+#[derive(Clone, Copy)]
+enum Phase {
+    Idle,
+    /// For metadata or a producer ID, or for this error to pass.
+    Waiting(Option<Error>),
+    Sending(Flight),
+    /// A record is on its way to the handler.
+    Refusing {
+        number: u64,
+        cause: Error,
+        was_declined: bool,
+    },
+}
+
+/// An attempt whose batches are in the producer.
+#[derive(Clone, Copy)]
+struct Flight {
+    gate: Gate,
+    /// The number of its first record.
+    first: u64,
+    /// The latest batch that failed.
+    failure: Option<Failure>,
+    /// What keeps a batch back.
+    cause: Option<Error>,
+    /// The uptime from which the next attempt may start.
+    next_at: u64,
+}
+
+/// What the stored checkpoint allows.
+#[derive(Clone, Copy, PartialEq)]
+enum Gate {
+    Closed,
+    Open,
+    /// The round has been counted, so batches may also be repeated to a broker that has forgotten them.
+    OpenToDuplicates,
+}
+
+/// A pass over the records of a round, which builds the batches of an attempt.
+pub(super) struct Fill {
+    purpose: Purpose,
+    readable: u64,
+    first: u64,
+    count: usize,
+    /// Why a record that the attempt needs has not been added.
+    stop: Option<Error>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    NewRound,
+    NextPiece,
+    /// The stored attempt, after a start.
+    Repeat(Attempt),
+}
+
+impl<'m> Forwarder<'m> {
+    #[inline]
+    pub fn new(courier: Courier<'m>, limits: Limits) -> Self {
+        Forwarder {
+            courier,
+            checkpoint: Checkpoint::NEW,
+            is_saved: true,
+            phase: Phase::Idle,
+            due_at: 0,
+            limits,
+            piece_len: usize::MAX,
+            ordered_refusal: None,
+            bootstrap_at: None,
+        }
+    }
+
+    /// Drops the attempt, and starts again from the checkpoint.
+    pub fn restart(&mut self) {
+        self.courier.clear(&mut |_| {});
+        (self.phase, self.due_at, self.ordered_refusal) = (Phase::Idle, 0, None);
+    }
+
+    pub fn due_at(&self) -> u64 {
+        self.due_at
+    }
+
+    pub fn hasten(&mut self, time: u64) {
+        self.due_at = self.due_at.min(time);
+    }
+
+    pub fn is_saved(&self) -> bool {
+        self.is_saved
+    }
+
+    /// Takes the news that the checkpoint is durable.
+    pub fn saved(&mut self) {
+        self.is_saved = true;
+        if let Phase::Sending(flight) = &mut self.phase {
+            flight.gate = if self.checkpoint.round.is_counted { Gate::OpenToDuplicates } else { Gate::Open };
+        }
+    }
+
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        let cause = match self.phase {
+            Phase::Idle | Phase::Refusing { was_declined: false, .. } => return None,
+            Phase::Refusing { cause, .. } => return Some(Obstacle::Handler(cause)),
+            _ if self.bootstrap_at.is_some() => return Some(Obstacle::OtherCluster),
+            Phase::Waiting(cause) | Phase::Sending(Flight { cause, .. }) => cause,
+        };
+        let last = self.courier.cluster.last_error();
+        Some(match last.filter(|error| !error.is_retriable()).or(cause).or(last)? {
+            error @ Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Obstacle::Fault(error),
+            error if error.is_retriable() => Obstacle::Outage(error),
+            error => Obstacle::Fault(error),
+        })
+    }
+}
+
+/// The network's side.
+impl Forwarder<'_> {
+    pub fn advance(&mut self, now: Time) -> u64 {
+        let has_news = self.courier.begin(now);
+        if !matches!(self.phase, Phase::Idle) && self.check_cluster() {
+            self.courier.request_id();
+        }
+        match &mut self.phase {
+            Phase::Waiting(_) if has_news => self.due_at = 0,
+            Phase::Sending(flight) if flight.gate != Gate::Closed => {
+                let (checkpoint, failure) = (&mut self.checkpoint, &mut flight.failure);
+                flight.cause = self.courier.review(&mut |failed| note_failure(checkpoint, failure, failed));
+                if self.courier.is_empty() {
+                    self.due_at = self.due_at.min(flight.next_at);
+                } else if flight.gate == Gate::Open && self.courier.may_duplicate(now) {
+                    self.checkpoint.count_round();
+                    (self.is_saved, self.due_at) = (false, 0);
+                } else if self.bootstrap_at.is_none() {
+                    self.courier.send_batches();
+                }
+            }
+            _ => {}
+        }
+        self.courier.cluster.end().min(self.due_at)
+    }
+
+    /// Returns whether the known brokers are those of the outbox's cluster. If they are another's, it keeps looking.
+    fn check_cluster(&mut self) -> bool {
+        let brokers = &mut self.courier.cluster.brokers;
+        let Some(found) = brokers.cluster_id() else { return false };
+        if self.checkpoint.cluster.is_none_or(|bound| bound == found) {
+            self.bootstrap_at = None;
+            return true;
+        }
+        if self.bootstrap_at.is_none() {
+            warn!("the outbox holds its records, because the bootstrap list leads to another cluster");
+        }
+        if brokers.context.poll_timer(self.bootstrap_at.unwrap_or(0)).is_ready() {
+            self.bootstrap_at = Some(brokers.context.after(brokers.context.config().request_timeout_ms));
+            brokers.rebootstrap(ProtocolError::OtherCluster.into());
+            brokers.context.wake();
+        }
+        false
+    }
+}
+
+/// The storage's side, in the order of the calls.
+impl Forwarder<'_> {
+    /// Starts the work that is due, and ends an attempt whose batches have all ended. Returns whether that ends its round.
+    pub fn conclude(&mut self) -> bool {
+        self.due_at = NEVER;
+        let Phase::Sending(Flight { first, failure, .. }) = self.phase else { return false };
+        if !self.courier.is_empty() {
+            return false;
+        }
+        (self.phase, self.is_saved) = (Phase::Idle, false);
+        let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
+        let from = match (&round.stage, failure) {
+            (Stage::Closed | Stage::Whole, _) => *cursor,
+            (Stage::Repair(piece), Some(_)) => piece.start,
+            (Stage::Repair(piece), None) if piece.end < round.end => piece.end,
+            (Stage::Repair(_), None) => {
+                round.lanes.pop();
+                *cursor
+            }
+        };
+        match failure {
+            Some(Failure { count: 1, refusal: Some(cause), .. }) if round.stage != Stage::Whole => {
+                self.phase = Phase::Refusing { number: first, cause, was_declined: false };
+            }
+            Some(Failure { count, refusal: Some(_), .. }) => self.piece_len = count.div_ceil(2),
+            _ => self.piece_len = self.piece_len.saturating_mul(2),
+        }
+        if round.repair_from(from) {
+            return false;
+        }
+        (*cursor, *damaged) = (round.end, damaged.wrapping_add(round.missing));
+        round.close();
+        true
+    }
+
+    /// The record that has to go to the handler, with the reason.
+    pub fn refusal(&self) -> Option<(u64, Error)> {
+        if let Phase::Refusing { number, cause, .. } = self.phase { Some((number, cause)) } else { None }
+    }
+
+    /// Takes the handler's answer, or `None` if the record has become unreadable.
+    pub fn refused(&mut self, is_taken: Option<bool>, now: Time) {
+        let Phase::Refusing { number, cause, was_declined } = &mut self.phase else { return };
+        if is_taken == Some(false) {
+            (*was_declined, self.due_at) = (true, now.uptime() + HANDLER_RETRY_MS);
+            return;
+        }
+        let Checkpoint { cursor, round, refused, damaged, .. } = &mut self.checkpoint;
+        if is_taken.is_some() {
+            warn!("record {} leaves the outbox, because it is refused: {}", *number, *cause);
+            *refused = refused.wrapping_add(1);
+            if round.is_open() {
+                round.repair_from(*number + 1);
+            } else {
+                (*damaged, *cursor) = (damaged.wrapping_add(*number - *cursor), *number + 1);
+            }
+        }
+        (self.phase, self.is_saved) = (Phase::Idle, false);
+    }
+
+    /// Starts the next attempt, if the log has records before `end` and the cluster is ready for them.
+    pub fn begin(&mut self, end: u64, now: Time) -> Option<Fill> {
+        if !matches!(self.phase, Phase::Idle | Phase::Waiting(_)) {
+            return None;
+        }
+        let (round, brokers) = (&mut self.checkpoint.round, &mut self.courier.cluster.brokers);
+        if self.checkpoint.cursor >= end {
+            self.phase = Phase::Idle;
+            return None;
+        }
+        self.phase = Phase::Waiting(None);
+        brokers.expire_partition_counts(now.uptime());
+        let Some(found) = brokers.cluster_id() else {
+            brokers.refresh();
+            return None;
+        };
+        let purpose = match round.attempt {
+            _ if self.checkpoint.cluster.is_some_and(|bound| bound != found) => return None,
+            Some(attempt) => Purpose::Repeat(attempt),
+            None if !self.courier.has_id() => return None,
+            None if round.is_open() => Purpose::NextPiece,
+            None => {
+                round.end = end;
+                Purpose::NewRound
+            }
+        };
+        round.layouts.iter_mut().for_each(|layout| layout.slot = None);
+        Some(Fill { purpose, readable: 0, first: 0, count: 0, stop: None })
+    }
+
+    /// Takes the next readable record of the round.
+    pub fn offer(&mut self, fill: &mut Fill, number: u64, body: &Body<'_>) -> ControlFlow<()> {
+        let Err(error) = self.add(fill, number, body) else { return ControlFlow::Continue(()) };
+        if fill.count == 0 {
+            fill.first = number;
+        }
+        let round = &mut self.checkpoint.round;
+        match (fill.purpose, &mut round.stage) {
+            (Purpose::Repeat(_), _) => fill.stop = Some(error),
+            _ if fill.count == 0 => fill.stop = Some(error),
+            // The rest of the pass counts the readable records.
+            (_, Stage::Repair(piece)) => {
+                (piece.end, fill.readable) = (number, fill.readable + 1);
+                return ControlFlow::Continue(());
+            }
+            _ => round.end = number,
+        }
+        ControlFlow::Break(())
+    }
+
+    fn add(&mut self, fill: &mut Fill, number: u64, body: &Body<'_>) -> Result<(), Error> {
+        // Without a layout, the record was unreadable when its round began.
+        let Some(lane) = self.lane(fill.purpose, body)? else { return Ok(()) };
+        let round = &mut self.checkpoint.round;
+        if let Some(layout) =
+            round.wants(number, lane).then(|| round.layouts.get_mut(usize::from(lane.topic))).flatten()
+        {
+            let fit = match fill.purpose {
+                Purpose::Repeat(_) => Fit::AsBefore,
+                _ if self.ordered_refusal.is_some() => return Err(Error::Full),
+                Purpose::NextPiece if fill.count >= self.piece_len => return Err(Error::Full),
+                _ => Fit::New(self.limits.lanes),
+            };
+            let topic = *layout.slot.insert(self.courier.topic(body.topic)?);
+            self.courier.add(topic, lane.partition, body.timestamp, body.content, fit)?;
+            fill.first = if fill.count == 0 { number } else { fill.first };
+            fill.count += 1;
+        }
+        fill.readable += 1;
+        Ok(())
+    }
+
+    fn lane(&mut self, purpose: Purpose, body: &Body<'_>) -> Result<Option<Lane>, Error> {
+        let (layouts, hash) = (&mut self.checkpoint.round.layouts, crc32c(body.topic.as_bytes()));
+        let index = layouts.iter().position(|layout| layout.hash == hash).unwrap_or(layouts.len());
+        if purpose == Purpose::NewRound {
+            let topic = self.courier.topic(body.topic)?;
+            match layouts.get(index) {
+                Some(layout) if layout.slot == Some(topic) => {}
+                None if index < self.limits.topics => {
+                    let (partitions, keyless) = self.courier.layout(topic)?;
+                    layouts.push(Layout { hash, partitions, keyless, slot: Some(topic) }).map_err(|_| Error::Full)?;
+                }
+                // The round has all of its topics, or another one with this hash.
+                _ => return Err(Error::Full),
+            }
+        }
+        let (Some(layout), Ok(topic)) = (layouts.get(index), u8::try_from(index)) else { return Ok(None) };
+        let by_key = || partition_for_key(body.key()?, layout.partitions as usize);
+        let partition = body.partition.or_else(by_key).unwrap_or(layout.keyless);
+        if partition >= layout.partitions && purpose == Purpose::NewRound {
+            return Err(Courier::NO_SUCH_PARTITION);
+        }
+        Ok(Some(Lane { topic, partition }))
+    }
+
+    /// Seals the batches, which then wait for the checkpoint to be saved. The log ends at `end`.
+    pub fn end(&mut self, fill: &Fill, end: u64, now: Time) {
+        if let Some(error) = fill.stop {
+            return self.stop(fill, error);
+        }
+        let (checkpoint, courier) = (&mut self.checkpoint, &mut self.courier);
+        let missing = checkpoint.round.end.saturating_sub(checkpoint.cursor + fill.readable);
+        if missing > checkpoint.round.missing {
+            warn!("{} records of the outbox are damaged, and are skipped", missing - checkpoint.round.missing);
+            checkpoint.round.missing = missing;
+        }
+        match fill.purpose {
+            _ if fill.count == 0 => self.due_at = 0,
+            Purpose::Repeat(attempt) => {
+                courier.seal_as_before(attempt.numbers(), attempt.started_at, now);
+                if courier.may_duplicate(now) {
+                    checkpoint.count_round();
+                }
+            }
+            Purpose::NewRound | Purpose::NextPiece => {
+                let Some(numbers) = courier.seal(now) else { return self.stop(fill, Error::Full) };
+                let (round, started_at) = (&mut checkpoint.round, now.unix_ms.unwrap_or(-1));
+                round.attempt = Some(Attempt { producer_id: numbers.producer_id, epoch: numbers.epoch, started_at });
+                if !round.is_open() {
+                    round.stage = Stage::Whole;
+                }
+                checkpoint.cluster = courier.cluster.brokers.cluster_id();
+            }
+        }
+        // Also before a repeat: a torn checkpoint can be readable now and not later.
+        self.is_saved &= fill.count == 0;
+        let has_more = checkpoint.round.end < end || checkpoint.round.stage != Stage::Whole;
+        let next_at = if has_more { 0 } else { now.uptime() + u64::from(courier.config().linger_ms) };
+        self.phase =
+            Phase::Sending(Flight { gate: Gate::Closed, first: fill.first, failure: None, cause: None, next_at });
+    }
+
+    /// Gives up an attempt that cannot start.
+    fn stop(&mut self, fill: &Fill, error: Error) {
+        self.courier.clear(&mut |_| {});
+        match fill.purpose {
+            Purpose::Repeat(_) => {
+                warn!("the outbox cannot build the batches that it has sent before its start: {}", error);
+                self.checkpoint.count_round();
+                (self.is_saved, self.due_at) = (false, 0);
+            }
+            // The batches wait for a producer ID.
+            _ if fill.count > 0 => {}
+            _ => match self.ordered_refusal.take() {
+                Some(cause) => {
+                    (self.phase, self.due_at) = (Phase::Refusing { number: fill.first, cause, was_declined: false }, 0);
+                }
+                None => {
+                    self.phase = Phase::Waiting(Some(error).filter(|error| *error != Error::Full));
+                    self.courier.cluster.brokers.refresh();
+                }
+            },
+        }
+        let round = &mut self.checkpoint.round;
+        match round.stage {
+            Stage::Repair(ref piece) => _ = round.repair_from(piece.start),
+            Stage::Closed | Stage::Whole => round.close(),
+        }
+    }
+}
+
+/// What the application orders.
+impl Forwarder<'_> {
+    /// Drops the records before a number.
+    pub fn drop_before(&mut self, number: u64) {
+        let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;
+        warn!("the outbox is full, and drops {} records", number - *cursor);
+        (*dropped, *cursor, self.is_saved) = (dropped.wrapping_add(number - *cursor), number, false);
+        if number >= round.end {
+            round.close();
+            self.restart();
+        }
+    }
+
+    /// Forwards to another cluster from now on, or to the next that answers.
+    pub fn bind(&mut self, cluster: Option<u32>) {
+        let Checkpoint { cluster: bound, round, .. } = &self.checkpoint;
+        if *bound != cluster {
+            // Its numbers may be another producer's there.
+            if round.is_open() {
+                self.checkpoint.count_round();
+            }
+            self.checkpoint.round.close();
+            (self.checkpoint.cluster, self.bootstrap_at, self.is_saved) = (cluster, None, false);
+            self.restart();
+        }
+    }
+
+    /// Refuses the record that a fault holds back. Returns whether there is such a fault.
+    pub fn refuse_next(&mut self) -> bool {
+        let Some(Obstacle::Fault(cause)) = self.obstacle() else { return false };
+        if let Phase::Sending(Flight { failure, .. }) = &mut self.phase {
+            self.courier.clear(&mut |failed| note_failure(&mut self.checkpoint, failure, failed));
+        }
+        (self.ordered_refusal, self.due_at) = (Some(cause), 0);
+        true
+    }
+}
+
+fn note_failure(checkpoint: &mut Checkpoint, latest: &mut Option<Failure>, failure: &Failure) {
+    *latest = Some(*failure);
+    if failure.is_in_doubt {
+        checkpoint.count_round();
+    }
+    if checkpoint.round.stage == Stage::Whole {
+        checkpoint.round.add_repair(failure.topic, failure.partition);
+    }
+}

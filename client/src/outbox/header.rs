@@ -1,0 +1,165 @@
+//! The header of a sector, which stands at its start and again at its end.
+
+use super::error::Fault;
+use super::storage::{Geometry, Medium};
+use core::ops::Range;
+use kafka_view::records::crc32c;
+use zerocopy::little_endian::{U16, U32, U64};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
+
+pub(super) const HEADER_LEN: u32 = 64;
+
+/// Every version keeps the magic, the version and the checksum in their places.
+const MAGIC: [u8; 4] = *b"KVOB";
+const VERSION: u16 = 1;
+
+/// No outbox counts this far, and smaller numbers cannot overflow.
+const MAX_NUMBER: u64 = 1 << 62;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Header {
+    /// Counts the sectors that have been opened. The highest one has the latest checkpoint.
+    pub serial: u64,
+    /// The place of the sector in the log. The next generation is in the next sector of the ring.
+    pub generation: u64,
+    /// The number of records before this sector.
+    pub first: u64,
+    /// Random bits in each entry's checks, so that neither stale bytes nor the value of a record can pass for an entry.
+    pub salt: u64,
+    pub index: u32,
+    /// How many generations before this one were in use when it was opened.
+    pub backlog: u32,
+    pub max_entry_len: u32,
+}
+
+#[derive(FromBytes, IntoBytes, Immutable, KnownLayout)]
+#[repr(C)]
+struct Fields {
+    magic: [u8; 4],
+    version: U16,
+    medium: u8,
+    unit_log2: u8,
+    sector_len: U32,
+    sectors: U32,
+    index: U32,
+    max_entry_len: U32,
+    serial: U64,
+    generation: U64,
+    first: U64,
+    salt: U64,
+    backlog: U32,
+    crc: U32,
+}
+
+impl Fields {
+    fn checksum(&self) -> u32 {
+        crc32c(self.as_bytes().split_last_chunk::<4>().map_or(&[], |(covered, _)| covered))
+    }
+}
+
+impl Header {
+    /// Reads the header at the front of `bytes`, with the geometry that it was written for.
+    pub fn decode(bytes: &[u8]) -> Result<Option<(Self, Geometry)>, Fault> {
+        let Ok((fields, _)) = Fields::ref_from_prefix(bytes) else { return Ok(None) };
+        if fields.magic != MAGIC || fields.crc.get() != fields.checksum() {
+            return Ok(None);
+        }
+        let medium = match (fields.version.get(), fields.medium) {
+            (VERSION, 1) => Medium::Flash,
+            (VERSION, 2) => Medium::Disk,
+            _ => return Err(Fault::NewerFormat),
+        };
+        let unit_len = 1u32.checked_shl(fields.unit_log2.into()).unwrap_or(0);
+        let geometry = Geometry::new(medium, fields.sectors.get(), fields.sector_len.get(), unit_len);
+        let header = Header {
+            serial: fields.serial.get(),
+            generation: fields.generation.get(),
+            first: fields.first.get(),
+            salt: fields.salt.get(),
+            index: fields.index.get(),
+            backlog: fields.backlog.get(),
+            max_entry_len: fields.max_entry_len.get(),
+        };
+        let is_valid = header.serial | header.generation | header.first < MAX_NUMBER
+            && header.backlog < geometry.sectors
+            && u64::from(header.backlog) < header.generation;
+        Ok(is_valid.then_some((header, geometry)))
+    }
+
+    pub fn encode(&self, geometry: &Geometry, out: &mut [u8]) {
+        let Ok((fields, _)) = Fields::mut_from_prefix(out) else { return debug_assert!(false, "no room for a header") };
+        *fields = Fields {
+            magic: MAGIC,
+            version: VERSION.into(),
+            medium: geometry.medium as u8,
+            unit_log2: geometry.unit_len.trailing_zeros().to_le_bytes()[0],
+            sector_len: geometry.sector_len.into(),
+            sectors: geometry.sectors.into(),
+            index: self.index.into(),
+            max_entry_len: self.max_entry_len.into(),
+            serial: self.serial.into(),
+            generation: self.generation.into(),
+            first: self.first.into(),
+            salt: self.salt.into(),
+            backlog: self.backlog.into(),
+            crc: U32::ZERO,
+        };
+        fields.crc = fields.checksum().into();
+    }
+}
+
+impl Geometry {
+    /// Finds an outbox in a file or a flash dump. Returns the position of its first sector in `bytes`, and its geometry.
+    ///
+    /// `bytes` has to reach to the end of a sector that is in use.
+    #[must_use]
+    pub fn find(bytes: &[u8]) -> Option<(usize, Geometry)> {
+        let decode = |at: usize| Header::decode(bytes.get(at..)?).ok()?.filter(|(_, geometry)| geometry.is_valid());
+        // A header alone does not say which of the two it is.
+        (0..bytes.len()).filter(|at| bytes.get(*at..).is_some_and(|rest| rest.starts_with(&MAGIC))).find_map(|at| {
+            let found @ (header, geometry) = decode(at)?;
+            let start = at.checked_sub((header.index as usize).checked_mul(geometry.sector_len as usize)?)?;
+            (decode(at.checked_add(geometry.entries().end as usize)?)? == found).then_some((start, geometry))
+        })
+    }
+
+    /// The part of a sector between its headers.
+    pub(super) fn entries(&self) -> Range<u32> {
+        let len = self.round_up(HEADER_LEN);
+        len..self.sector_len - len
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GEOMETRY: Geometry = Geometry::new(Medium::Flash, 8, 1024, 4);
+    const HEADER: Header =
+        Header { serial: 9, generation: 7, first: 300, salt: u64::MAX, index: 2, backlog: 3, max_entry_len: 500 };
+
+    fn encoded() -> [u8; HEADER_LEN as usize] {
+        let mut bytes = [0; HEADER_LEN as usize];
+        HEADER.encode(&GEOMETRY, &mut bytes);
+        bytes
+    }
+
+    #[test]
+    fn no_flipped_bit_passes_or_looks_like_a_newer_format() {
+        assert_eq!(Header::decode(&encoded()), Ok(Some((HEADER, GEOMETRY))));
+        for bit in 0..8 * HEADER_LEN as usize {
+            let mut bytes = encoded();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(Header::decode(&bytes), Ok(None));
+        }
+    }
+
+    #[test]
+    fn an_outbox_is_found_within_a_dump() {
+        let mut dump = [0xff; 10_000];
+        dump[300 + 2048..][..64].copy_from_slice(&encoded());
+        assert_eq!(Geometry::find(&dump), None);
+        dump[300 + 3072 - 64..][..64].copy_from_slice(&encoded());
+        assert_eq!(Geometry::find(&dump), Some((300, GEOMETRY)));
+    }
+}

@@ -1,0 +1,154 @@
+//! Finds the end of the log and the latest checkpoint, after a start or a failure. It writes nothing.
+//!
+//! It reads all headers and the newest sector. A *hole* there is a run of bytes that are not an entry:
+//!
+//! | the hole is followed by | on flash | on a disk |
+//! |---|---|---|
+//! | nothing | a torn write; the sector is closed | stale bytes, which are overwritten |
+//! | entries | damage | writes that overtook others; the log ends at the hole, and the sector is closed |
+//! | a mark | damage | damage |
+
+use super::buffer::Buffer;
+use super::checkpoint::Checkpoint;
+use super::entry::{Entry, Kind, PADDING, Scan, Tally};
+use super::error::Fault;
+use super::handler::{Handler, Logged};
+use super::header::Header;
+use super::log::{Head, Log, body, next_entry, read_header};
+use super::storage::{Medium, Storage};
+
+/// The sector that is opened first. Only it may hold the remains of a torn write in a storage without any header.
+/// Other users of flash start with the first or the last sector.
+const FIRST_SECTOR: u32 = 1;
+
+/// A disk is too large to read whole. Beyond its first sector, this much of each has to be blank.
+const SAMPLE_LEN: u32 = 4096;
+
+/// The entries of a sector, up to some point.
+#[derive(Clone, Copy, Default)]
+struct Survey {
+    tally: Tally,
+    /// Whether there is more than the start of an opening that was cut off.
+    is_used: bool,
+    /// The offset of the last checkpoint.
+    checkpoint: Option<u32>,
+    /// If a later one is damaged: the number of records before it, at most.
+    before_damage: Option<u16>,
+}
+
+impl Survey {
+    fn add(&mut self, entry: &Entry) {
+        if entry.kind == Kind::Checkpoint {
+            (self.checkpoint, self.before_damage) = (Some(entry.offset), None);
+        } else if entry.checkpoints != self.tally.checkpoints {
+            self.before_damage = Some(entry.index);
+        }
+        self.tally = entry.tally();
+        self.is_used |= entry.kind != Kind::Summary;
+    }
+}
+
+/// Sets up the log and the checkpoint from the storage.
+pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<(), Fault> {
+    let buffer = &mut log.buffer;
+    let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
+    // What a crashed process has left in a cache must not be taken for durable.
+    buffer.sync().await?;
+    let (mut head, mut last_serial, mut below) = (None::<Head>, 0, u64::MAX);
+    // The records before this number may have been sent under a checkpoint that is damaged.
+    let mut unaccounted = 0;
+    checkpoint.clear();
+    while let Some(header) = newest_below(buffer, below).await? {
+        (last_serial, below) = (last_serial.max(header.serial), header.serial);
+        let (survey, is_clean) = survey(buffer, &header).await?;
+        if head.is_none() {
+            if !survey.is_used {
+                continue;
+            }
+            // A torn entry in a later sector could become readable, and make that the head.
+            let is_open = is_clean && header.serial == last_serial && !(is_flash && is_torn);
+            head = Some(Head { header, tally: survey.tally, is_open, last_serial });
+            unaccounted = survey.before_damage.map_or(0, |records| header.first + u64::from(records));
+        }
+        if let Some(offset) = survey.checkpoint {
+            let entry = next_entry(buffer, &header, survey.tally.end, &mut Scan::at(offset)).await?;
+            if entry
+                .is_some_and(|entry| entry.offset == offset && checkpoint.decode(body(buffer, header.index, &entry)))
+            {
+                break;
+            }
+            unaccounted = u64::MAX;
+        }
+        // The records before the oldest sector have been forwarded.
+        checkpoint.cursor = header.first;
+    }
+    if last_serial == 0 {
+        check_blank(buffer).await?;
+    }
+    log.resume(head.unwrap_or(Head { last_serial, ..Head::default() }));
+    checkpoint.reconcile(log.end(), unaccounted);
+    Ok(())
+}
+
+/// Passes the head's notes and records to a handler, which its summary brings up to date.
+pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl Handler) -> Result<(), Fault> {
+    handler.apply(Logged::Start);
+    let (Head { header, tally, .. }, mut scan) = (*log.head(), Scan::at(log.geometry().entries().start));
+    while let Some(entry) = next_entry(&mut log.buffer, &header, tally.end, &mut scan).await? {
+        match entry.kind {
+            Kind::Record => handler.apply(Logged::Record),
+            Kind::Note | Kind::Summary => handler.apply(Logged::Note(body(&log.buffer, header.index, &entry))),
+            Kind::Checkpoint | Kind::Mark => {}
+        }
+    }
+    Ok(())
+}
+
+async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Result<Option<Header>, Fault> {
+    let mut newest: Option<Header> = None;
+    for index in 0..buffer.geometry().sectors {
+        if let Some(header) = read_header(buffer, index).await? {
+            if header.serial < serial && newest.is_none_or(|other| other.serial < header.serial) {
+                newest = Some(header);
+            }
+        }
+    }
+    Ok(newest)
+}
+
+/// The entries of a sector that count, and whether new ones can follow them.
+async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(Survey, bool), Fault> {
+    let geometry = *buffer.geometry();
+    let (is_flash, entries) = (geometry.medium == Medium::Flash, geometry.entries());
+    let mut all = Survey { tally: Tally { end: entries.start, ..Tally::default() }, ..Survey::default() };
+    let (mut counted, mut has_hole) = (all, false);
+    loop {
+        let mut scan = Scan::at(all.tally.end);
+        let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
+            return Ok((counted, if is_flash { !scan.has_garbage } else { !has_hole }));
+        };
+        let follows_hole = scan.has_garbage || entry.offset > geometry.round_up(all.tally.end);
+        all.add(&entry);
+        has_hole = (has_hole || follows_hole) && !is_flash && entry.kind != Kind::Mark;
+        if !has_hole {
+            counted = all;
+        }
+    }
+}
+
+async fn check_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), Fault> {
+    let geometry = *buffer.geometry();
+    for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
+        let is_sampled = geometry.medium == Medium::Disk && sector > 0;
+        let (mut offset, end) = (0, geometry.sector_len.min(if is_sampled { SAMPLE_LEN } else { u32::MAX }));
+        while offset < end {
+            buffer.load(sector, offset, 1, end).await?;
+            let bytes = buffer.loaded(sector, offset);
+            if bytes.iter().any(|byte| !matches!(*byte, 0 | PADDING)) {
+                return Err(Fault::Foreign);
+            }
+            offset += u32::try_from(bytes.len()).unwrap_or(end);
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,363 @@
+//! The producer as an outbox uses it. The outbox chooses each record's partition, and the numbers of all batches.
+//!
+//! It fills at most one batch per partition, and seals them together. A sealed batch is never split, renumbered or given up
+//! for its age: it is repeated until it is stored, or until it has a [`Failure`] that only other batches can get around.
+
+use super::batch::{Batch, Head, ID_LEN, Numbers, OVERHEAD};
+use super::block::Block;
+use super::config::ProducerConfig;
+use super::dispatch::Dispatcher;
+use super::identity::Identity;
+use super::memory::Memory;
+use super::numbering::{Numbering, Renewal};
+use super::outcome::Outcome;
+use super::partitioner::{NO_SUCH_PARTITION, Partitioner};
+use super::partitions::{NO_LEADER, Partitions};
+use super::pool::Terms;
+use super::response::Responses;
+use super::sequencer::{Clock, MIN_UNIX_MS, Sequencer};
+use crate::cluster::{Cluster, Coverage};
+use crate::error::{Error, Invalid};
+use crate::machine::Socket;
+use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
+use crate::time::Time;
+use kafka_view::ErrorCode;
+
+pub(crate) struct Courier<'m> {
+    partitions: Partitions<'m>,
+    partitioner: Partitioner<'m>,
+    dispatcher: Dispatcher<'m>,
+    identity: Identity,
+    pub cluster: Cluster<'m>,
+    responses: Responses<'m>,
+    /// The latest epoch that was taken.
+    numbering: Numbering,
+    /// What the batches are sealed with.
+    numbers: Numbers,
+}
+
+/// What limits the batches.
+#[derive(Clone, Copy)]
+pub(crate) enum Fit {
+    /// The memory, the sizes that the settings and the brokers allow, and this number of batches.
+    New(usize),
+    /// Only the memory, because they have to be as they were before a restart.
+    AsBefore,
+}
+
+/// A batch that has ended without being stored.
+#[derive(Clone, Copy)]
+pub(crate) struct Failure {
+    pub topic: TopicSlot,
+    pub partition: i32,
+    pub count: usize,
+    /// Whether an earlier attempt may have stored it.
+    pub is_in_doubt: bool,
+    /// The error, if its records are to blame.
+    pub refusal: Option<Error>,
+}
+
+/// What has to change before a batch with some error can be stored.
+#[derive(PartialEq)]
+enum Remedy {
+    OtherRecords,
+    OtherNumbers,
+    /// The cluster.
+    Patience,
+}
+
+impl<'m> Courier<'m> {
+    /// Also returns `spare_len` bytes of the memory.
+    #[inline]
+    pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
+        config: &'m ProducerConfig<'m>,
+        memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
+        spare_len: usize,
+        entropy: [u8; 32],
+    ) -> Result<(Self, &'m mut [u8]), Error> {
+        let ((cluster, partitioner, partitions, dispatcher, responses), spare) =
+            memory.divide(config, spare_len, entropy)?;
+        let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
+        Ok((Courier { partitions, partitioner, dispatcher, identity, cluster, responses, numbering, numbers }, spare))
+    }
+
+    pub fn config(&self) -> &'m ProducerConfig<'m> {
+        self.partitions.config()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.partitions.pool.is_empty()
+    }
+
+    pub fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.dispatcher.socket(&mut self.cluster, &mut self.partitions.pool, index)
+    }
+
+    pub fn error_message(&self) -> Option<kafka_view::Str<'_>> {
+        self.responses.error_message()
+    }
+}
+
+/// Filling the batches.
+impl Courier<'_> {
+    /// Checks that a record can be sent one day, as far as that depends on the client.
+    pub fn check(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
+        if matches!(topic, "." | "..") {
+            return Err(Invalid::TopicName.into());
+        }
+        self.partitions.pool.check(content_len.saturating_add(OVERHEAD))?;
+        self.topic(topic).map(drop)
+    }
+
+    pub fn topic(&mut self, name: &str) -> Result<TopicSlot, Error> {
+        self.cluster.brokers.topics.add(name, Coverage::Whole)
+    }
+
+    /// A topic's number of partitions, and the next one for records without a key.
+    ///
+    /// # Errors
+    ///
+    /// The metadata speaks against the topic, or has not arrived ([`Error::Full`]).
+    pub fn layout(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
+        let brokers = &mut self.cluster.brokers;
+        if let Some(error) = brokers.topics.error(topic) {
+            return Err(error);
+        }
+        let count = i32::try_from(brokers.topics.partition_count(topic)).unwrap_or(i32::MAX);
+        Ok((count, self.partitioner.next_keyless(brokers, &self.partitions, topic).ok_or(Error::Full)?))
+    }
+
+    /// The error for a partition beyond its topic's count.
+    pub const NO_SUCH_PARTITION: Error = NO_SUCH_PARTITION;
+
+    /// Adds a record, given as its encoded key, value and headers, to the batch of a partition.
+    ///
+    /// # Errors
+    ///
+    /// It does not fit. That is [`Error::Full`] if it would without the other records.
+    pub fn add(&mut self, topic: TopicSlot, index: i32, timestamp: i64, content: &[u8], fit: Fit) -> Result<(), Error> {
+        let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
+        let (config, partitions) = (self.config(), &mut self.partitions);
+        let (sequencer, pool) = (&partitions.sequencers[slot], &mut partitions.pool);
+        let (max_batches, limit) = match fit {
+            Fit::New(max_batches) => (max_batches, sequencer.max_len().min(config.batch_size)),
+            Fit::AsBefore => (usize::MAX, usize::MAX),
+        };
+        let block = match sequencer.queue.first() {
+            Some(block) => {
+                // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
+                let max_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
+                let (batch, len) = (&pool[block].batch, pool[block].batch.memory_len_with(&head));
+                if !pool[block].is_open() || len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
+                    return Err(Error::Full);
+                }
+                pool.grow(block, &head, len, max_len, Terms::ANY).map(|()| block)?
+            }
+            None if pool.len() >= max_batches => return Err(Error::Full),
+            None => {
+                let mut block = Block::new(Batch::new(timestamp), 0);
+                let len = partitions.prepare(&mut block, content.len().saturating_add(OVERHEAD));
+                let block = partitions.pool.allocate(&block, len, Terms::ANY)?;
+                partitions.push(slot, block);
+                block
+            }
+        };
+        let (block, memory) = partitions.pool.with_memory(block);
+        let place = block.batch.push(memory, usize::MAX, &head);
+        debug_assert!(place.is_some(), "the room was made for this record");
+        crate::bytes::copy(place.unwrap_or_default(), content);
+        Ok(())
+    }
+
+    /// A partition needs its slot only while it has a batch, so a full table gives it that of another.
+    fn slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
+        let (topics, sequencers) = (&mut self.cluster.brokers.topics, &mut self.partitions.sequencers);
+        topics.add_partition(topic, index).or_else(|error| {
+            let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
+            topics.replace_partition(idle, topic, index);
+            sequencers[idle] = Sequencer::NEW;
+            Ok(idle)
+        })
+    }
+
+    pub fn has_id(&self) -> bool {
+        self.identity.current().is_some()
+    }
+
+    /// Seals the batches in an epoch that has never been used, unless that has to wait for another producer ID.
+    pub fn seal(&mut self, now: Time) -> Option<Numbers> {
+        let clock = Clock::new(self.config(), now);
+        self.number(&clock, Some(0), false);
+        self.numbering.require(Renewal::Epoch, "the outbox starts an attempt");
+        // The first attempt of a repeated batch may still be on its way.
+        if self.numbering.has_repeated() && self.partitions.pool.blocks().any(|block| clock.has_expired(block)) {
+            self.numbering.require(Renewal::ProducerId, "old timestamps would make the broker forget a repeated batch");
+        }
+        let numbers = self.numbering.renew(&mut self.identity).then(|| self.numbering.numbers(0))?;
+        self.pin(numbers);
+        Some(numbers)
+    }
+
+    /// Seals batches that may have been sent before a restart, from the date `started_at` on.
+    pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, now: Time) {
+        let age_ms = now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
+        self.number(&Clock::new(self.config(), now), age_ms, true);
+        self.pin(numbers);
+    }
+
+    fn number(&mut self, clock: &Clock, age_ms: Option<i64>, is_in_doubt: bool) {
+        let Partitions { sequencers, pool, .. } = &mut self.partitions;
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let Some(block) = sequencers[slot].queue.first() else { continue };
+            pool.close(block);
+            let block = &mut pool[block];
+            block.number(0, clock.earlier_stamp(block, age_ms));
+            if is_in_doubt {
+                block.doubt();
+            }
+        }
+    }
+
+    fn pin(&mut self, numbers: Numbers) {
+        self.numbers = numbers;
+        self.cluster
+            .brokers
+            .topics
+            .partition_slots()
+            .for_each(|slot| self.partitions.sequencers[slot].pin(numbers, true));
+    }
+
+    /// Drops all batches, and passes them to `failed`.
+    pub fn clear(&mut self, failed: &mut dyn FnMut(&Failure)) {
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let Some(block) = self.partitions.sequencers[slot].queue.first() else { continue };
+            // The request may still need the batch's memory.
+            if let Some(ticket) = self.partitions.pool[block].ticket() {
+                self.cluster.brokers.links[ticket.socket()].connection.close();
+            }
+            failed(&self.remove(slot, block));
+        }
+        self.partitions.agenda.sweep_at(0);
+    }
+
+    fn remove(&mut self, slot: PartitionSlot, block: BlockSlot) -> Failure {
+        let (found, pool) = (&self.cluster.brokers.topics[slot], &mut self.partitions.pool);
+        let (count, is_in_doubt) =
+            (pool[block].batch.front.count, pool[block].is_in_doubt() || pool[block].ticket().is_some());
+        if is_in_doubt {
+            self.numbering.repeat();
+        }
+        pool.pop(&mut self.partitions.sequencers[slot].queue);
+        pool.free(block);
+        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, refusal: None }
+    }
+}
+
+/// The steps of a round of I/O, in their order.
+impl Courier<'_> {
+    /// Reads the responses. Returns whether there is new metadata, or a new producer ID.
+    pub fn begin(&mut self, now: Time) -> bool {
+        self.cluster.begin(now);
+        let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
+        if brokers.is_replaced() {
+            self.identity.discard();
+            self.numbering.forget();
+        }
+        let has_news = self.identity.receive(brokers) || brokers.has_new_metadata();
+        if has_news {
+            partitions.agenda.sweep_at(now.uptime());
+        }
+        brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
+        has_news
+    }
+
+    /// Frees the sealed batches that have ended, and queues the others again. Returns what keeps one of those back.
+    pub fn review(&mut self, failed: &mut dyn FnMut(&Failure)) -> Option<Error> {
+        let mut cause = None;
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let sequencer = &mut self.partitions.sequencers[slot];
+            let Some(block) = sequencer.queue.first() else { continue };
+            let error = match self.partitions.pool[block].outcome() {
+                Some(Outcome::Stored { .. }) => {
+                    self.remove(slot, block);
+                    self.cluster.brokers.context.clear_last_error();
+                    continue;
+                }
+                Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
+                // A producer would now split or renumber it.
+                None => sequencer.error().filter(|_| sequencer.needs_renewal()),
+            };
+            match error.map(remedy) {
+                None => {}
+                Some(Remedy::Patience) => {
+                    sequencer.pin(self.numbers, false);
+                    self.partitions.pool[block].repeat();
+                    self.partitions.agenda.push_changed(slot);
+                }
+                Some(remedy) => {
+                    if remedy == Remedy::OtherNumbers {
+                        self.numbering.require(Renewal::ProducerId, "the broker expects other numbers");
+                    }
+                    failed(&Failure {
+                        refusal: error.filter(|_| remedy == Remedy::OtherRecords),
+                        ..self.remove(slot, block)
+                    });
+                    continue;
+                }
+            }
+            // One that needs an operator matters most.
+            cause = cause.filter(|cause: &Error| !cause.is_retriable()).or(self.cause(slot)).or(cause);
+        }
+        self.partitions.review(&mut self.cluster.brokers, &mut self.identity, &Clock::TIMELESS);
+        cause
+    }
+
+    fn cause(&self, slot: PartitionSlot) -> Option<Error> {
+        let (topics, error) = (&self.cluster.brokers.topics, self.partitions.sequencers[slot].error());
+        let (found, count) = (&topics[slot], topics.partition_count(topics[slot].topic));
+        topics.error(found.topic).or(match found.leader {
+            0.. => error,
+            _ if count == 0 => None,
+            _ if found.index as usize >= count => Some(NO_SUCH_PARTITION),
+            _ => Some(NO_LEADER),
+        })
+    }
+
+    /// Whether a batch is next that may be stored already, in a broker that may have forgotten it.
+    pub fn may_duplicate(&self, now: Time) -> bool {
+        let clock = Clock::new(self.config(), now);
+        self.partitions.pool.blocks().any(|block| block.is_queued() && block.is_in_doubt() && clock.has_expired(block))
+    }
+
+    pub fn send_batches(&mut self) {
+        self.dispatcher.send(&mut self.cluster.brokers, &mut self.partitions, &mut self.identity, &Clock::TIMELESS);
+    }
+
+    /// Asks for a producer ID, unless it has one.
+    pub fn request_id(&mut self) {
+        self.identity.send(&mut self.cluster.brokers);
+    }
+}
+
+fn remedy(error: Error) -> Remedy {
+    use ErrorCode as E;
+    match error {
+        Error::Broker(
+            _,
+            E::MESSAGE_TOO_LARGE
+            | E::RECORD_LIST_TOO_LARGE
+            | E::INVALID_RECORD
+            | E::INVALID_TIMESTAMP
+            | E::INVALID_TOPIC_EXCEPTION,
+        ) => Remedy::OtherRecords,
+        Error::Broker(
+            _,
+            E::OUT_OF_ORDER_SEQUENCE_NUMBER
+            | E::UNKNOWN_PRODUCER_ID
+            | E::INVALID_PRODUCER_EPOCH
+            | E::INVALID_PRODUCER_ID_MAPPING
+            | E::PRODUCER_FENCED,
+        ) => Remedy::OtherNumbers,
+        _ => Remedy::Patience,
+    }
+}
