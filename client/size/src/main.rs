@@ -15,6 +15,7 @@ macro_rules! place {
 
 mod consumer;
 mod group;
+mod outbox;
 mod platform;
 mod producer;
 mod share;
@@ -23,6 +24,8 @@ mod share;
 extern "C" fn main() {
     #[cfg(feature = "producer")]
     producer::main();
+    #[cfg(feature = "outbox")]
+    outbox::main();
     #[cfg(feature = "consumer")]
     consumer::main();
     #[cfg(feature = "group")]

@@ -1,7 +1,9 @@
-//! A network that may do anything, and the options that all programs share.
+//! A network and a flash that may do anything, and the options that all programs share.
 
 use core::hint::black_box;
 use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
+use embedded_storage::nor_flash::{self, NorFlashErrorKind};
+use embedded_storage_async::nor_flash as async_flash;
 use kafka_view_client::adapters::{Clock, Connector, Network};
 use kafka_view_client::{Address, NetworkError, Sasl, Time};
 
@@ -108,6 +110,60 @@ impl Write for Device {
 
     fn flush(&mut self) -> impl Future<Output = Result<(), ErrorKind>> {
         async_io(())
+    }
+}
+
+impl nor_flash::ErrorType for Device {
+    type Error = NorFlashErrorKind;
+}
+
+impl nor_flash::ReadNorFlash for Device {
+    const READ_SIZE: usize = 1;
+
+    fn read(&mut self, address: u32, bytes: &mut [u8]) -> Result<(), NorFlashErrorKind> {
+        io((address, bytes))
+    }
+
+    fn capacity(&self) -> usize {
+        unknown()
+    }
+}
+
+impl nor_flash::NorFlash for Device {
+    const WRITE_SIZE: usize = 4;
+    const ERASE_SIZE: usize = 4096;
+
+    fn erase(&mut self, from: u32, to: u32) -> Result<(), NorFlashErrorKind> {
+        io((from, to))
+    }
+
+    fn write(&mut self, address: u32, bytes: &[u8]) -> Result<(), NorFlashErrorKind> {
+        io((address, bytes))
+    }
+}
+
+impl async_flash::ReadNorFlash for Device {
+    const READ_SIZE: usize = 1;
+
+    fn read(&mut self, address: u32, bytes: &mut [u8]) -> impl Future<Output = Result<(), NorFlashErrorKind>> {
+        async_io((address, bytes))
+    }
+
+    fn capacity(&self) -> usize {
+        unknown()
+    }
+}
+
+impl async_flash::NorFlash for Device {
+    const WRITE_SIZE: usize = 4;
+    const ERASE_SIZE: usize = 4096;
+
+    fn erase(&mut self, from: u32, to: u32) -> impl Future<Output = Result<(), NorFlashErrorKind>> {
+        async_io((from, to))
+    }
+
+    fn write(&mut self, address: u32, bytes: &[u8]) -> impl Future<Output = Result<(), NorFlashErrorKind>> {
+        async_io((address, bytes))
     }
 }
 
