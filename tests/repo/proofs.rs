@@ -15,7 +15,14 @@ use std::path::Path;
 use std::process::Command;
 
 /// Traits that users implement and the library calls.
-const CALLBACKS: [&str; 4] = ["pub trait Editor", "pub trait Tree", "pub trait Visitor", "pub trait TokenSource"];
+const CALLBACKS: [&str; 6] = [
+    "pub trait Editor",
+    "pub trait Tree",
+    "pub trait Visitor",
+    "pub trait TokenSource",
+    "pub trait Storage",
+    "pub trait Handler",
+];
 
 /// `compat` only forwards old names to functions that the proofs call. The client's proof says why it has no adapters.
 const EXEMPT: [&str; 3] = ["src/compat", "client/src/adapters", "client/src/blocking"];

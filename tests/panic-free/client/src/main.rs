@@ -3,9 +3,9 @@
 //! As in the library's proof, the panic handler calls an undefined function. The program also has no allocator, so it
 //! does not link if any crate in it uses `alloc`. That includes the adapters.
 //!
-//! `tests/repo/proofs.rs` checks that it calls every public function outside the adapters. Those cannot be part of it,
-//! because every `async fn` panics if it is polled after completion. `client/size/measure` checks that its programs,
-//! which use the adapters, have no other panic. The limits of the library's proof apply here too. It also leaves out
+//! `tests/repo/proofs.rs` checks that it calls every public function outside the adapters. Every `async fn` panics if it is
+//! polled after completion, so `build.rs` excuses that one panic for the outbox. `client/size/measure` checks that its
+//! programs, which use the adapters, have no other one. The limits of the library's proof apply here too. It also leaves out
 //! `base64`, which a stub replaces, the hashes' code for particular processors, and `Debug`, which reaches a
 //! bounds check in `core` for every `str`.
 #![no_std]
@@ -14,6 +14,7 @@
 
 mod connection;
 mod consumers;
+mod outbox;
 mod producer;
 
 use core::fmt::{self, Write};
@@ -22,13 +23,16 @@ use kafka_view_client::{Action, Machine, NetworkError, Time};
 
 #[unsafe(no_mangle)]
 extern "C" fn main() -> i32 {
+    // The panic that is most like the excused one, and beside it.
     #[cfg(feature = "bad")]
-    black_box(unknown::<&[u8]>()[0]);
+    black_box(outbox::finish(async { 1 / unknown::<u32>() }));
     #[cfg(not(feature = "bad"))]
     {
         connection::connection();
         connection::cluster();
         producer::producer();
+        outbox::outbox();
+        outbox::contents();
         consumers::partitions();
         consumers::group();
         consumers::share();
@@ -37,10 +41,12 @@ extern "C" fn main() -> i32 {
 }
 
 #[panic_handler]
-fn panic(_: &core::panic::PanicInfo<'_>) -> ! {
+fn panic(info: &core::panic::PanicInfo<'_>) -> ! {
     unsafe extern "C" {
         safe fn a_panic_is_reachable() -> !;
     }
+    // Without their messages, the excused panic and that for a division by zero would be merged into one function.
+    black_box(info);
     a_panic_is_reachable()
 }
 
