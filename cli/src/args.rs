@@ -114,7 +114,8 @@ pub enum Command {
     Encode(Coding),
     /// Show the batches and records of log segments or a records field
     ///
-    /// It also reads the folder of a partition, with its indexes and producer snapshots.
+    /// It also reads the folder of a partition, with its indexes and producer snapshots, and the waiting records of an
+    /// outbox in a file or a flash dump.
     #[command(after_help = examples::RECORDS)]
     Records(Records),
     /// Show the fields of a message, as Kafka's schema JSON or as a table of one version

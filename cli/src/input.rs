@@ -3,6 +3,7 @@
 pub(crate) mod files;
 pub(crate) mod folder;
 pub(crate) mod json;
+pub(crate) mod outbox;
 pub(crate) mod paste;
 mod reading;
 mod source;

@@ -11,6 +11,7 @@ mod diff;
 mod folders;
 mod html;
 mod lines;
+mod outbox;
 mod pastes;
 mod pcap;
 mod prefixes;

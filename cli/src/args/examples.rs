@@ -39,7 +39,8 @@ examples! {
     RECORDS: "records 00000000000000000000.log"
         "records --verify /var/lib/kafka/orders-0"
         "records 00000000000000000000.index 00000000000000000000.timeindex"
-        "records --records --as consumer-offsets 00000000000000000000.log";
+        "records --records --as consumer-offsets 00000000000000000000.log"
+        "records --json readings.outbox > rescued.jsonl";
     SCHEMA: "schema FetchRequest" "schema Fetch --version 12";
     APIS: "apis" "apis --json | jq -r .name";
     COMPLETIONS: "completions bash > /usr/share/bash-completion/completions/kafka-view"

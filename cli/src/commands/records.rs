@@ -1,10 +1,11 @@
-//! `records`: shows a records field, or the segments and indexes of a partition.
+//! `records`: shows a records field, the segments and indexes of a partition, or an outbox.
 
 pub use crate::output::records::{Options, print};
 
 use super::shared::Shared;
 use crate::error::Error;
 use crate::input::folder::{self, IndexKind, Kind};
+use crate::input::outbox::Image;
 use crate::input::{self, Form, Reading};
 use crate::inspect::index::Index;
 use crate::inspect::secrets::Mask;
@@ -28,7 +29,7 @@ pub struct Records {
     /// Show the records of each batch
     #[arg(long)]
     pub records: bool,
-    /// Print each batch, with its records, as a line of JSON
+    /// Print each batch, with its records, or each record of an outbox, as a line of JSON
     #[arg(long)]
     pub json: bool,
     /// Check all records and offsets, and treat bytes after the last batch as an error
@@ -40,7 +41,7 @@ pub struct Records {
     /// The input is text: hex, a dump, a byte list, an escaped string or base64
     #[arg(long)]
     pub hex: bool,
-    /// A file, the folder of a partition, or - for standard input
+    /// A file, a flash dump, the folder of a partition, or - for standard input
     pub input: String,
 }
 
@@ -158,6 +159,13 @@ impl Files<'_> {
         if kind == Some(Kind::Text) {
             return Ok(writeln!(notes, "kafka-view: note: {} is a text file without records", safe(path))?);
         }
+        if matches!(self.reading.form, None | Some(Form::Binary)) {
+            // Only a regular file has a size.
+            let image = if size > 0 { Image::of_file(path) } else { Image::of_pipe(&mut file) };
+            if let Some(image) = image.map_err(cannot_read)? {
+                return self.print_outboxes(path, is_one_of_many, &image, text);
+            }
+        }
         let is_text = match self.reading.form {
             None => size <= MAX_WHOLE && input::is_text(file.fill_buf().map_err(cannot_read)?),
             Some(form) => form != Form::Binary,
@@ -166,6 +174,9 @@ impl Files<'_> {
             let mut content = Vec::new();
             file.read_to_end(&mut content).map_err(cannot_read)?;
             file = Box::new(Cursor::new(input::to_bytes(path, content, self.reading, notes)?));
+            if let Some(image) = Image::of_pipe(&mut file).map_err(cannot_read)? {
+                return self.print_outboxes(path, is_one_of_many, &image, text);
+            }
         }
         if let Some(Kind::Index(kind)) = kind {
             // People also call a copy of the metadata log a snapshot.
@@ -180,6 +191,23 @@ impl Files<'_> {
         let printed = print_from(source, &mut file, self.options, text, notes, |position| bar.set_position(position));
         bar.finish_and_clear();
         printed
+    }
+
+    fn print_outboxes(
+        &self,
+        path: &str,
+        is_one_of_many: bool,
+        image: &Image,
+        text: &mut Text<'_>,
+    ) -> Result<(), Error> {
+        if self.options.topic.is_some() {
+            let name = input::name(path);
+            return Err(Error::input(format_args!(
+                "{name} is an outbox, but --as decodes the log of an internal topic"
+            )));
+        }
+        let source = Source { file: is_one_of_many.then_some(path), mask: &self.mask, next_offset: &mut None };
+        output::outbox::print(image, &source, self.options, text)
     }
 
     fn print_index(

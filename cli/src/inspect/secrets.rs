@@ -110,10 +110,15 @@ impl Mask {
         topic: Option<Topic>,
         show: impl FnOnce(&Record<'_>) -> T,
     ) -> T {
-        let value = record.value.map(|value| self.apply(value, |found| found.value(0..value.len(), record.key, topic)));
+        let value = record.value.map(|value| self.value(record.key, value, topic));
         let mut masked = *record;
         masked.value = value.as_deref();
         show(&masked)
+    }
+
+    /// Masks the value of a record with this key.
+    pub(crate) fn value<'a>(&self, key: Option<&[u8]>, value: &'a [u8], topic: Option<Topic>) -> Cow<'a, [u8]> {
+        self.apply(value, |found| found.value(0..value.len(), key, topic))
     }
 
     /// Masks a raw SASL token after its length prefix.

@@ -2,7 +2,7 @@
 
 mod entries;
 mod stored;
-mod table;
+pub(super) mod table;
 mod tail;
 
 use super::batch_json::{Shape, batch_json, record_json};

@@ -5,7 +5,7 @@ use crate::inspect::cut::CutBatch;
 use crate::output::batch_json::control_type;
 use crate::value::{blob, quoted, time};
 use kafka_view::compression::Codec;
-use kafka_view::records::{ControlRecordView, Record, RecordBatch, TimestampType};
+use kafka_view::records::{ControlRecordView, Record, RecordBatch, RecordHeaders, TimestampType};
 use std::fmt;
 
 /// The columns of a batch.
@@ -168,16 +168,30 @@ pub(super) fn record(
     if batch.is_control() {
         return line + "  " + &control(record);
     }
-    let shown = |bytes: Option<&[u8]>| bytes.map_or_else(|| "null".to_owned(), blob);
     line += &match stored {
         Some(stored) => stored.titles(),
-        None => format!("  key {}  value {}", shown(record.key), shown(record.value)),
+        None => key_and_value(record.key, record.value),
     };
-    for (i, header) in record.headers.iter().enumerate() {
+    line + &headers(record.headers) + &stored.map_or_else(String::new, Stored::trees)
+}
+
+/// The key and value of a record, after two spaces.
+pub(crate) fn key_and_value(key: Option<&[u8]>, value: Option<&[u8]>) -> String {
+    format!("  key {}  value {}", shown(key), shown(value))
+}
+
+/// The headers of a record, if it has any, after two spaces.
+pub(crate) fn headers(headers: RecordHeaders<'_>) -> String {
+    let mut line = String::new();
+    for (i, header) in headers.iter().enumerate() {
         line += if i == 0 { "  headers " } else { ", " };
         line += &format!("{} = {}", quoted(header.key.as_bytes()), shown(header.value));
     }
-    line + &stored.map_or_else(String::new, Stored::trees)
+    line
+}
+
+fn shown(bytes: Option<&[u8]>) -> String {
+    bytes.map_or_else(|| "null".to_owned(), blob)
 }
 
 fn control(record: &Record<'_>) -> String {
