@@ -1,6 +1,7 @@
 //! The client against the three nodes that `tests/kafka/run client` starts.
 
 mod group;
+mod outbox;
 mod records;
 mod restart;
 mod scale;
