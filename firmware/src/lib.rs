@@ -4,6 +4,7 @@
 pub mod board;
 pub mod clock;
 pub mod console;
+pub mod flash;
 pub mod nic;
 pub mod readings;
 pub mod stack;

@@ -4,23 +4,23 @@ use crate::clock::{SysTickClock, uptime_ms};
 use crate::console::argument;
 use crate::{board, place, tcp};
 use core::time::Duration;
-use heapless::format;
+use heapless::{String, format};
 use kafka_view_client::adapters::{Connector, EmbeddedNetwork};
 use kafka_view_client::blocking::Producer;
 use kafka_view_client::producer::{Compression, Memory, ProduceError, ProducerConfig, Record};
 
-const TOPIC: &str = "readings";
+pub const TOPIC: &str = "readings";
 const SENSORS: u32 = 4;
 
 /// Two buffers for the socket, six batches, and room to compress one.
-const MEMORY_LEN: usize = 2 * 512 + 7 * 2048;
+pub const MEMORY_LEN: usize = 2 * 512 + 7 * 2048;
 
 /// What to send, and where.
 pub struct Readings {
-    port: u16,
-    count: u32,
-    interval_ms: u32,
-    start_unix_ms: i64,
+    pub port: u16,
+    pub count: u32,
+    pub interval_ms: u32,
+    pub start_unix_ms: i64,
 }
 
 impl Readings {
@@ -51,14 +51,17 @@ impl Readings {
         for number in 0..self.count {
             let due = u64::from(number) * u64::from(self.interval_ms);
             producer.run_for(Duration::from_millis(due.saturating_sub(uptime_ms())))?;
-            // A real device would measure here.
-            let (sensor, millikelvin) = (number % SENSORS, 293_000 + number.wrapping_mul(7919) % 3000);
-            let key = format!(16; "sensor-{sensor}").expect("it fits");
-            let value = format!(64; r#"{{"number":{number},"sensor":{sensor},"millikelvin":{millikelvin}}}"#);
-            let value = value.expect("it fits");
+            let (key, value) = measure(number);
             let timestamp = self.start_unix_ms.saturating_add_unsigned(due);
             producer.send_record(&Record::new(TOPIC, value.as_bytes()).key(key.as_bytes()).timestamp(timestamp))?;
         }
         producer.flush()
     }
+}
+
+/// The key and the value of a reading. A real device would measure here.
+pub fn measure(number: u32) -> (String<16>, String<64>) {
+    let (sensor, millikelvin) = (number % SENSORS, 293_000 + number.wrapping_mul(7919) % 3000);
+    let value = format!(r#"{{"number":{number},"sensor":{sensor},"millikelvin":{millikelvin}}}"#);
+    (format!("sensor-{sensor}").expect("it fits"), value.expect("it fits"))
 }
