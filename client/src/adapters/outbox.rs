@@ -27,6 +27,8 @@ enum Goal {
     /// Any work on the storage, which may make room.
     Work,
     Empty,
+    /// The end of the open round, or the deadline.
+    Settled,
     Deadline,
 }
 
@@ -155,6 +157,18 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.machine.take_refused().map_or(Ok(()), Err)
     }
 
+    /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether it has.
+    ///
+    /// Call it before a planned shutdown. The next start then has nothing to send again, and so no possible duplicates.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`run_for`](Self::run_for).
+    pub async fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
+        let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
+        self.run(Goal::Settled, deadline, &mut { NEVER }).await.map(|()| self.machine.is_settled())
+    }
+
     /// The backlog, the counters, and what keeps the records from moving.
     pub fn status(&mut self) -> Status {
         self.machine.status(self.network.now())
@@ -195,23 +209,31 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 
     /// `held_since` is the uptime from which the caller has seen an obstacle that needs an operator.
     async fn run(&mut self, goal: Goal, deadline: u64, held_since: &mut u64) -> Result<(), OutboxError<S::Error>> {
+        self.machine.set_paused(goal == Goal::Settled);
+        let watches_holds = matches!(goal, Goal::Work | Goal::Empty);
         loop {
             let now = self.network.now();
             let is_due = self.machine.is_due(now);
             if is_due {
                 self.machine.work(now).await?;
             }
-            if goal == Goal::Work && is_due || goal == Goal::Empty && self.machine.is_empty() {
+            let is_reached = match goal {
+                Goal::Work => is_due,
+                Goal::Empty => self.machine.is_empty(),
+                Goal::Settled => self.machine.is_settled(),
+                Goal::Deadline => false,
+            };
+            if is_reached {
                 return Ok(());
             }
-            let hold = hold(&self.machine).filter(|_| goal != Goal::Deadline);
+            let hold = hold(&self.machine).filter(|_| watches_holds);
             *held_since = if hold.is_some() { now.uptime().min(*held_since) } else { NEVER };
             let gives_up_at = hold.map_or(NEVER, |(_, patience_ms)| *held_since + u64::from(patience_ms));
             if let Some((obstacle, _)) = hold.filter(|_| now.uptime() >= gives_up_at) {
                 return Err(OutboxError::Held(obstacle));
             }
             let check = move |machine: &mut outbox::Outbox<'m, S, H>| {
-                let has_changed = goal != Goal::Deadline && self::hold(machine).is_some() != hold.is_some();
+                let has_changed = watches_holds && self::hold(machine).is_some() != hold.is_some();
                 (has_changed || machine.was_due()).then_some(())
             };
             drive(&mut self.network, &mut self.machine, deadline.min(gives_up_at), check).await;

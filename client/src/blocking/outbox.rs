@@ -76,6 +76,11 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         block_on(self.0.flush())
     }
 
+    /// Ends the open round before a shutdown. See [`adapters::Outbox::settle`].
+    pub fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
+        block_on(self.0.settle(limit))
+    }
+
     /// The backlog, the counters, and what keeps the records from moving.
     pub fn status(&mut self) -> Status {
         self.0.status()

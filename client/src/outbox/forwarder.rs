@@ -27,6 +27,8 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
+    /// Whether new rounds have to wait.
+    is_paused: bool,
     /// While the bootstrap list leads to another cluster: when to look again.
     bootstrap_at: Option<u64>,
 }
@@ -98,6 +100,7 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             ordered_refusal: None,
+            is_paused: false,
             bootstrap_at: None,
         }
     }
@@ -256,7 +259,7 @@ impl Forwarder<'_> {
             return None;
         }
         let (round, brokers) = (&mut self.checkpoint.round, &mut self.courier.cluster.brokers);
-        if self.checkpoint.cursor >= end {
+        if self.checkpoint.cursor >= end || self.is_paused && !round.is_open() {
             self.phase = Phase::Idle;
             return None;
         }
@@ -414,6 +417,12 @@ impl Forwarder<'_> {
 
 /// What the application orders.
 impl Forwarder<'_> {
+    pub fn set_paused(&mut self, is_paused: bool) {
+        if core::mem::replace(&mut self.is_paused, is_paused) != is_paused {
+            self.due_at = 0;
+        }
+    }
+
     /// Drops the records before a number.
     pub fn drop_before(&mut self, number: u64) {
         let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;

@@ -84,11 +84,13 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// Continues at a head that `recovery` has found. Without one, the first sector to be opened is generation 1.
-    pub fn resume(&mut self, head: Head) {
+    /// With `lacks_mark`, the next sync appends one.
+    pub fn resume(&mut self, head: Head, lacks_mark: bool) {
         // With an old checkpoint, the tail could otherwise lie so far back that the head steps back from its own records.
         let most = self.geometry().sectors - 1 - if head.tally.records > 0 { RESERVE } else { 0 };
         self.tail = head.header.generation.saturating_sub(head.header.backlog.min(most).into()).max(1);
-        (self.head, self.visited, self.pending) = (head, None, Pending::Nothing);
+        (self.head, self.visited) = (head, None);
+        self.pending = if lacks_mark { Pending::SyncAndMark } else { Pending::Nothing };
         self.synced = self.end();
     }
 

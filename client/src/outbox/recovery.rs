@@ -30,6 +30,8 @@ struct Survey {
     tally: Tally,
     /// Whether there is more than the start of an opening that was cut off.
     is_used: bool,
+    /// Whether the last entry is a mark.
+    is_marked: bool,
     /// The offset of the last checkpoint.
     checkpoint: Option<u32>,
     /// If a later one is damaged: the number of records before it, at most.
@@ -43,7 +45,7 @@ impl Survey {
         } else if entry.checkpoints != self.tally.checkpoints {
             self.before_damage = Some(entry.index);
         }
-        self.tally = entry.tally();
+        (self.tally, self.is_marked) = (entry.tally(), entry.kind == Kind::Mark);
         self.is_used |= entry.kind != Kind::Summary;
     }
 }
@@ -56,7 +58,7 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
     buffer.sync().await?;
     let (mut head, mut last_serial, mut below) = (None::<Head>, 0, u64::MAX);
     // The records before this number may have been sent under a checkpoint that is damaged.
-    let mut unaccounted = 0;
+    let (mut unaccounted, mut lacks_mark) = (0, false);
     checkpoint.clear();
     while let Some(header) = newest_below(buffer, below).await? {
         (last_serial, below) = (last_serial.max(header.serial), header.serial);
@@ -68,6 +70,7 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
             // A torn entry in a later sector could become readable, and make that the head.
             let is_open = is_clean && header.serial == last_serial && !(is_flash && is_torn);
             head = Some(Head { header, tally: survey.tally, is_open, last_serial });
+            lacks_mark = is_open && !is_flash && !survey.is_marked;
             unaccounted = survey.before_damage.map_or(0, |records| header.first + u64::from(records));
         }
         if let Some(offset) = survey.checkpoint {
@@ -85,7 +88,7 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
     if last_serial == 0 {
         check_blank(buffer).await?;
     }
-    log.resume(head.unwrap_or(Head { last_serial, ..Head::default() }));
+    log.resume(head.unwrap_or(Head { last_serial, ..Head::default() }), lacks_mark);
     checkpoint.reconcile(log.end(), unaccounted);
     Ok(())
 }
@@ -127,7 +130,8 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
         let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
             return Ok((counted, if is_flash { !scan.has_garbage } else { !has_hole }));
         };
-        let follows_hole = scan.has_garbage || entry.offset > geometry.round_up(all.tally.end);
+        // The padding itself may be missing, if a write has failed after its last entry.
+        let follows_hole = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
         all.add(&entry);
         has_hole = (has_hole || follows_hole) && !is_flash && entry.kind != Kind::Mark;
         if !has_hole {

@@ -221,7 +221,18 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// Whether no record waits, and the storage says so.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.health == Health::Sound && self.forwarder.checkpoint.cursor == self.log.end() && self.forwarder.is_saved()
+        self.is_settled() && self.forwarder.checkpoint.cursor == self.log.end()
+    }
+
+    /// Keeps new rounds from starting, or lets them start again. An open one goes on.
+    pub fn set_paused(&mut self, is_paused: bool) {
+        self.forwarder.set_paused(is_paused);
+    }
+
+    /// Whether no round is open, and the storage says so. A start then sends nothing again.
+    #[must_use]
+    pub fn is_settled(&self) -> bool {
+        self.health == Health::Sound && !self.forwarder.checkpoint.round.is_open() && self.forwarder.is_saved()
     }
 
     /// The backlog and the counters. They are zero until the storage has been read.

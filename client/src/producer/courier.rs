@@ -255,7 +255,7 @@ impl Courier<'_> {
 
 /// The steps of a round of I/O, in their order.
 impl Courier<'_> {
-    /// Reads the responses. Returns whether there is new metadata, or a new producer ID.
+    /// Reads the responses. Returns whether a refresh of the metadata has ended, or a new producer ID has come.
     pub fn begin(&mut self, now: Time) -> bool {
         self.cluster.begin(now);
         let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
@@ -263,12 +263,12 @@ impl Courier<'_> {
             self.identity.discard();
             self.numbering.forget();
         }
-        let has_news = self.identity.receive(brokers) || brokers.has_new_metadata();
-        if has_news {
+        let has_id = self.identity.receive(brokers);
+        if has_id || brokers.has_new_metadata() {
             partitions.agenda.sweep_at(now.uptime());
         }
         brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
-        has_news
+        has_id || brokers.has_new_metadata() && !brokers.is_refreshing()
     }
 
     /// Frees the sealed batches that have ended, and queues the others again. Returns what keeps one of those back.
