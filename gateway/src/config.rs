@@ -5,6 +5,7 @@ mod forms;
 pub mod limits;
 mod masked;
 mod secret;
+mod spool;
 mod subject;
 #[cfg(test)]
 mod tests;
@@ -17,10 +18,9 @@ pub use address::{Address, Advertised, Bootstrap, socket_address};
 pub use limits::Limits;
 pub use masked::masked;
 pub use secret::SecretError;
+pub use spool::{SpoolTopic, is_topic_name};
 pub use subject::Subject;
-#[cfg(any(test, feature = "hostile"))]
-pub use types::Compression;
-pub use types::{Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
+pub use types::{Compression, Config, Listener, ListenerTls, Login, Mechanism, Upstream, UpstreamTls};
 
 use std::path::{Path, PathBuf};
 use text::{FileError, Text};
@@ -70,7 +70,7 @@ impl Config {
     /// The settings as TOML, with the defaults filled in. It names where secrets are, and contains none.
     pub fn effective(&self) -> Result<String, Error> {
         let mut config = self.clone();
-        for listener in &mut config.listeners {
+        for listener in config.listeners.iter_mut().filter(|listener| !listener.advertises_own_address()) {
             let (host, port) = (listener.advertised_host(), Some(listener.advertised_port()));
             listener.advertise = Some(Advertised { host, port });
         }

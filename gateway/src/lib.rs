@@ -17,6 +17,7 @@ mod listener;
 mod policy;
 mod server;
 mod session;
+mod spool;
 mod sync;
 mod telemetry;
 mod tenant;

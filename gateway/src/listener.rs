@@ -10,16 +10,20 @@ pub use access::{Reloads, Rights};
 pub use process::ProcessState;
 
 use crate::config::{self, Address, Config, Limits};
+use crate::failure::Side;
 use crate::policy::quota::Quota;
+use crate::spool::LocalBroker;
 use crate::sync::lock;
 use crate::telemetry::metrics::Metrics;
 use crate::tenant::Tenant;
+use crate::transport::connection::Connection;
 use crate::transport::tls::Acceptor;
 use crate::upstream::cache::Cache;
-use crate::upstream::{Dialer, Upstream};
+use crate::upstream::{Dialer, Link, Upstream};
 use access::Access;
 use budget::Budget;
 use endpoint::Endpoint;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -109,6 +113,21 @@ impl Listener {
     /// The advertised bootstrap port.
     pub fn bootstrap_port(&self) -> u16 {
         lock(&self.endpoint).bootstrap_port()
+    }
+
+    /// If the listener has a spool, starts the broker for a client that has connected to the address `local`.
+    pub fn connect_to_spool(&self, local: SocketAddr) -> Option<(Connection, Link)> {
+        self.config.spool.as_ref()?;
+        let own = || local.ip().to_canonical().to_string();
+        let host = if self.config.advertises_own_address() { own() } else { self.host(None) };
+        let (advertised, budget) = (Address { host, port: self.bootstrap_port() }, self.budget());
+        let link = self.shared.upstream.local_link(advertised.clone());
+        // The session may hold memory for the same request. Its responses need next to none, so their pool is free.
+        let (spools, pool) = (self.shared.process.spools.clone(), budget.pool(Side::Cluster).clone());
+        Some((
+            LocalBroker { spools, listener: self.config.listen, advertised, limits: budget.limits, pool }.connect(),
+            link,
+        ))
     }
 
     /// Learns of a node, and returns its advertised port, which is open by then.

@@ -21,9 +21,12 @@ pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The first version of Metadata with `AllowAutoTopicCreation`.
 pub const FIRST_WITH_AUTO_CREATE_FLAG: i16 = 4;
 
+/// What a listener with a spool answers.
+const SPOOL_APIS: [ApiKey; 4] = [ApiKey::API_VERSIONS, ApiKey::METADATA, ApiKey::INIT_PRODUCER_ID, ApiKey::PRODUCE];
+
 /// Whether a listener limits what its clients may do.
 pub fn is_restricted(listener: &Listener) -> bool {
-    listener.prefix.is_some() || listener.read_only || listener.apis.is_some()
+    listener.prefix.is_some() || listener.read_only || listener.apis.is_some() || listener.spool.is_some()
 }
 
 /// Whether a request is buffered whole before the guards run. `fits` tells whether it is within `limits.buffer`.
@@ -80,9 +83,16 @@ pub fn guard_api(listener: &Listener, api: ApiKey) -> Verdict {
     let access = access(api);
     let is_refused = (listener.prefix.is_some() && !access.is_isolated)
         || (listener.read_only && access.writes)
+        || (listener.spool.is_some() && !SPOOL_APIS.contains(&api))
         || !is_allowed(listener, api);
     match api {
         _ if !is_refused => Ok(Allowed),
+        // Passwords cannot be checked without the cluster.
+        ApiKey::SASL_HANDSHAKE => Err(Denied::Refused(ErrorCode::UNSUPPORTED_SASL_MECHANISM)),
+        // Consumers retry any other error.
+        ApiKey::FETCH | ApiKey::LIST_OFFSETS if listener.spool.is_some() => {
+            Err(Denied::Refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED))
+        }
         ApiKey::PRODUCE => Err(Denied::Refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED)),
         _ => Err(Denied::Refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
     }
@@ -147,8 +157,11 @@ fn is_allowed(listener: &Listener, api: ApiKey) -> bool {
 }
 
 /// The error message of a refusal.
-pub fn reason(api: ApiKey, code: ErrorCode) -> String {
+pub fn reason(listener: &Listener, api: ApiKey, code: ErrorCode) -> String {
     match code {
+        _ if listener.spool.is_some() && !SPOOL_APIS.contains(&api) => {
+            format!("The gateway refuses {api}: its spool only takes records, without logins, groups or transactions.")
+        }
         ErrorCode::INVALID_REGULAR_EXPRESSION => "The gateway cannot confine this regular expression.".into(),
         ErrorCode::INVALID_REQUEST => "A string is too long for Kafka to write.".into(),
         ErrorCode::UNKNOWN_TOPIC_ID => "There is no topic with this ID.".into(),

@@ -39,11 +39,17 @@ use tokio::time::timeout;
 use tracing::{debug, info, warn};
 
 /// Relays between a client and a node, or any node, until one of them ends the connection. Logs how it went.
-pub async fn serve(listener: Arc<Listener>, client: Connection, address: SocketAddr, node: Option<i32>) {
+///
+/// `local` is the address that the client has connected to.
+pub async fn serve(listener: Arc<Listener>, client: Connection, [address, local]: [SocketAddr; 2], node: Option<i32>) {
     let traffic = listener.metrics.client(address.ip());
     let (from_client, to_client) = split(client);
     let session = Session::new(&listener, node, to_client, &traffic);
-    let result = session.run(from_client, &mut Broker::new(&session)).await;
+    let mut broker = Broker::new(&session);
+    if let Some((connection, link)) = listener.connect_to_spool(local) {
+        broker.attach(connection, link.into());
+    }
+    let result = session.run(from_client, &mut broker).await;
 
     let (at, requests) = (listener.config.listen, session.requests.load(Relaxed));
     let (sent, received) = (session.sent.bytes(), session.received.bytes());

@@ -70,16 +70,19 @@ impl<T> Slot<T> {
     }
 }
 
-/// Runs a task that the gateway cannot do without. If it panics, the program ends, so that it can be started again.
-pub fn spawn_vital<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
-    struct Vital;
-    impl Drop for Vital {
-        fn drop(&mut self) {
-            if std::thread::panicking() {
-                std::process::abort();
-            }
+/// Marks work that the gateway cannot do without. If that panics, the program ends, so that it can be started again.
+pub struct Vital;
+
+impl Drop for Vital {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            std::process::abort();
         }
     }
+}
+
+/// Runs a [`Vital`] task.
+pub fn spawn_vital<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     tokio::spawn(async move {
         let _vital = Vital;
         work.await

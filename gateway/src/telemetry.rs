@@ -4,3 +4,4 @@ mod escape;
 pub mod log;
 pub mod metrics;
 pub mod monitor;
+pub mod spool;

@@ -32,7 +32,7 @@ fn the_folders_of_the_command_import_only_lower_ones() {
 #[test]
 fn the_folders_of_the_gateway_import_only_lower_ones() {
     let base = ["sync", "fields", "failure", "config", "telemetry", "transport"];
-    let relay = ["policy", "tenant", "upstream", "listener", "transform", "session", "server"];
+    let relay = ["policy", "tenant", "upstream", "spool", "listener", "transform", "session", "server"];
     assert_layers("gateway/src", &[&["vectors"][..], &base, &relay, &["install", "args", "hostile"]].concat());
 }
 

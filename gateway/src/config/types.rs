@@ -3,6 +3,7 @@
 use super::address::{Address, Advertised, Bootstrap, socket_address};
 use super::forms;
 use super::limits::Limits;
+use super::spool::{Spool, SpoolTopic};
 use super::subject::Subject;
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -46,6 +47,7 @@ impl Config {
             compress: None,
             proxy_protocol: false,
             tls: None,
+            spool: None,
         };
         Config {
             threads: default_threads(),
@@ -206,6 +208,7 @@ pub struct Listener {
     #[serde(default)]
     pub proxy_protocol: bool,
     pub tls: Option<ListenerTls>,
+    pub spool: Option<Spool>,
 }
 
 impl Listener {
@@ -216,7 +219,18 @@ impl Listener {
 
     /// The number of ports that it may open for nodes.
     pub fn node_ports(&self) -> u16 {
-        if self.node_names().is_some() { 0 } else { self.ports }
+        if self.node_names().is_some() || self.spool.is_some() { 0 } else { self.ports }
+    }
+
+    /// Whether each client is given the address that it has connected to. A spool is one broker, so it needs no other.
+    pub fn advertises_own_address(&self) -> bool {
+        self.spool.is_some() && self.advertise.is_none() && self.listen.ip().is_unspecified()
+    }
+
+    /// The topics of its spool, by their names in the cluster.
+    pub fn spooled_topics(&self) -> impl Iterator<Item = (String, &SpoolTopic)> {
+        let topics = self.spool.iter().flat_map(|spool| &spool.topics);
+        topics.map(|(name, topic)| (format!("{}{name}", self.prefix.as_deref().unwrap_or_default()), topic))
     }
 
     /// The host that clients reach the listener by.

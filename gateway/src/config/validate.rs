@@ -3,6 +3,7 @@
 use super::address::is_host;
 use super::limits::{DEFAULT_BUFFER_LEN, Limits};
 use super::masked::masked;
+use super::spool::{Spool, SpoolTopic, is_topic_name};
 use super::types::{Config, Listener, ListenerTls, Login, Mechanism, UpstreamTls};
 use kafka_view::ApiKey;
 use std::net::SocketAddr;
@@ -66,6 +67,20 @@ pub enum Invalid {
     InternalPrefix(String),
     #[error("prefixes {0:?} and {1:?}: tenants would share names, because one starts with the other")]
     NestedPrefixes(String, String),
+    #[error("spool cannot be combined with {0}, because {1}")]
+    SpoolExcludes(&'static str, &'static str),
+    #[error("spool needs {0}")]
+    SpoolNeeds(&'static str),
+    #[error(
+        "spool.topics: {0:?} is not a topic's name: 1 to 249 letters, digits, dots, dashes or underscores, with any prefix"
+    )]
+    TopicName(String),
+    #[error("spool.topics.{0}: {1}")]
+    InTopic(String, Box<Invalid>),
+    #[error(
+        "listeners {0} and {1} spool {2} in the same dir, so they need the same size, partitions, compress and cluster_id"
+    )]
+    SharedTopic(SocketAddr, SocketAddr, String),
     #[error("listener {0} is configured twice")]
     Duplicate(SocketAddr),
     #[error("listener {listen} uses ports up to {last}, which overlap with {key} {other}: move one, or set ports")]
@@ -129,10 +144,12 @@ fn check_upstream_tls(tls: &UpstreamTls) -> Result<(), Invalid> {
 
 fn check_listener(listener: &Listener) -> Result<(), Invalid> {
     let listen = listener.listen;
-    require(!listen.ip().is_unspecified() || listener.advertise.is_some(), Invalid::NoAdvertise)?;
+    let has_host = !listen.ip().is_unspecified() || listener.advertise.is_some();
+    require(has_host || listener.advertises_own_address(), Invalid::NoAdvertise)?;
     require(listen.port() != 0, Invalid::NoPort)?;
     let has_room = listen.port().max(listener.advertised_port()).checked_add(listener.ports).is_some();
-    require(listener.node_names().is_some() || listener.ports > 0 && has_room, Invalid::Ports)?;
+    let needs_no_ports = listener.node_names().is_some() || listener.spool.is_some();
+    require(needs_no_ports || listener.ports > 0 && has_room, Invalid::Ports)?;
     for name in listener.apis.iter().flatten() {
         require(ApiKey::from_name(name).is_some(), Invalid::UnknownApi(name.clone()))?;
     }
@@ -140,7 +157,47 @@ fn check_listener(listener: &Listener) -> Result<(), Invalid> {
     at_least(1, "bytes_per_second", listener.bytes_per_second.unwrap_or(1))?;
     at_least(1, "cache_seconds", listener.cache_seconds.unwrap_or(1))?;
     listener.tls.iter().try_for_each(check_listener_tls)?;
-    listener.prefix.as_deref().map_or(Ok(()), check_prefix)
+    listener.prefix.as_deref().map_or(Ok(()), check_prefix)?;
+    listener.spool.iter().try_for_each(|spool| check_spool(listener, spool))
+}
+
+fn check_spool(listener: &Listener, spool: &Spool) -> Result<(), Invalid> {
+    const ONE_BROKER: &str = "it acts as one broker at one port";
+    require(!listener.read_only, Invalid::SpoolExcludes("read_only", "it only takes records"))?;
+    require(
+        listener.cache_seconds.is_none(),
+        Invalid::SpoolExcludes("cache_seconds", "it answers every request itself"),
+    )?;
+    require(listener.nodes.is_empty(), Invalid::SpoolExcludes("nodes", ONE_BROKER))?;
+    require(listener.node_names().is_none(), Invalid::SpoolExcludes("tls.node_names", ONE_BROKER))?;
+    let allows = |api: &str| listener.apis.as_ref().is_none_or(|apis| apis.iter().any(|name| name == api));
+    require(allows("Metadata") && allows("Produce"), Invalid::SpoolNeeds("Metadata and Produce in apis"))?;
+    require(!spool.dir.as_os_str().is_empty(), Invalid::SpoolNeeds("a dir"))?;
+    require(!spool.topics.is_empty(), Invalid::SpoolNeeds("at least one topic, such as topics.readings"))?;
+    require(spool.cluster_id.as_deref() != Some(""), Invalid::SpoolNeeds("a cluster_id that is not empty, or none"))?;
+    for ((name, topic), own_name) in listener.spooled_topics().zip(spool.topics.keys()) {
+        require(is_topic_name(&name) && is_topic_name(own_name), Invalid::TopicName(own_name.clone()))?;
+        check_spool_topic(topic).map_err(|error| Invalid::InTopic(own_name.clone(), error.into()))?;
+    }
+    Ok(())
+}
+
+fn check_spool_topic(topic: &SpoolTopic) -> Result<(), Invalid> {
+    at_least(SpoolTopic::MIN_SIZE, "size", topic.size)?;
+    at_least(SpoolTopic::MIN_SIZE, "refused_size", topic.refused_size)?;
+    at_least(1, "partitions", topic.partitions.into())
+}
+
+/// Listeners with the same `dir` share the outbox of a topic that both have.
+fn check_shared_topics(a: &Listener, b: &Listener) -> Result<(), Invalid> {
+    let Some((own, other)) = a.spool.as_ref().zip(b.spool.as_ref()).filter(|(own, other)| own.dir == other.dir) else {
+        return Ok(());
+    };
+    let forward_alike = (a.compress, &own.cluster_id) == (b.compress, &other.cluster_id);
+    a.spooled_topics().try_for_each(|(name, topic)| {
+        let agrees = b.spooled_topics().all(|theirs| theirs.0 != name || forward_alike && theirs.1 == topic);
+        require(agrees, Invalid::SharedTopic(a.listen, b.listen, name))
+    })
 }
 
 fn check_listener_tls(tls: &ListenerTls) -> Result<(), Invalid> {
@@ -164,6 +221,7 @@ fn check_pair(a: &Listener, b: &Listener) -> Result<(), Invalid> {
     require(a != b, Invalid::Duplicate(a.listen))?;
     check_overlap(a, "listener", b.listen)?;
     check_overlap(b, "listener", a.listen)?;
+    check_shared_topics(a, b)?;
     let (Some(a), Some(b)) = (&a.prefix, &b.prefix) else { return Ok(()) };
     // Kafka treats dots and underscores in the names of topics as the same.
     let share_names = are_nested(&a.replace('_', "."), &b.replace('_', "."));

@@ -1,10 +1,13 @@
 //! Settings that are valid, but probably not what the operator wants.
 
-use super::types::{Config, Login, Mechanism};
+use super::types::{Config, Listener, Login, Mechanism};
 use std::net::{IpAddr, SocketAddr};
 
 /// A socket to the client, and one to the broker.
 const FILES_PER_CONNECTION: u64 = 2;
+
+/// The files and the runtime of a topic in a spool, and its connections to a few brokers.
+const FILES_PER_TOPIC: u64 = 16;
 
 /// For the standard streams, the runtime, pipes, scrapers, DNS and discovery.
 const SPARE_FILES: u64 = 144;
@@ -21,6 +24,11 @@ pub enum Warning {
     NoProducerIds(SocketAddr),
     #[error("listener {0} allows ShareFetch but not ShareAcknowledge, which share consumers need too: add it to apis")]
     NoAcknowledgements(SocketAddr),
+    #[error(
+        "listener {0} takes records from anyone who reaches it, because a spool cannot check passwords: \
+         set tls.client_ca, unless the network is trusted"
+    )]
+    OpenSpool(SocketAddr),
     #[error("the password for the cluster is sent unencrypted: add [upstream.tls], or use SCRAM")]
     UnencryptedPassword,
     #[error("the token for the cluster is sent unencrypted: add [upstream.tls]")]
@@ -43,8 +51,11 @@ impl Config {
         let mut warnings = Vec::new();
         for listener in &self.listeners {
             let wildcard = listener.advertised_host().parse().ok().filter(IpAddr::is_unspecified);
-            let wildcard = wildcard.filter(|_| listener.node_names().is_none());
+            let wildcard = wildcard.filter(|_| listener.node_names().is_none() && !listener.advertises_own_address());
             warnings.extend(wildcard.map(|ip| Warning::AdvertisesWildcard(listener.listen, ip)));
+            let has_mtls = listener.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+            let is_open = listener.spool.is_some() && !has_mtls && !listener.listen.ip().is_loopback();
+            warnings.extend(is_open.then_some(Warning::OpenSpool(listener.listen)));
             let allows = |api: &str| listener.apis.iter().flatten().any(|name| name == api);
             let lacks_ids = allows("Produce") && !allows("InitProducerId");
             warnings.extend(lacks_ids.then_some(Warning::NoProducerIds(listener.listen)));
@@ -70,7 +81,9 @@ impl Config {
     /// The file descriptors in use when all ports and connections are open.
     pub fn max_open_files(&self) -> u64 {
         let ports: u64 = self.listeners.iter().map(|listener| 1 + u64::from(listener.node_ports())).sum();
-        (self.limits.connections as u64).saturating_mul(FILES_PER_CONNECTION).saturating_add(ports + SPARE_FILES)
+        let topics = self.listeners.iter().flat_map(Listener::spooled_topics).count() as u64;
+        let others = ports + topics * FILES_PER_TOPIC + SPARE_FILES;
+        (self.limits.connections as u64).saturating_mul(FILES_PER_CONNECTION).saturating_add(others)
     }
 }
 

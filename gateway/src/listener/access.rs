@@ -100,6 +100,7 @@ impl Reloads {
 pub struct Rights {
     prefix: Option<String>,
     read_only: bool,
+    has_spool: bool,
     apis: Option<Vec<String>>,
     needs: Entry,
     login: Option<config::Login>,
@@ -121,7 +122,8 @@ impl Rights {
             Some(_) => Entry::Certificate,
         };
         let (prefix, apis) = (listener.prefix.clone(), listener.apis.clone());
-        Rights { prefix, read_only: listener.read_only, apis, needs, login: whole.upstream.login.clone() }
+        let (read_only, has_spool) = (listener.read_only, listener.spool.is_some());
+        Rights { prefix, read_only, has_spool, apis, needs, login: whole.upstream.login.clone() }
     }
 
     /// The first key by which these allow something that the others do not.
@@ -134,6 +136,7 @@ impl Rights {
         let keys = [
             ("prefix", self.prefix != other.prefix),
             ("read_only", !self.read_only && other.read_only),
+            ("spool", self.has_spool != other.has_spool),
             ("apis", has_more_apis),
             ("tls", self.needs < other.needs),
             ("upstream.login", self.login.as_ref().is_some_and(is_other_user)),

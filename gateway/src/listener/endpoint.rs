@@ -34,7 +34,8 @@ impl Endpoint {
 
     fn configure(&mut self, config: &config::Listener, known: &[i32]) {
         let old = std::mem::replace(&mut self.config, config.clone());
-        if (old.ports, &old.nodes, old.node_names()) != (config.ports, &config.nodes, config.node_names()) {
+        if (old.node_ports(), &old.nodes, old.node_names()) != (config.node_ports(), &config.nodes, config.node_names())
+        {
             self.ports = Ports::new(config.ports);
         }
         config.nodes.iter().chain(known).for_each(|id| self.assign(*id));
@@ -80,7 +81,7 @@ impl Endpoint {
     }
 
     fn assign(&mut self, node: i32) {
-        if self.config.node_names().is_some() {
+        if self.config.node_ports() == 0 {
             return;
         }
         let (listener, before) = (self.config.listen, self.ports.offset(node));

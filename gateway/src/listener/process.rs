@@ -1,6 +1,7 @@
 //! State that all listeners share for the life of the process.
 
 use crate::config::Limits;
+use crate::spool::Spools;
 use crate::telemetry::metrics::AllMetrics;
 use crate::transport::memory::Pool;
 use crate::transport::sockets::Sockets;
@@ -17,6 +18,7 @@ pub struct ProcessState {
     pub requests: Arc<Pool>,
     pub responses: Arc<Pool>,
     pub sockets: Arc<Sockets>,
+    pub spools: Arc<Spools>,
     /// Invalidates cached responses.
     pub changes: Changes,
     /// Becomes true when the gateway ends.
@@ -31,6 +33,7 @@ impl ProcessState {
             requests: Pool::new(limits.memory / 2),
             responses: Pool::new(limits.memory / 2),
             sockets: Arc::default(),
+            spools: Arc::default(),
             changes: Changes::default(),
             stop: watch::Sender::new(false),
         }

@@ -35,6 +35,7 @@ async fn serve(
     node: Option<i32>,
 ) {
     let (listener, at) = (&slot.0, slot.0.config.listen);
+    let local = stream.local_addr().unwrap_or(at);
     let result = tokio::select! {
         result = handshake(listener, tls, stream, &mut client) => result,
         () = listener.stopped() => return,
@@ -62,7 +63,7 @@ async fn serve(
         biased;
         error = reloads.refusal(certificate) => fail(&tls::explain(&io::Error::other(error), tls::Peer::Client)),
         withdrawal = deadline => fail(&format_args!("cut off after limits.shutdown_seconds: {withdrawal}")),
-        () = session::serve(listener.clone(), connection, client, node.or(named)).instrument(span.clone()) => {}
+        () = session::serve(listener.clone(), connection, [client, local], node.or(named)).instrument(span.clone()) => {}
     }
 }
 

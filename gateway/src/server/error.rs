@@ -2,7 +2,7 @@
 
 use crate::transport::sockets::BindError;
 use crate::transport::tls;
-use crate::{config, upstream};
+use crate::{config, spool, upstream};
 use std::io;
 use std::net::SocketAddr;
 
@@ -16,6 +16,10 @@ pub enum Error {
     Upstream(#[from] upstream::SetupError),
     #[error(transparent)]
     Bind(#[from] BindError),
+    #[error(transparent)]
+    Disk(#[from] spool::DiskError),
+    #[error("a spool cannot start: {0}")]
+    Spool(io::Error),
     #[error("metrics {0}: {1}")]
     Metrics(SocketAddr, io::Error),
     #[error("the gateway cannot handle signals: {0}")]

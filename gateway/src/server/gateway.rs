@@ -26,6 +26,8 @@ impl Gateway {
         config.listeners.iter().try_for_each(|listener| process.sockets.open(listener.listen))?;
 
         let shared = Shared::new(dialer, process, previous.map(|gateway| &*gateway.shared));
+        let ProcessState { spools, metrics, .. } = &*shared.process;
+        spools.configure(&config, &shared.upstream, metrics).map_err(Error::Spool)?;
         let mut all = previous.map(|gateway| gateway.listeners.clone()).unwrap_or_default();
         let old = all.len();
         for (listener, tls) in config.listeners.iter().zip(acceptors) {
@@ -41,7 +43,7 @@ impl Gateway {
         for listener in &listeners {
             lock(&listener.endpoint).open(&listener.config, shared.process.sockets.clone(), &nodes);
         }
-        let discovery = spawn_vital(follow_nodes(shared.clone(), listeners.clone()));
+        let discovery = spawn_vital(follow_cluster(shared.clone(), listeners.clone()));
         Ok(Gateway { config, shared, listeners, discovery })
     }
 
@@ -104,8 +106,8 @@ fn keep_startup_settings(new: &mut Config, running: &Config) -> bool {
     differs
 }
 
-/// Passes what discovery finds to the listeners.
-async fn follow_nodes(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
+/// Passes what the cluster says about its nodes to the listeners, and about topics to the spools.
+async fn follow_cluster(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
     let on_nodes = |has_changed| {
         let nodes = shared.upstream.nodes();
         listeners.iter().for_each(|listener| lock(&listener.endpoint).set_nodes(&nodes));
@@ -113,5 +115,5 @@ async fn follow_nodes(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
             shared.process.changes.note();
         }
     };
-    discover(shared.upstream.clone(), on_nodes).await;
+    tokio::join!(discover(shared.upstream.clone(), on_nodes), shared.process.spools.follow(&shared.upstream));
 }

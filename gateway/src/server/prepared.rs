@@ -3,6 +3,7 @@
 use super::error::Error;
 use crate::config::Config;
 use crate::listener::Rights;
+use crate::spool;
 use crate::transport::open_files;
 use crate::transport::tls::Acceptor;
 use crate::upstream::Dialer;
@@ -21,6 +22,7 @@ impl Prepared {
         let dialer = Dialer::new(&config.upstream, &config.limits)?;
         let tls = config.listeners.iter().map(|listener| listener.tls.as_ref().map(Acceptor::new).transpose());
         let acceptors = tls.collect::<Result<Vec<_>, _>>()?;
+        spool::check_disks(&config)?;
         warn_of_shared_authorities(&config, &acceptors);
         for warning in config.warnings(open_files::raise_limit(config.max_open_files())) {
             warn!("{warning}");

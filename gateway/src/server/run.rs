@@ -6,7 +6,8 @@ use super::gateway::Gateway;
 use super::prepared::Prepared;
 use crate::config::Config;
 use crate::listener::ProcessState;
-use crate::telemetry::monitor;
+use crate::spool::Unready;
+use crate::telemetry::monitor::{self, Check};
 use crate::upstream::{self, Upstream};
 use std::path::Path;
 use std::sync::Arc;
@@ -28,7 +29,9 @@ pub async fn run(prepared: Prepared, path: Option<&Path>) -> Result<(), Error> {
     let mut gateway = Gateway::open(prepared, process.clone(), None)?;
     let (upstream, current) = watch::channel(Some(gateway.shared.upstream.clone()));
     if let Some(address) = metrics {
-        let served = monitor::serve(address, process.metrics.clone(), move || health(current.borrow().clone()));
+        let spools = process.spools.clone();
+        let health = move |check| health(current.borrow().clone(), spools.health().filter(|_| check == Check::Gateway));
+        let served = monitor::serve(address, process.metrics.clone(), health);
         served.await.map_err(|error| Error::Metrics(address, error))?;
     }
     gateway.announce();
@@ -73,16 +76,25 @@ async fn drain(gateway: Gateway, process: &ProcessState) {
     info!("ending: requests in flight may finish");
     process.stop.send_replace(true);
     let _ = timeout(patience, process.connections.subscribe().wait_for(|open| *open == 0)).await;
+    // A backlog stays on disk.
+    let _ = timeout(patience, process.spools.stop()).await;
 }
 
 #[derive(Debug, thiserror::Error)]
 enum Unhealthy {
     #[error("the cluster cannot be reached: {0}")]
     Cluster(#[from] upstream::Error),
+    #[error(transparent)]
+    Spool(#[from] Unready),
     #[error("the gateway is shutting down")]
     Draining,
 }
 
-async fn health(upstream: Option<Upstream>) -> Result<(), Unhealthy> {
-    Ok(upstream.ok_or(Unhealthy::Draining)?.health().await?)
+/// A gateway with `spools` serves its clients without the cluster.
+async fn health(upstream: Option<Upstream>, spools: Option<Result<(), Unready>>) -> Result<(), Unhealthy> {
+    let upstream = upstream.ok_or(Unhealthy::Draining)?;
+    match spools {
+        Some(result) => Ok(result?),
+        None => Ok(upstream.health().await?),
+    }
 }

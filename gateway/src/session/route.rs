@@ -14,7 +14,7 @@ use kafka_view::in_flight::{Received, Response, Sent, gets_response};
 use kafka_view::messages::header::{RequestHeaderView, RequestPreamble};
 use kafka_view::rewrite::refuse_api_versions;
 use kafka_view::{ApiKey, ErrorCode};
-use tracing::debug;
+use tracing::{debug, warn};
 
 impl Session<'_> {
     pub(super) async fn route(
@@ -131,7 +131,11 @@ impl Session<'_> {
         if let Some(answer) = refuse_api_versions(request) {
             return frame.skip().await.map(|()| answer.into());
         }
-        let reason = policy::reason(request.api_key, code);
+        let reason = policy::reason(&self.listener.config, request.api_key, code);
+        if self.listener.config.spool.is_some() {
+            // Most of these responses have no room for the reason.
+            warn!(listener = %self.listener.config.listen, "{reason}");
+        }
         if request.api_key != ApiKey::PRODUCE {
             frame.receive_all().await?;
             let answer = build_answer(frame, |content, out| refuse::write(content, code, &reason, out)).await?;

@@ -208,7 +208,7 @@ async fn compression_does_not_skip_the_rest_of_the_check() {
 /// Each connection keeps this future, even while it is idle.
 #[tokio::test]
 async fn a_session_is_small() {
-    let size = size_of_val(&serve(listener(""), wrapped(duplex(1).0), ([127, 0, 0, 1], 1).into(), None));
+    let size = size_of_val(&serve(listener(""), wrapped(duplex(1).0), [([127, 0, 0, 1], 1).into(); 2], None));
     assert!(size < 16 << 10, "{size}");
 }
 

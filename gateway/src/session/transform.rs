@@ -39,7 +39,8 @@ impl Session<'_> {
         let (config, request) = (&self.listener.config, admitted.request);
         match request.api_key {
             ApiKey::PRODUCE => {
-                if let Some(compression) = config.compress {
+                // A spool compresses when it forwards.
+                if let (Some(compression), None) = (config.compress, &config.spool) {
                     self.compress(frame, admitted, compression.codec()).await?;
                 }
             }

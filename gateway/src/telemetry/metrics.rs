@@ -1,7 +1,9 @@
 //! What the gateway counts, for Prometheus.
 //!
-//! The encoder does not escape labels. They hold only IP addresses, ports and the library's names, never a peer's text.
+//! The encoder does not escape labels. They hold only IP addresses, ports, the library's names and valid topic names, never a
+//! peer's text.
 
+use super::spool::SpoolFamilies;
 use crate::sync::lock;
 use kafka_view::{ApiKey, ErrorCode};
 use prometheus_client::encoding::{EncodeLabelSet, text};
@@ -13,18 +15,20 @@ use prometheus_client::registry::{Registry, Unit};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 /// The metrics of all listeners. They outlive configurations, as connections do.
 pub struct AllMetrics {
     registry: Mutex<Registry>,
     listeners: Mutex<HashMap<SocketAddr, Arc<Metrics>>>,
+    spools: OnceLock<SpoolFamilies>,
 }
 
 impl Default for AllMetrics {
     fn default() -> Self {
-        AllMetrics { registry: Mutex::new(Registry::with_prefix("kafka_gateway")), listeners: Mutex::default() }
+        let registry = Mutex::new(Registry::with_prefix("kafka_gateway"));
+        AllMetrics { registry, listeners: Mutex::default(), spools: OnceLock::new() }
     }
 }
 
@@ -33,6 +37,11 @@ impl AllMetrics {
     pub fn of(&self, listener: SocketAddr) -> Arc<Metrics> {
         let new = || Arc::new(Metrics::new(&mut lock(&self.registry), listener));
         lock(&self.listeners).entry(listener).or_insert_with(new).clone()
+    }
+
+    /// The metrics of the spools, which appear with the first one.
+    pub fn spools(&self) -> &SpoolFamilies {
+        self.spools.get_or_init(|| SpoolFamilies::new(&mut lock(&self.registry)))
     }
 
     /// All metrics in the OpenMetrics format.

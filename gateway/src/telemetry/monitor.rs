@@ -33,11 +33,20 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Limits the texts of `/metrics` that are in memory at once.
 static SCRAPES: Semaphore = Semaphore::const_new(16);
 
+/// What a health check asks.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Check {
+    /// Whether the gateway serves clients.
+    Gateway,
+    /// Whether the cluster is reachable. Without a spool, that is the same.
+    Upstream,
+}
+
 /// Opens the port for `/metrics` and `/health`.
 pub async fn serve<E: Display, F: Future<Output = Result<(), E>> + Send>(
     address: SocketAddr,
     metrics: Arc<AllMetrics>,
-    health: impl Fn() -> F + Clone + Send + Sync + 'static,
+    health: impl Fn(Check) -> F + Clone + Send + Sync + 'static,
 ) -> io::Result<()> {
     let socket = TcpListener::bind(address).await?;
     spawn_vital(async move {
@@ -79,16 +88,16 @@ impl Connection {
     fn spawn<E: Display, F: Future<Output = Result<(), E>> + Send>(
         stream: TcpStream,
         metrics: Arc<AllMetrics>,
-        health: impl Fn() -> F + Send + Sync + 'static,
+        health: impl Fn(Check) -> F + Send + Sync + 'static,
     ) -> Self {
         let checks_health = Arc::new(AtomicBool::new(false));
         let flag = checks_health.clone();
         let task = tokio::spawn(async move {
-            let check = || async {
+            let check = |check| {
                 flag.store(true, Relaxed);
-                health().await
+                health(check)
             };
-            let answer = service_fn(|request| async { Ok::<_, Infallible>(answer(request, &metrics, check()).await) });
+            let answer = service_fn(|request| async { Ok::<_, Infallible>(answer(request, &metrics, &check).await) });
             let connection = hyper::server::conn::http1::Builder::new()
                 .keep_alive(false)
                 .max_buf_size(MAX_REQUEST_LEN)
@@ -111,10 +120,10 @@ impl AsRef<[u8]> for Body {
     }
 }
 
-async fn answer(
+async fn answer<F: Future<Output = Result<(), impl Display>>>(
     request: Request<Incoming>,
     metrics: &AllMetrics,
-    health: impl Future<Output = Result<(), impl Display>>,
+    health: impl Fn(Check) -> F,
 ) -> Response<Full<Bytes>> {
     let mut scrape = None;
     let (status, content_type, text) = match request.uri().path() {
@@ -126,14 +135,19 @@ async fn answer(
             };
             (status, "application/openmetrics-text; version=1.0.0; charset=utf-8", body)
         }
-        "/health" => match health.await {
-            Ok(()) => (StatusCode::OK, "text/plain", "ok\n".into()),
-            Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{}\n", OneLine(reason))),
-        },
-        _ => (StatusCode::NOT_FOUND, "text/plain", "There are /metrics and /health.\n".into()),
+        "/health" => verdict(health(Check::Gateway).await),
+        "/health/upstream" => verdict(health(Check::Upstream).await),
+        _ => (StatusCode::NOT_FOUND, "text/plain", "There are /metrics, /health and /health/upstream.\n".into()),
     };
     let mut response = Response::new(Full::new(Bytes::from_owner(Body { text, _scrape: scrape })));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static(content_type));
     response
+}
+
+fn verdict(result: Result<(), impl Display>) -> (StatusCode, &'static str, String) {
+    match result {
+        Ok(()) => (StatusCode::OK, "text/plain", "ok\n".into()),
+        Err(reason) => (StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{}\n", OneLine(reason))),
+    }
 }

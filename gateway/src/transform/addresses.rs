@@ -35,6 +35,10 @@ fn advertise(listener: &Arc<Listener>, field: &mut Field<'_, '_>) {
 
 /// The gateway's address for a broker's. Remembers where the broker is.
 pub fn advertised(listener: &Arc<Listener>, node: Option<i32>, address: Address) -> Address {
+    // A spool's broker is the gateway itself.
+    if listener.config.spool.is_some() {
+        return address;
+    }
     let port = node.map_or_else(|| listener.bootstrap_port(), |node| listener.node(node, Some(address)));
     Address { host: listener.host(node), port }
 }

@@ -7,7 +7,7 @@ use crate::sync::{heavy_future, lock};
 use crate::transport::connection::Connection;
 use kafka_view::ApiKey;
 use kafka_view_client::adapters::Network;
-use kafka_view_client::{AuthError, Error, LoginFailure, Sasl, TokenSource};
+use kafka_view_client::{AuthError, Config, Error, LoginFailure, Sasl, TokenSource};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -60,19 +60,9 @@ impl Login {
     }
 
     async fn authenticate(self: Arc<Self>, connection: Connection, round: Round) -> Result<Ready, Cause> {
-        let (user, secret) = (self.config.user.as_deref().unwrap_or_default(), self.secret());
-        let extensions = self.config.extensions.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let bearer = Bearer { token: &secret, extensions: extensions.collect() };
-        let sasl = match self.config.mechanism {
-            Mechanism::Plain => Sasl::plain(user, &secret),
-            Mechanism::ScramSha256 => Sasl::scram_sha_256(user, &secret),
-            Mechanism::ScramSha512 => Sasl::scram_sha_512(user, &secret),
-            Mechanism::OAuthBearer => Sasl::oauth_bearer(&bearer),
-        };
-        let extensions_len: usize = bearer.extensions.iter().map(|(name, value)| name.len() + value.len()).sum();
-        let mut config = CONFIG;
-        config.sasl = Some(sasl);
-        config.request_buffer_len += user.len() + secret.len() + extensions_len;
+        let (mut config, secret) = (CONFIG, self.secret());
+        let bearer = self.bearer(|| secret.clone());
+        let sasl = self.configure(&mut config, &secret, &bearer);
         let mut memory = vec![0; config.request_buffer_len + BUFFER_LEN];
         let mut client = client::new(connection, &config, &mut memory)?;
         if round == Round::Renewal {
@@ -87,8 +77,31 @@ impl Login {
         Ok(Ready { connection: network.take_stream(0).ok_or(Cause::Closed)?, reauthenticate_at })
     }
 
+    /// Whether both have the same password. A token is read at each login.
+    pub fn has_same_password(&self, other: &Login) -> bool {
+        self.config.mechanism == Mechanism::OAuthBearer || self.secret() == other.secret()
+    }
+
+    pub fn bearer<'a>(&'a self, token: impl Fn() -> String + Send + Sync + 'a) -> Bearer<'a> {
+        let extensions = self.config.extensions.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        Bearer { token: Box::new(token), extensions: extensions.collect() }
+    }
+
+    /// Makes a client log in with the [`secret`](Self::secret), or with the tokens of a `bearer`.
+    pub fn configure<'a>(&'a self, config: &mut Config<'a>, secret: &'a str, bearer: &'a Bearer<'a>) -> Sasl<'a> {
+        let user = self.config.user.as_deref().unwrap_or_default();
+        let extensions_len: usize = bearer.extensions.iter().map(|(name, value)| name.len() + value.len()).sum();
+        config.request_buffer_len += user.len() + secret.len() + extensions_len;
+        *config.sasl.insert(match self.config.mechanism {
+            Mechanism::Plain => Sasl::plain(user, secret),
+            Mechanism::ScramSha256 => Sasl::scram_sha_256(user, secret),
+            Mechanism::ScramSha512 => Sasl::scram_sha_512(user, secret),
+            Mechanism::OAuthBearer => Sasl::oauth_bearer(bearer),
+        })
+    }
+
     /// The password, or the current token. A token file may be empty or missing for a moment while it is replaced.
-    fn secret(&self) -> String {
+    pub fn secret(&self) -> String {
         if self.config.mechanism == Mechanism::OAuthBearer {
             match self.config.token() {
                 Ok(token) => *lock(&self.secret) = token,
@@ -119,14 +132,14 @@ impl Login {
     }
 }
 
-struct Bearer<'a> {
-    token: &'a str,
+pub struct Bearer<'a> {
+    token: Box<dyn Fn() -> String + Send + Sync + 'a>,
     extensions: Vec<(&'a str, &'a str)>,
 }
 
 impl TokenSource for Bearer<'_> {
     fn token(&self, write: &mut dyn FnMut(&str)) {
-        write(self.token);
+        write(&(self.token)());
     }
 
     fn extensions(&self) -> &[(&str, &str)] {

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering::Relaxed;
 pub struct Upstream {
     pub(super) dialer: Arc<Dialer>,
     pub(super) cluster: Arc<Cluster>,
-    sockets: Arc<Sockets>,
+    pub(super) sockets: Arc<Sockets>,
 }
 
 impl Upstream {
@@ -41,6 +41,11 @@ impl Upstream {
     #[cfg(any(test, feature = "hostile"))]
     pub fn detached_link(&self, node: Option<i32>) -> Link {
         Link::new(self.cluster.clone(), self.dialer.clone(), node, self.candidates(node).swap_remove(0), None)
+    }
+
+    /// A link for a connection to a broker in this process. What it reports says nothing about the cluster.
+    pub fn local_link(&self, address: Address) -> Link {
+        Link::new(Arc::default(), self.dialer.clone(), None, address, None)
     }
 
     /// Whether the gateway logs in with its own credentials.

@@ -1,0 +1,56 @@
+//! `[listener.spool]`.
+
+use super::forms;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// Makes a listener store records on disk, and forward them when the cluster is reachable.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "the table [listener.spool]")]
+pub struct Spool {
+    /// Each topic gets a folder in it.
+    pub dir: PathBuf,
+    /// The cluster that may get the records. By default, it is the first one that does.
+    pub cluster_id: Option<String>,
+    /// By the names that clients use.
+    pub topics: BTreeMap<String, SpoolTopic>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { size = \"1GiB\", partitions = 12 }")]
+pub struct SpoolTopic {
+    /// The bytes of the file for its backlog.
+    #[serde(deserialize_with = "forms::size::<u64, _, _>")]
+    pub size: u64,
+    /// The number of partitions that clients see until the cluster has been seen once.
+    #[serde(deserialize_with = "forms::number::<u16, _, _>")]
+    pub partitions: u16,
+    /// The bytes of the file for records that the cluster refuses.
+    #[serde(default = "default_refused_size", deserialize_with = "forms::size::<u64, _, _>")]
+    pub refused_size: u64,
+}
+
+impl SpoolTopic {
+    /// A smaller file could not take each batch that clients send by default.
+    pub const MIN_SIZE: u64 = 16 << 20;
+}
+
+impl Spool {
+    /// A relative `dir` starts at the state directory that systemd provides, or else at the working directory.
+    pub fn path(&self) -> PathBuf {
+        let state = std::env::var_os("STATE_DIRECTORY").and_then(|all| std::env::split_paths(&all).next());
+        state.unwrap_or_default().join(&self.dir)
+    }
+}
+
+/// Whether Kafka allows a name. Such a name is also safe as that of a folder, and as a label.
+pub fn is_topic_name(name: &str) -> bool {
+    (1..=249).contains(&name.len())
+        && !matches!(name, "." | "..")
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+}
+
+fn default_refused_size() -> u64 {
+    SpoolTopic::MIN_SIZE
+}

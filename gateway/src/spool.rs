@@ -1,0 +1,28 @@
+//! Listeners that store records on disk, and forward them when the cluster is reachable.
+//!
+//! A session of such a listener talks to a `broker` in this process. That passes each batch to its `topic`, whose `worker`
+//! has a thread and an outbox of its own:
+//!
+//! | file | job |
+//! |---|---|
+//! | `registry.rs` | starts and retires workers as the configuration changes |
+//! | `broker.rs`, `requests.rs`, `produce.rs` | answer a connection's requests |
+//! | `intake.rs` | checks a batch, and appends it |
+//! | `ledger.rs`, `sequences.rs` | what the outbox's notes say: the topic's settings, and the clients' sequence numbers |
+//! | `folder.rs`, `refused.rs` | the files |
+
+mod broker;
+mod folder;
+mod intake;
+mod ledger;
+mod produce;
+mod refused;
+mod registry;
+mod requests;
+mod sequences;
+mod topic;
+mod worker;
+
+pub use broker::LocalBroker;
+pub use folder::{DiskError, check_disks};
+pub use registry::{Spools, Unready};

@@ -1,0 +1,141 @@
+//! The files of a topic, and the room for them.
+
+use crate::config::{Config, SpoolTopic, is_topic_name};
+use bytesize::ByteSize;
+use kafka_view_client::adapters::FileStorage;
+use rustix::fs::{Access, access, statvfs};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+/// The folder of a topic. Its name is the topic's in the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Folder(PathBuf);
+
+#[derive(Debug, thiserror::Error)]
+pub enum DiskError {
+    #[error("spool.dir {dir}: {1}", dir = .0.display())]
+    Io(PathBuf, io::Error),
+    #[error(
+        "spool.dir {}: the disk is too small: new files need {}, and {} are free. Lower size or refused_size of the topics",
+        dir.display(), ByteSize(*needed), ByteSize(*free)
+    )]
+    TooSmall { dir: PathBuf, needed: u64, free: u64 },
+}
+
+impl Folder {
+    pub fn new(dir: &Path, topic: &str) -> Self {
+        Folder(dir.join(topic))
+    }
+
+    /// The topics that have an outbox in a spool's `dir`.
+    pub fn topics_in(dir: &Path) -> impl Iterator<Item = String> {
+        let names =
+            fs::read_dir(dir).into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        names.filter(move |name| is_topic_name(name) && Folder::new(dir, name).has_outbox())
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    pub fn refused(&self) -> PathBuf {
+        self.0.join("refused")
+    }
+
+    fn outbox(&self) -> PathBuf {
+        self.0.join("outbox")
+    }
+
+    fn draft(&self) -> PathBuf {
+        self.0.join("outbox.resized")
+    }
+
+    pub fn has_outbox(&self) -> bool {
+        self.outbox().metadata().is_ok_and(|file| file.len() > 0)
+    }
+
+    /// Opens the outbox. If there is none, it creates one of `size` bytes.
+    pub fn open(&self, size: u64) -> io::Result<FileStorage> {
+        create_durably(&self.0)
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
+        FileStorage::open(self.outbox(), size)
+    }
+
+    /// Creates a blank file that is to replace the outbox. The caller has the outbox's lock.
+    pub fn open_draft(&self, size: u64) -> io::Result<FileStorage> {
+        self.remove_draft()?;
+        let free = free_bytes(&self.0)?;
+        if free < size {
+            let message = format!("the copy needs {}, and {} are free", ByteSize(size), ByteSize(free));
+            return Err(io::Error::new(ErrorKind::StorageFull, message));
+        }
+        FileStorage::open(self.draft(), size)
+    }
+
+    pub fn remove_draft(&self) -> io::Result<()> {
+        fs::remove_file(self.draft())
+            .or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    }
+
+    /// Puts the draft in the outbox's place.
+    pub fn adopt_draft(&self) -> io::Result<()> {
+        fs::rename(self.draft(), self.outbox())?;
+        self.sync()
+    }
+
+    /// Makes the names in the folder durable.
+    pub fn sync(&self) -> io::Result<()> {
+        File::open(&self.0)?.sync_all()
+    }
+}
+
+/// Creates a folder and those above it. A power cut must not take a folder with confirmed records.
+fn create_durably(path: &Path) -> io::Result<()> {
+    let Some(parent) = path.parent().filter(|_| !path.is_dir()) else { return Ok(()) };
+    let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
+    create_durably(parent)?;
+    // The worker of another topic may be creating the same one.
+    DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    File::open(parent)?.sync_all()
+}
+
+/// Checks that the gateway can write to the spools' folders, and that their disks have room for the files that are missing.
+pub fn check_disks(config: &Config) -> Result<(), DiskError> {
+    let (mut needed_by_disk, mut seen) = (BTreeMap::<u64, u64>::new(), BTreeSet::new());
+    for listener in &config.listeners {
+        let Some(spool) = &listener.spool else { continue };
+        let dir = spool.path();
+        let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
+        let (disk, free) = inspect(existing).map_err(|error| DiskError::Io(dir.clone(), error))?;
+        let needed = needed_by_disk.entry(disk).or_default();
+        for (name, &SpoolTopic { size, refused_size, .. }) in listener.spooled_topics() {
+            let folder = Folder::new(&dir, &name);
+            // A backlog has to drain however full its disk is.
+            if !folder.has_outbox() && seen.insert(folder) {
+                *needed = needed.saturating_add(size).saturating_add(refused_size);
+            }
+        }
+        if *needed > free {
+            return Err(DiskError::TooSmall { dir, needed: *needed, free });
+        }
+    }
+    Ok(())
+}
+
+/// The disk of a writable folder, and its free bytes.
+fn inspect(folder: &Path) -> io::Result<(u64, u64)> {
+    let metadata = folder.metadata()?;
+    if !metadata.is_dir() {
+        return Err(io::Error::new(ErrorKind::NotADirectory, format!("{} is not a folder", folder.display())));
+    }
+    access(folder, Access::WRITE_OK | Access::EXEC_OK)?;
+    Ok((metadata.dev(), free_bytes(folder)?))
+}
+
+fn free_bytes(folder: &Path) -> io::Result<u64> {
+    let disk = statvfs(folder)?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+}

@@ -1,0 +1,253 @@
+//! Checks a client's batch as the cluster would, and appends it to the outbox.
+
+use super::ledger::{Ledger, PLAIN_NOTE, batch_note};
+use super::refused::new_record;
+use super::sequences::{Debuts, Stamp, Turn};
+use super::topic::{Job, Refusal};
+use crate::upstream::{Network, TopicFacts};
+use kafka_view::ErrorCode;
+use kafka_view::compression::{Codec, DecompressErrorKind};
+use kafka_view::records::{Batches, HEADER_LEN, Record, RecordBatch, RecordIter, TimestampType};
+use kafka_view_client::Error;
+use kafka_view_client::adapters::{self, FileStorage};
+use kafka_view_client::outbox::OutboxError;
+use std::io;
+use std::time::SystemTime;
+
+pub type Outbox<'m> = adapters::Outbox<'m, FileStorage, Network, Ledger>;
+
+/// The most bytes of a record. With its topic and a reason for refusing it, it fits into an outbox's default buffer.
+const MAX_RECORD_LEN: usize = 1120 << 10;
+
+/// The most bytes that a batch may decompress to. A client splits a larger one.
+const MAX_PLAIN_LEN: usize = 8 << 20;
+
+/// The memory for decompressing is kept up to this size.
+const KEPT_LEN: usize = 256 << 10;
+
+/// Upper bounds for what the outbox adds to a record besides its topic, and to a sector besides the table of sequences.
+const RECORD_OVERHEAD: usize = 40;
+const SECTOR_OVERHEAD: usize = 16 << 10;
+
+/// A wall clock that shows an earlier time (September 2001) has not been set.
+const MIN_UNIX_MS: i64 = 1_000_000_000_000;
+
+/// What outlives an outbox that is opened again.
+pub struct Intake {
+    topic: String,
+    /// Whether the gateway compresses what it forwards.
+    pub compresses: bool,
+    debuts: Debuts,
+    plain: Vec<u8>,
+}
+
+/// Why a batch is not in the outbox.
+pub enum NotTaken {
+    Refused(Refusal),
+    /// It needs this many free bytes.
+    Full(u64),
+    Storage(OutboxError<io::Error>),
+}
+
+impl From<Refusal> for NotTaken {
+    fn from(refusal: Refusal) -> Self {
+        NotTaken::Refused(refusal)
+    }
+}
+
+impl From<OutboxError<io::Error>> for NotTaken {
+    fn from(error: OutboxError<io::Error>) -> Self {
+        match error {
+            OutboxError::Client(Error::Full) => NotTaken::Full(FileStorage::SECTOR_LEN),
+            error => NotTaken::Storage(error),
+        }
+    }
+}
+
+impl Intake {
+    pub fn new(topic: String) -> Self {
+        Intake { topic, compresses: false, debuts: Debuts::default(), plain: Vec::new() }
+    }
+
+    /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
+    pub async fn take(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, job: &Job) -> Result<(), NotTaken> {
+        let (stamp, sequences) = (stamp(job), &outbox.machine().handler().sequences);
+        // An unknown producer's first batch is noted whatever becomes of it.
+        let debut = stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.debuts.check(&stamp));
+        let batch = whole_batch(job)?;
+        let turn = debut.and_then(|()| stamp.map_or(Ok(Turn::New), |stamp| sequences.turn(&stamp)));
+        // Unlike Kafka, it confirms a retry even if the topic's settings have since turned against it.
+        if turn == Ok(Turn::Duplicate) {
+            return Ok(());
+        }
+        if !(0..facts.partitions).contains(&job.partition) {
+            return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The topic has no such partition.").into());
+        }
+        let (is_open, summary_len) = (sequences.is_open(), sequences.byte_len());
+        let mut plain = std::mem::take(&mut self.plain);
+        let (records, len) = decompress(&batch, &mut plain)?;
+        let largest = self.check_records(&batch, records.clone(), facts)?;
+        let stored = if let Turn::Resume(stored) = turn? { stored } else { 0 };
+
+        // A batch that ends in the middle would be sent again whole by a producer that is not idempotent.
+        let count = usize::try_from(batch.records_count().unwrap_or(0)).unwrap_or(0);
+        let (len, status) = ((len + count * (RECORD_OVERHEAD + self.topic.len())) as u64, outbox.status());
+        let needed = len + (len / FileStorage::SECTOR_LEN + 1) * (largest + summary_len + SECTOR_OVERHEAD) as u64;
+        match status.records {
+            _ if needed <= status.free_bytes => {}
+            0 => {
+                return Err(
+                    too_large(format!("The batch needs {needed} bytes, more than the gateway's spool has.")).into()
+                );
+            }
+            _ => return Err(NotTaken::Full(needed)),
+        }
+        match stamp {
+            Some(stamp) => {
+                let missing = i32::try_from(count - stored).unwrap_or(i32::MAX);
+                outbox.machine().note(&batch_note(&stamp, missing)).await?;
+            }
+            None if is_open => outbox.machine().note(PLAIN_NOTE).await?,
+            None => {}
+        }
+        let mut headers = Vec::new();
+        for record in records.skip(stored).flatten() {
+            headers.clear();
+            headers.extend(record.headers.iter());
+            let copy = new_record(&self.topic, record.key, record.value).partition(job.partition);
+            outbox.try_send(&copy.timestamp(record.timestamp).headers(&headers)).await?;
+        }
+        drop(headers);
+        if plain.capacity() <= KEPT_LEN {
+            self.plain = plain;
+        }
+        Ok(())
+    }
+
+    /// Takes a batch that is refused without an outbox.
+    pub fn miss(&mut self, job: &Job) {
+        let _ = stamp(job).map(|stamp| self.debuts.check(&stamp));
+    }
+
+    /// Takes the news that a batch is synced.
+    pub fn synced(&mut self, stamp: &Stamp) {
+        self.debuts.forget(stamp);
+    }
+
+    /// Applies the rules of Kafka's `LogValidator`. Returns the size of the largest record.
+    fn check_records(
+        &self,
+        batch: &RecordBatch<'_>,
+        records: RecordIter<'_>,
+        facts: &TopicFacts,
+    ) -> Result<usize, Refusal> {
+        let now = SystemTime::UNIX_EPOCH.elapsed().ok().and_then(|time| i64::try_from(time.as_millis()).ok());
+        let now = now.filter(|now| *now >= MIN_UNIX_MS && !facts.has_append_time);
+        let allowed = now.map_or(0..=i64::MAX, |now| {
+            now.saturating_sub(facts.max_ms_before).max(0)..=now.saturating_add(facts.max_ms_after)
+        });
+        // The gateway builds batches of its own, so only a single record can be too large for the topic.
+        let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
+        let may_shrink = self.compresses && batch.size() <= limit;
+        let max_len = if may_shrink { MAX_RECORD_LEN } else { limit.saturating_sub(HEADER_LEN).min(MAX_RECORD_LEN) };
+        let mut largest = 0;
+        for (record, index) in records.zip(0..) {
+            let record = record.map_err(|error| invalid(format!("Record {index} cannot be read: {error}")))?;
+            let len = len_alone(&record);
+            if record.offset_delta != index {
+                return Err(invalid(format!("Record {index} has the offset delta {}.", record.offset_delta)));
+            } else if len > max_len {
+                return Err(too_large(format!("Record {index} has {len} bytes, and the limit is {max_len}.")));
+            } else if facts.is_compacted && record.key.is_none() {
+                return Err(invalid(format!("Record {index} has no key, which a compacted topic needs.")));
+            } else if record.timestamp != -1 && !allowed.contains(&record.timestamp) {
+                let reason = format!("Record {index} has the timestamp {}, outside {allowed:?}.", record.timestamp);
+                return Err(Refusal::with(ErrorCode::INVALID_TIMESTAMP, reason));
+            }
+            largest = largest.max(len);
+        }
+        Ok(largest)
+    }
+}
+
+/// The numbers of an idempotent producer's batch. Its header is enough.
+pub fn stamp(job: &Job) -> Option<Stamp> {
+    // With this in its length field, a header reads as a batch without records.
+    const EMPTY_LENGTH: [u8; 4] = (HEADER_LEN as u32 - 12).to_be_bytes();
+    let mut bytes = *job.bytes.first_chunk::<HEADER_LEN>()?;
+    bytes[8..12].copy_from_slice(&EMPTY_LENGTH);
+    let header = Batches::new(&bytes).next()?.ok().filter(|header| header.producer_id() >= 0)?;
+    Some(Stamp {
+        producer_id: header.producer_id().into(),
+        partition: job.partition.into(),
+        epoch: header.producer_epoch().into(),
+        sequence: Some(header.base_sequence()).filter(|sequence| *sequence >= 0)?.into(),
+        count: header.records_count()?.into(),
+    })
+}
+
+/// The one batch of a job, if its header and its checksum are valid.
+fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
+    if job.is_oversized {
+        return Err(Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's limits.buffer."));
+    }
+    let corrupt = |error| Refusal::with(ErrorCode::CORRUPT_MESSAGE, format!("The batch is damaged: {error}"));
+    let mut batches = Batches::new(&job.bytes);
+    let batch = batches.next().ok_or_else(|| invalid("The partition has no batch.".into()))?.map_err(corrupt)?;
+    let count = batch.records_count().unwrap_or(0);
+    let rules = [
+        (batches.rest().is_empty(), "A partition takes one batch per request."),
+        (batch.magic() == 2, "The gateway takes only batches of format 2."),
+        (batch.base_offset() == 0, "The base offset must be 0."),
+        (count > 0 && count - 1 == batch.last_offset_delta(), "The number of records does not fit their offsets."),
+        (!batch.is_control() && !batch.is_transactional(), "The gateway's spool has no transactions."),
+        (batch.producer_id() < 0 || batch.base_sequence() >= 0, "The sequence number must not be negative."),
+    ];
+    batch.verify_crc().map_err(corrupt)?;
+    if let Some((_, reason)) = rules.into_iter().find(|(holds, _)| !holds) {
+        return Err(Refusal::new(ErrorCode::INVALID_RECORD, reason));
+    }
+    match batch.timestamp_type() {
+        TimestampType::LogAppend => {
+            Err(Refusal::new(ErrorCode::INVALID_TIMESTAMP, "Only a broker sets LogAppendTime."))
+        }
+        _ => Ok(batch),
+    }
+}
+
+/// The records of a batch, and their bytes.
+fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Vec<u8>) -> Result<(RecordIter<'a>, usize), Refusal> {
+    let unreadable = |error: &dyn std::fmt::Display| invalid(format!("The records cannot be read: {error}"));
+    let bytes = match batch.codec() {
+        Codec::None => batch.payload(),
+        _ => {
+            plain.clear();
+            batch.append_decompressed(MAX_PLAIN_LEN, plain).map_err(|error| match error.kind {
+                DecompressErrorKind::TooLarge { .. } => {
+                    too_large(format!("The batch decompresses to more than {MAX_PLAIN_LEN} bytes."))
+                }
+                _ => unreadable(&error),
+            })?;
+            plain
+        }
+    };
+    Ok((batch.records_in(bytes).map_err(|error| unreadable(&error))?, bytes.len()))
+}
+
+/// The bytes of a record as the only one of a batch.
+fn len_alone(record: &Record<'_>) -> usize {
+    let varint_len = |value: usize| (2 * value).max(1).ilog2() as usize / 7 + 1;
+    let field_len = |field: Option<&[u8]>| field.map_or(1, |bytes| varint_len(bytes.len()) + bytes.len());
+    let headers_len = varint_len(record.headers.len()) + record.headers.as_bytes().len();
+    // The attributes and the two deltas take a byte each.
+    let len = 3 + field_len(record.key) + field_len(record.value) + headers_len;
+    varint_len(len) + len
+}
+
+fn invalid(reason: String) -> Refusal {
+    Refusal::with(ErrorCode::INVALID_RECORD, reason)
+}
+
+fn too_large(reason: String) -> Refusal {
+    Refusal::with(ErrorCode::MESSAGE_TOO_LARGE, reason)
+}

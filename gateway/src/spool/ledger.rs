@@ -1,0 +1,124 @@
+//! What a topic keeps in the notes of its outbox. docs/gateway/spool.md specifies them.
+
+use super::refused::RefusedFile;
+use super::sequences::{Row, Sequences, Stamp};
+use crate::upstream::TopicFacts;
+use kafka_view_client::Error;
+use kafka_view_client::outbox::{Handler, Logged, StoredRecord};
+use zerocopy::little_endian::{I32, I64};
+use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
+
+/// The first byte of a note.
+const BATCH: u8 = 1;
+const PLAIN: u8 = 2;
+const FACTS: u8 = 3;
+const SUMMARY: u8 = 4;
+
+pub struct Ledger {
+    pub sequences: Sequences,
+    /// What the cluster has last said about the topic.
+    pub facts: Option<TopicFacts>,
+    pub refused: RefusedFile,
+    summary: Vec<u8>,
+}
+
+/// [`TopicFacts`] as they are stored. Without any, there are 0 partitions.
+#[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
+#[repr(C)]
+struct StoredFacts {
+    partitions: I32,
+    max_message_bytes: I32,
+    max_ms_before: I64,
+    max_ms_after: I64,
+    is_compacted: u8,
+    has_append_time: u8,
+}
+
+impl StoredFacts {
+    fn new(facts: Option<TopicFacts>) -> Self {
+        let facts = facts.unwrap_or(TopicFacts::assumed(0));
+        StoredFacts {
+            partitions: facts.partitions.into(),
+            max_message_bytes: facts.max_message_bytes.into(),
+            max_ms_before: facts.max_ms_before.into(),
+            max_ms_after: facts.max_ms_after.into(),
+            is_compacted: facts.is_compacted.into(),
+            has_append_time: facts.has_append_time.into(),
+        }
+    }
+
+    fn get(&self) -> Option<TopicFacts> {
+        (self.partitions.get() > 0).then(|| TopicFacts {
+            partitions: self.partitions.get(),
+            max_message_bytes: self.max_message_bytes.get(),
+            max_ms_before: self.max_ms_before.get(),
+            max_ms_after: self.max_ms_after.get(),
+            is_compacted: self.is_compacted != 0,
+            has_append_time: self.has_append_time != 0,
+        })
+    }
+}
+
+/// The note before the last `missing` records of an idempotent producer's batch.
+pub fn batch_note(stamp: &Stamp, missing: i32) -> Vec<u8> {
+    [&[BATCH], stamp.as_bytes(), &missing.to_le_bytes()].concat()
+}
+
+/// The note before records without sequence numbers, if they follow an incomplete batch.
+pub const PLAIN_NOTE: &[u8] = &[PLAIN];
+
+pub fn facts_note(facts: TopicFacts) -> Vec<u8> {
+    [&[FACTS], StoredFacts::new(Some(facts)).as_bytes()].concat()
+}
+
+impl Ledger {
+    pub fn new(refused: RefusedFile) -> Self {
+        Ledger { sequences: Sequences::default(), facts: None, refused, summary: Vec::new() }
+    }
+
+    /// `None` if the note is of no known kind.
+    fn read(&mut self, note: &[u8]) -> Option<()> {
+        match note.split_first()? {
+            (&BATCH, rest) => {
+                let (stamp, missing) = Stamp::ref_from_prefix(rest).ok()?;
+                self.sequences.begin(stamp, i32::from_le_bytes(*missing.first_chunk()?));
+            }
+            (&PLAIN, _) => self.sequences.close(),
+            (&FACTS, rest) => self.facts = StoredFacts::ref_from_prefix(rest).ok()?.0.get(),
+            (&SUMMARY, rest) => {
+                let (facts, rest) = StoredFacts::ref_from_prefix(rest).ok()?;
+                let (is_open, rows) = rest.split_first()?;
+                self.sequences = Sequences::read(<[Row]>::ref_from_bytes(rows).ok()?, *is_open != 0);
+                self.facts = facts.get();
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+}
+
+impl Handler for Ledger {
+    const KEEPS_NOTES: bool = true;
+
+    fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
+        self.refused.keep(record, cause)
+    }
+
+    fn apply(&mut self, logged: Logged<'_>) {
+        match logged {
+            Logged::Record => self.sequences.record(),
+            // Another program may have used the outbox. Its records are no part of a client's batch.
+            Logged::Note(note) => self.read(note).unwrap_or_else(|| self.sequences.close()),
+            _ => (self.sequences, self.facts) = (Sequences::default(), None),
+        }
+    }
+
+    fn summary(&mut self) -> &[u8] {
+        self.summary.clear();
+        self.summary.push(SUMMARY);
+        self.summary.extend_from_slice(StoredFacts::new(self.facts).as_bytes());
+        self.summary.push(self.sequences.is_open().into());
+        self.sequences.write(&mut self.summary);
+        &self.summary
+    }
+}

@@ -1,0 +1,379 @@
+//! The thread of one topic. It appends and syncs batches, and forwards them in between.
+
+use super::folder::Folder;
+use super::intake::{self, NotTaken, Outbox};
+use super::ledger::{Ledger, facts_note};
+use super::refused::RefusedFile;
+use super::topic::{Intake, Job, Refusal, State, Topic, Verdict};
+use crate::config::{Compression, SpoolTopic};
+use crate::sync::Vital;
+use crate::telemetry::metrics::AllMetrics;
+use crate::telemetry::spool::SpoolMetrics;
+use crate::upstream::{TopicFacts, Upstream};
+use kafka_view_client::adapters::{self, FileStorage};
+use kafka_view_client::outbox::{Obstacle, OutboxConfig, OutboxError, Status};
+use kafka_view_client::producer::{self, Memory};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep};
+use tracing::{error, info, warn};
+
+/// The most batches that wait for a worker, and that share a sync.
+const QUEUE_LEN: usize = 64;
+
+/// The memory for the batches of a round, which is what one round trip can forward.
+const ROUND_LEN: usize = 2 << 20;
+
+/// Each round takes a sync of its own. This leaves most of them to the clients.
+const LINGER_MS: u32 = 25;
+
+/// How often the metrics are updated, and a failed file is tried again.
+const TICK: Duration = Duration::from_secs(1);
+
+/// How long the open round has to end before the outbox closes.
+const SETTLE_LIMIT: Duration = Duration::from_secs(5);
+
+/// The pause after a resize has failed.
+const RESIZE_PAUSE: Duration = Duration::from_secs(60);
+
+/// A topic with fewer free bytes counts as full.
+const MIN_FREE_LEN: u64 = 32 << 10;
+
+/// What the configuration and the cluster say about a topic.
+#[derive(Clone)]
+pub struct Plan {
+    pub upstream: Upstream,
+    pub forwarding: Forwarding,
+    pub role: Role,
+    pub facts: Option<TopicFacts>,
+}
+
+/// The settings that an outbox is opened with.
+#[derive(Clone, PartialEq)]
+pub struct Forwarding {
+    pub compress: Option<Compression>,
+    pub cluster_id: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub enum Role {
+    Configured(SpoolTopic),
+    /// No listener has the topic any more, and its backlog drains.
+    Retired,
+    /// The gateway ends.
+    Stopping,
+}
+
+struct Worker {
+    name: String,
+    folder: Folder,
+    listener: SocketAddr,
+    jobs: mpsc::Receiver<Job>,
+    plans: watch::Receiver<Plan>,
+    state: watch::Sender<State>,
+    metrics: Arc<AllMetrics>,
+    intake: intake::Intake,
+    /// Whether the topic has LogAppendTime, as far as the outbox was last seen to know.
+    has_append_time: bool,
+    /// The free bytes that the latest batch without room needed.
+    needed_len: u64,
+    resize_at: Instant,
+}
+
+/// Why an outbox is closed without a failure.
+enum Closed {
+    /// Its settings or its file have changed.
+    ToReopen,
+    Done,
+}
+
+type Failure = OutboxError<io::Error>;
+
+/// Starts the worker of a topic. It ends after [`Role::Stopping`], and then drops the sender of the topic's state.
+pub fn spawn(
+    name: &str,
+    folder: Folder,
+    listener: SocketAddr,
+    plans: watch::Receiver<Plan>,
+    metrics: Arc<AllMetrics>,
+) -> io::Result<Topic> {
+    let ((sender, jobs), (state, receiver)) = (mpsc::channel(QUEUE_LEN), watch::channel(State::default()));
+    let (name, intake) = (name.to_owned(), intake::Intake::new(name.into()));
+    let (has_append_time, needed_len, resize_at) = (false, 0, Instant::now());
+    let worker =
+        Worker { name, folder, listener, jobs, plans, state, metrics, intake, has_append_time, needed_len, resize_at };
+    let (started, result) = std::sync::mpsc::channel();
+    // A runtime must not be dropped within another, so the thread builds its own.
+    std::thread::Builder::new().name("spool".into()).spawn(move || {
+        let _vital = Vital;
+        match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            Ok(runtime) => {
+                let _ = started.send(Ok(()));
+                runtime.block_on(Box::pin(worker.run()));
+                // The system may still look up a host.
+                runtime.shutdown_background();
+            }
+            Err(error) => _ = started.send(Err(error)),
+        }
+    })?;
+    result.recv().map_err(io::Error::other)??;
+    Ok(Topic { jobs: sender, state: receiver })
+}
+
+impl Worker {
+    async fn run(mut self) {
+        loop {
+            let plan = self.plans.borrow_and_update().clone();
+            let result = match plan.role {
+                Role::Stopping => return,
+                Role::Retired if !self.folder.has_outbox() => Ok(Closed::Done),
+                _ => self.open(plan).await,
+            };
+            match result {
+                Ok(Closed::ToReopen) => {}
+                Ok(Closed::Done) => {
+                    self.metrics.spools().remove(self.listener, &self.name);
+                    self.state.send_replace(State::default());
+                    self.rest(Duration::MAX).await;
+                }
+                Err(failure) => {
+                    self.fail(&failure);
+                    self.rest(TICK).await;
+                }
+            }
+        }
+    }
+
+    /// Refuses all batches for a time, or until the plan changes.
+    async fn rest(&mut self, duration: Duration) {
+        let mut pause = std::pin::pin!(sleep(duration));
+        loop {
+            tokio::select! {
+                biased;
+                Ok(()) = self.plans.changed() => return,
+                () = &mut pause => return,
+                Some(job) = self.jobs.recv() => {
+                    self.intake.miss(&job);
+                    let _ = job.reply.send(Err(Refusal::STORAGE));
+                }
+            }
+        }
+    }
+
+    fn fail(&mut self, failure: &Failure) {
+        let intake = Intake::Failed(failure.to_string().into());
+        if self.state.borrow().intake != intake {
+            error!(topic = self.name, dir = %self.folder.path().display(), "the spool takes no records: {failure}");
+            self.state.send_modify(|state| state.intake = intake);
+        }
+        self.metrics.spools().of(self.listener, &self.name).set_failed();
+    }
+
+    /// Opens the outbox, and serves it until it has to be closed. After a failure, its file is opened and read again.
+    async fn open(&mut self, plan: Plan) -> Result<Closed, Failure> {
+        let settings = if let Role::Configured(settings) = plan.role { Some(settings) } else { None };
+        let [size, refused_size] = settings.map_or([SpoolTopic::MIN_SIZE; 2], |it| [it.size, it.refused_size]);
+        let storage = self.folder.open(size).map_err(OutboxError::Storage)?;
+        // A crash may have come between a rename and its sync.
+        self.folder.remove_draft().and_then(|()| self.folder.sync()).map_err(OutboxError::Storage)?;
+
+        let (access, plans) = (plan.upstream.access(), self.plans.clone());
+        let bearer = access.bearer();
+        let mut config = OutboxConfig::new("");
+        config.producer.client = access.config(bearer.as_ref());
+        config.producer.linger_ms = LINGER_MS;
+        config.producer.log_append_time = self.has_append_time;
+        config.producer.compression = plan.forwarding.compress.map(|compression| match compression {
+            Compression::Gzip => producer::Compression::GZIP,
+            Compression::Lz4 => producer::Compression::LZ4,
+            Compression::Zstd => producer::Compression::ZSTD,
+        });
+        let network = Upstream::network(move || plans.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
+        let mut memory = Memory::on_heap(config.buffer_len + ROUND_LEN);
+        let ledger = Ledger::new(RefusedFile::new(self.folder.refused(), refused_size));
+        let mut outbox = adapters::Outbox::new(storage, network, &config, &mut memory)?.with_handler(ledger);
+        outbox.sync().await?;
+        if let Some(id) = &plan.forwarding.cluster_id {
+            outbox.bind(Some(id)).await?;
+        }
+        self.intake.compresses = plan.forwarding.compress.is_some();
+        self.serve(&mut outbox, &plan).await
+    }
+
+    async fn serve(&mut self, outbox: &mut Outbox<'_>, opened_with: &Plan) -> Result<Closed, Failure> {
+        let (metrics, mut before) = (self.metrics.spools().of(self.listener, &self.name), outbox.status());
+        if before.records > 0 || matches!(self.state.borrow().intake, Intake::Failed(_)) {
+            info!(topic = self.name, records = before.records, "the spool is open");
+        }
+        let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
+        loop {
+            let facts = self.learn(outbox, &plan).await?;
+            let status = outbox.status();
+            self.report(&metrics, &plan, &facts, &before, &status);
+            before = status;
+
+            let is_outdated = plan.forwarding != opened_with.forwarding
+                || !plan.upstream.has_same_access(&opened_with.upstream)
+                || facts.has_append_time != self.has_append_time;
+            if is_outdated || plan.role == Role::Stopping {
+                self.has_append_time = facts.has_append_time;
+                // Otherwise the round would be sent again, which duplicates records with old timestamps.
+                if has_forwarded && status.obstacle.is_none() {
+                    outbox.settle(SETTLE_LIMIT).await?;
+                }
+                return Ok(Closed::ToReopen);
+            }
+            match plan.role {
+                Role::Configured(settings) if self.resize(outbox, &status, settings.size).await? => {
+                    return Ok(Closed::ToReopen);
+                }
+                Role::Configured(settings) => outbox.machine().handler().refused.size = settings.refused_size,
+                _ if outbox.machine().is_empty() && self.jobs.is_empty() => {
+                    let dir = self.folder.path().display();
+                    info!(topic = self.name, %dir, "no listener has this topic, and its backlog has drained");
+                    return Ok(Closed::Done);
+                }
+                _ => {}
+            }
+
+            has_forwarded = true;
+            tokio::select! {
+                biased;
+                Ok(()) = self.plans.changed() => plan = self.plans.borrow_and_update().clone(),
+                Some(job) = self.jobs.recv() => {
+                    self.store(outbox, &facts, job).await?;
+                    // However busy the clients are, forwarding gets its turn.
+                    self.forwarded(outbox.run_for(Duration::ZERO).await)?;
+                }
+                result = outbox.run_for(TICK) => self.forwarded(result)?,
+            }
+        }
+    }
+
+    /// Stores what the cluster has said about the topic, and returns what batches are checked against.
+    async fn learn(&mut self, outbox: &mut Outbox<'_>, plan: &Plan) -> Result<TopicFacts, Failure> {
+        let stored = outbox.machine().handler().facts;
+        if let Some(facts) = plan.facts.filter(|facts| Some(*facts) != stored) {
+            match outbox.machine().note(&facts_note(facts)).await {
+                Ok(()) => outbox.sync().await?,
+                // It is tried again in each turn.
+                Err(OutboxError::Client(kafka_view_client::Error::Full)) => {}
+                Err(failure) => return Err(failure),
+            }
+        }
+        let partitions = if let Role::Configured(settings) = plan.role { settings.partitions.into() } else { 0 };
+        Ok(plan.facts.or(stored).unwrap_or(TopicFacts::assumed(partitions)))
+    }
+
+    /// Appends this batch and those that wait behind it, syncs once, and answers them.
+    async fn store(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, first: Job) -> Result<(), Failure> {
+        let (mut answers, mut next, mut result) = (Vec::new(), Some(first), Ok(()));
+        while let Some(job) = next.take() {
+            let verdict: Verdict = match self.intake.take(outbox, facts, &job).await {
+                Ok(()) => Ok(()),
+                Err(NotTaken::Refused(refusal)) => Err(refusal),
+                Err(NotTaken::Full(needed_len)) => {
+                    self.needed_len = needed_len;
+                    Err(Refusal::FULL)
+                }
+                Err(NotTaken::Storage(failure)) => {
+                    result = Err(failure);
+                    Err(Refusal::STORAGE)
+                }
+            };
+            answers.push((intake::stamp(&job), verdict, job.reply));
+            if result.is_ok() && answers.len() < QUEUE_LEN {
+                next = self.jobs.try_recv().ok();
+            }
+        }
+        if result.is_ok() {
+            result = outbox.sync().await;
+        }
+        for (stamp, verdict, reply) in answers {
+            let verdict = if result.is_ok() { verdict } else { Err(Refusal::STORAGE) };
+            if let (Some(stamp), Ok(())) = (stamp, &verdict) {
+                self.intake.synced(&stamp);
+            }
+            let _ = reply.send(verdict);
+        }
+        result
+    }
+
+    /// A topic that has left LogAppendTime is no reason to take no records. The next facts correct the setting.
+    fn forwarded(&self, result: Result<(), Failure>) -> Result<(), Failure> {
+        let Err(OutboxError::Client(error @ kafka_view_client::Error::Invalid(_))) = result else { return result };
+        warn!(topic = self.name, "{error}");
+        Ok(())
+    }
+
+    /// Moves the backlog to a file of the configured size, once it fits. Returns whether it has.
+    async fn resize(&mut self, outbox: &mut Outbox<'_>, status: &Status, size: u64) -> Result<bool, Failure> {
+        let size = size - size % FileStorage::SECTOR_LEN;
+        // The first and the last sector of the backlog count whole, and two stay free.
+        let fits = status.bytes + 4 * FileStorage::SECTOR_LEN <= size || size > outbox.machine().storage().size();
+        if size == outbox.machine().storage().size() || !fits || Instant::now() < self.resize_at {
+            return Ok(false);
+        }
+        let copied = match self.folder.open_draft(size) {
+            Ok(draft) => {
+                if status.obstacle.is_none() {
+                    outbox.settle(SETTLE_LIMIT).await?;
+                }
+                outbox.machine().copy_to(draft, &mut vec![0; 128 << 10]).await
+            }
+            Err(error) => Err(OutboxError::Storage(error)),
+        };
+        if let Err(failure) = copied {
+            warn!(topic = self.name, "the spool keeps its old size for now: {failure}");
+            self.resize_at = Instant::now() + RESIZE_PAUSE;
+            return self.folder.remove_draft().map(|()| false).map_err(OutboxError::Storage);
+        }
+        self.folder.adopt_draft().map_err(OutboxError::Storage)?;
+        info!(topic = self.name, size, "the spool has its new size");
+        Ok(true)
+    }
+
+    /// Updates the state and the metrics, and logs what has changed since the status `before`.
+    fn report(&mut self, metrics: &SpoolMetrics, plan: &Plan, facts: &TopicFacts, before: &Status, status: &Status) {
+        let topic = &self.name;
+        if status.free_bytes >= self.needed_len || status.records == 0 {
+            self.needed_len = 0;
+        }
+        let is_full = status.free_bytes < self.needed_len.max(MIN_FREE_LEN);
+        let intake = if is_full { Intake::Full } else { Intake::Open };
+        let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), intake };
+        self.state.send_if_modified(|old| {
+            if is_full && old.intake != Intake::Full {
+                warn!(topic, "the spool is full, and clients have to wait");
+            }
+            std::mem::replace(old, state.clone()) != state
+        });
+        let is_link_up = match status.obstacle {
+            Some(Obstacle::Outage(_)) => false,
+            _ => status.records > 0 && status.obstacle.is_none() || !plan.upstream.is_down(None),
+        };
+        metrics.set(status, is_link_up, !is_full);
+
+        match status.obstacle {
+            obstacle if obstacle == before.obstacle => {}
+            Some(Obstacle::OtherCluster) => {
+                error!(
+                    topic,
+                    "the spool holds its records, because this is another cluster: set spool.cluster_id to agree"
+                )
+            }
+            Some(Obstacle::Outage(error)) => warn!(topic, "the spool cannot forward its records: {error}"),
+            Some(obstacle) => error!(topic, "the spool holds its records: {obstacle}"),
+            None => info!(topic, records = status.records, "the spool forwards again"),
+        }
+        if let records @ 1.. = status.possible_duplicates.saturating_sub(before.possible_duplicates) {
+            warn!(topic, records, "the cluster may get records twice");
+        }
+        if let records @ 1.. = status.damaged.saturating_sub(before.damaged) {
+            error!(topic, records, "damaged records are skipped: check the disk");
+        }
+    }
+}
