@@ -52,8 +52,17 @@ mod gateway_operations {}
 #[doc = include_str!("../../docs/gateway/overview.md")]
 mod gateway_overview {}
 
+#[doc = include_str!("../../docs/gateway/spool.md")]
+mod gateway_spool {}
+
 #[doc = include_str!("../../docs/json.md")]
 mod json {}
+
+#[doc = include_str!("../../docs/outbox.md")]
+mod outbox {}
+
+#[doc = include_str!("../../docs/outbox-format.md")]
+mod outbox_format {}
 
 #[doc = include_str!("../../docs/performance.md")]
 mod performance {}
@@ -67,11 +76,17 @@ mod performance_client_sizes {}
 #[doc = include_str!("../../docs/performance/instructions.md")]
 mod performance_instructions {}
 
+#[doc = include_str!("../../docs/performance/outbox.md")]
+mod performance_outbox {}
+
 #[doc = include_str!("../../docs/performance/peers.md")]
 mod performance_peers {}
 
 #[doc = include_str!("../../docs/performance/sizes.md")]
 mod performance_sizes {}
+
+#[doc = include_str!("../../docs/performance/spool.md")]
+mod performance_spool {}
 
 #[doc = include_str!("../../docs/performance/stack.md")]
 mod performance_stack {}
