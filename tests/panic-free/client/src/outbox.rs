@@ -31,7 +31,8 @@ pub fn outbox() {
     let _ = finish(black_box(&mut outbox).format());
     let _ = finish(black_box(&mut outbox).copy_to(Any, unknown()));
     black_box(&mut outbox).flush();
-    black_box((outbox.is_due(now()), outbox.is_empty(), outbox.status(now())));
+    black_box(&mut outbox).set_paused(unknown());
+    black_box((outbox.is_due(now()), outbox.is_empty(), outbox.is_settled(), outbox.status(now())));
     black_box((outbox.take_refused(), outbox.refuse_next()));
     black_box((outbox.storage(), outbox.error_message(), outbox.login_failure()));
     black_box(outbox.handler());
