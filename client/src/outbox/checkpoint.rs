@@ -47,7 +47,7 @@ impl Checkpoint {
     /// Counts the records of the round as possible duplicates, once.
     pub fn count_round(&mut self) {
         if !core::mem::replace(&mut self.round.is_counted, true) {
-            self.count_duplicates(self.round.end);
+            self.count_duplicates(self.round.end.saturating_add(self.round.dropped));
         }
     }
 
@@ -69,7 +69,7 @@ impl Checkpoint {
     }
 
     pub fn encode(&self, out: &mut Writer<'_>) {
-        let Round { stage, end, missing, is_counted, attempt, layouts, lanes } = &self.round;
+        let Round { stage, end, missing, dropped: _, is_counted, attempt, layouts, lanes } = &self.round;
         let (stage, piece, lanes) = match stage {
             Stage::Closed => (0, self.cursor..self.cursor, &[][..]),
             // Lanes that fail are noted before the attempt has ended.
@@ -174,6 +174,7 @@ mod tests {
             stage: Stage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
             end: cursor + (1 << 32),
             missing: count,
+            dropped: 0,
             is_counted: true,
             attempt: Some(Attempt { producer_id: i64::MAX, epoch: i16::MAX, started_at: i64::MAX }),
             layouts: core::iter::repeat_n(layout, Limits::LARGE.topics).collect(),

@@ -427,6 +427,7 @@ impl Forwarder<'_> {
     pub fn drop_before(&mut self, number: u64) {
         let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;
         warn!("the outbox is full, and drops {} records", number - *cursor);
+        round.dropped += number - *cursor;
         (*dropped, *cursor, self.is_saved) = (dropped.wrapping_add(number - *cursor), number, false);
         if number >= round.end {
             round.close();

@@ -37,6 +37,8 @@ pub(super) struct Round {
     pub end: u64,
     /// How many of its records could not be read.
     pub missing: u64,
+    /// How many records before the cursor its batches still have, because they were dropped in flight. It is not stored.
+    pub dropped: u64,
     /// Whether its records have been counted as possible duplicates.
     pub is_counted: bool,
     /// What may have been sent, and has no outcome yet.
@@ -87,6 +89,7 @@ impl Round {
         stage: Stage::Closed,
         end: 0,
         missing: 0,
+        dropped: 0,
         is_counted: false,
         attempt: None,
         layouts: Vec::new(),
@@ -100,6 +103,7 @@ impl Round {
     /// The same as assigning `CLOSED`, without its bytes on the stack.
     pub fn close(&mut self) {
         (self.stage, self.end, self.missing, self.is_counted, self.attempt) = (Stage::Closed, 0, 0, false, None);
+        self.dropped = 0;
         self.layouts.clear();
         self.lanes.clear();
     }

@@ -3,6 +3,7 @@
 mod consumer;
 mod fleet;
 mod group;
+mod outbox;
 mod producer;
 mod run;
 mod share;
@@ -10,6 +11,7 @@ mod share;
 pub use consumer::ConsumerApp;
 pub use fleet::Fleet;
 pub use group::{Change, GroupApp};
+pub use outbox::{Fate, OutboxApp, Site};
 pub use producer::{ProducerApp, Sent};
 pub use run::{App, Size};
 pub use share::ShareApp;

@@ -12,6 +12,7 @@ mod incident;
 pub mod model;
 mod network;
 pub mod schedule;
+pub mod storage;
 mod tamper;
 pub mod transcript;
 mod world;

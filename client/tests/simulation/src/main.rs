@@ -4,9 +4,9 @@ use client_simulation::schedule::{self, Client};
 use client_simulation::transcript;
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: simulate all|producer|consumer|share|group|hostile COUNT [FIRST_SEED]
-       simulate producer|consumer|share|group|hostile --trace SEED
-       simulate all|producer|consumer|share|group|hostile --transcripts COUNT";
+const USAGE: &str = "usage: simulate all|producer|consumer|share|group|outbox|hostile COUNT [FIRST_SEED]
+       simulate producer|consumer|share|group|outbox|hostile --trace SEED
+       simulate all|producer|consumer|share|group|outbox|hostile --transcripts COUNT";
 
 fn main() -> ExitCode {
     let args: Vec<_> = std::env::args().skip(1).collect();

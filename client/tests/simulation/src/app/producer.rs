@@ -7,7 +7,7 @@ use crate::world::World;
 use crate::writer::{self, id_of};
 
 use kafka_view::compression::Codec;
-use kafka_view::records::{BatchSettings, partition_for_key};
+use kafka_view::records::{BatchSettings, RecordHeader, partition_for_key};
 use kafka_view_client::Error;
 use kafka_view_client::producer::{Memory, Outcome, Producer, ProducerConfig, Record};
 use std::collections::BTreeMap;
@@ -132,17 +132,7 @@ impl ProducerApp<'_, '_> {
 
     pub fn try_send(&mut self, sent: &Sent) -> Result<(), Error> {
         let headers = writer::headers(&sent.entry);
-        let mut record = Record::new(sent.topic, &sent.entry.value).headers(&headers).id(self.sent.len() as u32);
-        if let Some(key) = &sent.entry.key {
-            record = record.key(key);
-        }
-        if let Some(partition) = sent.partition {
-            record = record.partition(partition);
-        }
-        if sent.entry.timestamp != self.world.time().unix_ms.unwrap_or(-1) {
-            record = record.timestamp(sent.entry.timestamp);
-        }
-        self.producer.send(&record, self.world.time())?;
+        self.producer.send(&sent.record(&headers, self.world).id(self.sent.len() as u32), self.world.time())?;
         trace!("send {} to {} {:?}, key {:?}", self.sent.len(), sent.topic, sent.partition, sent.entry.key);
         self.sent.push(sent.clone());
         self.accepted_at.push(self.world.now());
@@ -297,6 +287,21 @@ impl App for ProducerApp<'_, '_> {
 }
 
 impl Sent {
+    /// It leaves a timestamp of this moment to the client.
+    pub(super) fn record<'a>(&'a self, headers: &'a [RecordHeader<'a>], world: &World) -> Record<'a> {
+        let mut record = Record::new(self.topic, &self.entry.value).headers(headers);
+        if let Some(key) = &self.entry.key {
+            record = record.key(key);
+        }
+        if let Some(partition) = self.partition {
+            record = record.partition(partition);
+        }
+        if self.entry.timestamp != world.time().unix_ms.unwrap_or(-1) {
+            record = record.timestamp(self.entry.timestamp);
+        }
+        record
+    }
+
     pub fn is_stored(&self) -> bool {
         matches!(self.outcome, Some(Outcome::Stored { .. }))
     }

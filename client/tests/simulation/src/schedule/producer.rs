@@ -8,9 +8,8 @@ use crate::model::{DAY, Entry, HOUR, Partition, Topic};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
 use kafka_view::IS_MICROCONTROLLER;
-use kafka_view::compression::Codec;
 use kafka_view_client::Error;
-use kafka_view_client::producer::{Compression, ProducerConfig};
+use kafka_view_client::producer::ProducerConfig;
 
 pub fn run(world: &mut World) {
     let is_stormy = setting::is_stormy(world);
@@ -21,13 +20,7 @@ pub fn run(world: &mut World) {
     config.linger_ms = rng.choose(&[0, 5, 300]);
     config.batch_size = rng.choose(&[80, 150, 16_384]);
     config.max_in_flight = rng.choose(&[1, 2, 5, 5, 5]);
-    config.compression = match setting::codec(rng) {
-        Codec::Gzip => Some(Compression::GZIP),
-        Codec::Snappy => Some(Compression::SNAPPY),
-        Codec::Lz4 => Some(Compression::LZ4),
-        Codec::Zstd => Some(Compression::ZSTD),
-        _ => None,
-    };
+    config.compression = setting::compression(rng);
     config.delivery_timeout_ms = rng.choose(&[None, Some(120_000), is_stormy.then_some(3000)]);
     config.log_append_time = rng.one_in(6);
     world.has_clock = !rng.one_in(5);

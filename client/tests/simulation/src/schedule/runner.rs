@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, fleet, group, hostile, producer, setting, share};
+use super::{consumer, fleet, group, hostile, outbox, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -14,7 +14,8 @@ pub enum Client {
     Consumer,
     Share,
     Group,
-    /// Any of them, in the fuzz target with random input.
+    Outbox,
+    /// One of the first four, in the fuzz target with random input.
     Hostile,
 }
 
@@ -25,10 +26,10 @@ pub struct Failure {
 }
 
 impl Client {
-    pub const HONEST: [Client; 4] = [Client::Producer, Client::Consumer, Client::Share, Client::Group];
+    pub const HONEST: [Client; 5] = [Client::Producer, Client::Consumer, Client::Share, Client::Group, Client::Outbox];
 
     pub fn name(self) -> &'static str {
-        ["producer", "consumer", "share", "group", "hostile"][self as usize]
+        ["producer", "consumer", "share", "group", "outbox", "hostile"][self as usize]
     }
 
     /// Runs one schedule, and panics if it fails.
@@ -40,6 +41,7 @@ impl Client {
             Client::Share if world.rng.one_in(8) => fleet::run(world),
             Client::Share => share::run(world),
             Client::Group => group::run(world),
+            Client::Outbox => outbox::run(world),
             Client::Hostile => hostile::run(&hostile::random_input(&mut world.rng)),
         }
         world.check_other_clusters();

@@ -6,6 +6,7 @@ use crate::incident::Incident;
 use crate::model::{DAY, PASSWORD, Profile, TOKEN, Topic, USER};
 use crate::world::{BOOTSTRAP, World};
 use kafka_view::compression::Codec;
+use kafka_view_client::producer::Compression;
 use kafka_view_client::{Config, Sasl};
 use test_support::rng::Rng;
 
@@ -65,6 +66,16 @@ pub fn codec(rng: &mut Rng) -> Codec {
         2..6 => Codec::Lz4,
         6..10 => Codec::Snappy,
         _ => Codec::None,
+    }
+}
+
+pub fn compression(rng: &mut Rng) -> Option<Compression> {
+    match codec(rng) {
+        Codec::Gzip => Some(Compression::GZIP),
+        Codec::Snappy => Some(Compression::SNAPPY),
+        Codec::Lz4 => Some(Compression::LZ4),
+        Codec::Zstd => Some(Compression::ZSTD),
+        _ => None,
     }
 }
 

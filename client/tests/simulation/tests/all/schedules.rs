@@ -52,6 +52,14 @@ fn group_consumer() {
     run(Client::Group, &[&members[..], &["record", "commit", "assigned", "revoked", "lost"]].concat());
 }
 
+#[test]
+fn outbox() {
+    let cuts = ["cut in a write", "cut in an erase", "cut in a sync", "cut during recovery", "crash", "weak unit"];
+    let failures = ["storage failed", "call canceled", "damage", "unconfirmed", "full", "dropped", "stepped back"];
+    let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient"];
+    run(Client::Outbox, &[&cuts[..], &failures, &forwarding].concat());
+}
+
 /// Runs the fuzz target on random input.
 #[test]
 fn hostile_broker() {
