@@ -54,7 +54,7 @@ fn make_seeds(folder: Option<PathBuf>) {
         seeds.add("inputs", &[&[1, 0], text.as_bytes()]);
     }
     // These targets take choices from their input. They need no seeds, because any bytes are a good start.
-    let unseeded = ["builder", "capture", "client", "committed", "compress", "framed"];
+    let unseeded = ["builder", "capture", "client", "committed", "compress", "framed", "outbox"];
     let targets = std::fs::read_to_string(project.join("fuzz/targets")).expect("the file exists");
     let lines = targets.lines().filter(|line| !line.starts_with('#'));
     let named: BTreeSet<_> = lines.filter_map(|line| line.split_whitespace().next()).collect();

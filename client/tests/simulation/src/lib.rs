@@ -8,6 +8,7 @@ pub mod trace;
 
 pub mod app;
 mod choose;
+pub mod image;
 mod incident;
 pub mod model;
 mod network;
