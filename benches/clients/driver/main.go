@@ -18,6 +18,7 @@ func main() {
 	log.SetFlags(0)
 	var b bench
 	list := flag.Bool("list", false, "print the selected rows, and exit")
+	outbox := flag.Bool("outbox", false, "measure the outbox instead of the rows")
 	flag.StringVar(&b.programs, "programs", "", "the folder with each client's program")
 	flag.StringVar(&b.broker, "broker", "", "the broker's address")
 	flag.StringVar(&b.relayed, "relay", "", "the address that the broker's second listener advertises")
@@ -42,14 +43,18 @@ func main() {
 	check(os.WriteFile(filepath.Join(b.programs, "values"), b.values, 0o644))
 	b.relay = must(startRelay(b.relayed, *behindRelay))
 	b.admin = must(newAdmin(b.broker))
-	if b.rounds > 1 {
-		b.warmUp(selectedRows)
+	if *outbox {
+		b.measureOutbox()
+	} else {
+		if b.rounds > 1 {
+			b.warmUp(selectedRows)
+		}
+		var results []result
+		for _, r := range selectedRows {
+			results = append(results, b.run(r, selectedClients))
+		}
+		report(results, selectedClients)
 	}
-	var results []result
-	for _, r := range selectedRows {
-		results = append(results, b.run(r, selectedClients))
-	}
-	report(results, selectedClients)
 	if b.failed {
 		os.Exit(1)
 	}
