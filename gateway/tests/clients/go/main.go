@@ -1,6 +1,7 @@
 // Produces with every codec and consumes in a group, with one of three Go clients. Or sends oversized messages.
 //
 // go run . BOOTSTRAP franz-go|sarama|kafka-go|oversized
+// go run . BOOTSTRAP franz-go|sarama TOPIC [SETTING...]     sends the lines of its input instead
 package main
 
 import (
@@ -21,8 +22,12 @@ var clients = map[string]func(ctx context.Context, bootstrap, name string){
 }
 
 func main() {
+	if len(os.Args) >= 4 && lineProducers[os.Args[2]] != nil {
+		sendLines(os.Args[1], os.Args[2], os.Args[3], os.Args[4:])
+		return
+	}
 	if len(os.Args) != 3 || clients[os.Args[2]] == nil {
-		log.Fatal("usage: go run . BOOTSTRAP franz-go|sarama|kafka-go|oversized")
+		log.Fatal("usage: go run . BOOTSTRAP franz-go|sarama|kafka-go|oversized, or BOOTSTRAP franz-go|sarama TOPIC [SETTING...]")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
