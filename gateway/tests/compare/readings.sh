@@ -1,0 +1,41 @@
+# shellcheck shell=bash disable=SC2034,SC2154
+# What `backlog` and `spools` share. Source it after harness.sh.
+
+port=${PORT:-24000} partitions=${PARTITIONS:-12} status=0
+
+# The spools and queues. They are large, so they do not outlast the script.
+data=$out/data
+rm -rf "$data"
+mkdir "$data"
+defer rm -rf "$data"
+
+classpath=$("$cluster" jars)
+javac -proc:none -d "$out/classes" -cp "$classpath" Readings.java
+readings=(java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dorg.slf4j.simpleLogger.defaultLogLevel=error
+  -cp "$classpath:$out/classes" Readings)
+
+# miss TEXT: reports a missed target, and lets the measurement go on.
+miss() { echo "${0##*/}: missed a target: $*" >&2; status=1; }
+
+# is CONDITION: evaluates a comparison of decimal numbers.
+is() { awk "BEGIN { exit !($1) }"; }
+
+# peak PID...: prints the sum of the processes' peak resident memory in MB.
+peak() {
+  local process
+  for process; do cat "/proc/$process/status"; done | awk '/^VmHWM:/ { sum += $2 } END { printf "%.1f\n", sum * 1024 / 1e6 }'
+}
+
+# metric NAME: prints the sum of kafka_gateway_spool_NAME over all topics.
+metric() {
+  curl -fsS "http://127.0.0.1:$((port + 11))/metrics" |
+    awk -v name="kafka_gateway_spool_$1{" 'index($0, name) == 1 { sum += $NF; found = 1 } END { printf "%.0f\n", sum; exit !found }'
+}
+
+# is_taking COUNT: whether this many topics of the spool take records.
+is_taking() { [ "$(metric taking_records 2>/dev/null)" = "$1" ]; }
+
+# is_open HOST:PORT
+is_open() { (: <>"/dev/tcp/${1/://}") 2>/dev/null; }
+
+machine() { echo "Kafka $("$cluster" version), $(nproc) cores, $(df --output=fstype "$data" | tail -n 1), load average $(cut -d ' ' -f 2 /proc/loadavg)"; }
