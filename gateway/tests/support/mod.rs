@@ -49,15 +49,23 @@ impl Gateway {
         let port = free_ports();
         let config = std::env::temp_dir().join(format!("kafka-view-gateway-{}-{port}.toml", std::process::id()));
         std::fs::write(&config, configuration(broker, port, listener)).unwrap();
-        let mut process = Command::new(program()).arg("--config").arg(&config).stderr(Stdio::piped()).spawn().unwrap();
-        let log = Arc::<Mutex<String>>::default();
-        let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
-        thread::spawn(move || {
-            stderr.lines().map_while(Result::ok).for_each(|line| *lines.lock().unwrap() += &(line + "\n"))
-        });
+        let (process, log) = spawn(&config);
         let gateway = Gateway { process, port, config, log };
         gateway.wait_for("clients connect to");
         gateway
+    }
+
+    /// Ends the process with SIGKILL, if it still runs.
+    pub fn kill(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+
+    /// Kills the process, and starts another one with the same configuration.
+    pub fn restart(&mut self) {
+        self.kill();
+        (self.process, self.log) = spawn(&self.config);
+        self.wait_for("clients connect to");
     }
 
     /// Waits for a text in the log.
@@ -117,6 +125,17 @@ impl Gateway {
     }
 }
 
+/// Starts a process, and collects its log.
+fn spawn(config: &std::path::Path) -> (Child, Arc<Mutex<String>>) {
+    let mut process = Command::new(program()).arg("--config").arg(config).stderr(Stdio::piped()).spawn().unwrap();
+    let log = Arc::<Mutex<String>>::default();
+    let (stderr, lines) = (BufReader::new(process.stderr.take().unwrap()), log.clone());
+    thread::spawn(move || {
+        stderr.lines().map_while(Result::ok).for_each(|line| *lines.lock().unwrap() += &(line + "\n"))
+    });
+    (process, log)
+}
+
 pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
     let metrics = port + 9;
     let brokers: Vec<_> = broker.split(',').collect();
@@ -128,8 +147,7 @@ pub fn configuration(broker: &str, port: u16, listener: &str) -> String {
 
 impl Drop for Gateway {
     fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+        self.kill();
         let _ = std::fs::remove_file(&self.config);
         if thread::panicking() {
             eprintln!("{}", self.log.lock().unwrap());
