@@ -21,6 +21,7 @@ mod relay {
     mod policies;
     mod protocol;
     mod reload;
+    mod spool;
     mod telemetry;
     mod tenants;
     mod tls;

@@ -1,0 +1,11 @@
+//! Listeners with a spool. `cluster`, `records` and `site` support the tests in the other modules.
+
+mod check;
+mod cluster;
+mod golden;
+mod intake;
+mod operations;
+mod records;
+mod reload;
+mod sequences;
+mod site;

@@ -1,0 +1,86 @@
+//! What `--check` says about a spool.
+
+use crate::support::Scratch;
+
+const SPOOL: &str = "spool.dir = 'spool'\nspool.topics.readings = { size = '16MiB', partitions = 2 }";
+
+#[test]
+fn it_explains_each_conflict() {
+    let scratch = Scratch::new();
+    let with = |setting: &str| format!("{SPOOL}\n{setting}");
+    let twice = |second: &str| with(&format!("[[listener]]\nlisten = '127.0.0.1:9192'\n{second}"));
+    let shared = "listeners 127.0.0.1:9092 and 127.0.0.1:9192 spool readings in the same dir";
+    for (listener, expected) in [
+        (with("read_only = true"), "cannot be combined with read_only, because it only takes records"),
+        (with("cache_seconds = 5"), "cannot be combined with cache_seconds, because"),
+        (with("nodes = [1]"), "cannot be combined with nodes, because it acts as one broker"),
+        (with("tls = { certificate = 'c', key = 'k', node_names = 'n-*.test' }"), "combined with tls.node_names"),
+        (with("apis = ['Produce']"), "spool needs Metadata and Produce in apis"),
+        (with("apis = ['Metadata']"), "spool needs Metadata and Produce in apis"),
+        (with("spool.cluster_id = ''"), "spool needs a cluster_id that is not empty"),
+        (with("spool.producer_expiry_seconds = 0"), "producer_expiry_seconds must be at least 1"),
+        (SPOOL.replace("'spool'", "''"), "spool needs a dir"),
+        ("spool = { dir = 'spool', topics = {} }".into(), "spool needs at least one topic"),
+        (SPOOL.replace("readings", "'..'"), "\"..\" is not a topic's name"),
+        (SPOOL.replace("readings", "'a/b'"), "\"a/b\" is not a topic's name"),
+        (with("prefix = 'p.'").replace("readings", &"a".repeat(248)), "is not a topic's name"),
+        (SPOOL.replace("16MiB", "15MiB"), "spool.topics.readings: size must be at least 16777216"),
+        (SPOOL.replace("= 2", "= 2, refused_size = '1MiB'"), "refused_size must be at least 16777216"),
+        (SPOOL.replace("= 2", "= 0"), "partitions must be at least 1"),
+        (twice(&SPOOL.replace("16MiB", "32MiB")), shared),
+        (twice(&with("spool.producer_expiry_seconds = 60")), shared),
+        (twice(&with("compress = 'lz4'")), shared),
+        (twice(&with("spool.cluster_id = 'other'")), shared),
+    ] {
+        let error = scratch.check(&listener).expect_err(&listener);
+        assert!(error.contains(expected), "{error}");
+    }
+    assert_eq!(scratch.check(&twice(SPOOL)).unwrap().1, "");
+    assert!(!scratch.path("spool").exists());
+}
+
+#[test]
+fn it_finds_a_disk_that_cannot_take_the_files() {
+    let scratch = Scratch::new();
+    let huge = SPOOL.replace("16MiB", "900000GiB");
+    for listener in [&huge, &SPOOL.replace("= 2", "= 2, refused_size = '900000GiB'")] {
+        let error = scratch.check(listener).unwrap_err();
+        assert!(error.contains("spool.dir spool: the disk is too small: new files need 878.9 TiB"), "{error}");
+    }
+    scratch.write("file", "");
+    let error = scratch.check(&SPOOL.replace("'spool'", "'file/spool'")).unwrap_err();
+    assert!(error.contains("file is not a folder"), "{error}");
+
+    // An existing backlog has to drain on any disk. This one is in systemd's state directory.
+    scratch.sh("mkdir -p state/spool/readings; echo backlog > state/spool/readings/outbox");
+    assert!(scratch.check(&huge).is_err());
+    scratch.sh("export STATE_DIRECTORY=state; gateway --check --config gateway.toml");
+}
+
+#[test]
+fn it_warns_of_a_listener_that_anyone_can_write_to() {
+    let scratch = Scratch::new();
+    let log = |listen: &str| {
+        scratch
+            .write("file", format!("upstream.bootstrap = ['broker.test']\n[[listener]]\nlisten = '{listen}'\n{SPOOL}"));
+        scratch.sh("gateway --check --config file").1
+    };
+    assert_eq!(log("127.0.0.1:9092"), "");
+    // Unlike other listeners, it needs no `advertise`.
+    let log = log("0.0.0.0:9092");
+    assert!(log.contains("0.0.0.0:9092 takes records from anyone who reaches it") && log.lines().count() == 1, "{log}");
+}
+
+#[test]
+fn the_examples_spool_is_valid() {
+    let example = include_str!("../../../example.toml");
+    let (before, rest) = example.split_once("#   [listener.spool]").unwrap();
+    let scratch = Scratch::new();
+    // The disk of a test may lack a gibibyte.
+    scratch.write("file", format!("{before}[listener.spool]{}", rest.replace("\n#   ", "\n").replace("1GiB", "32MiB")));
+    let (settings, log) = scratch.sh("gateway --check --config file");
+    let settings: toml::Table = settings.strip_prefix("The configuration is valid.").unwrap().parse().unwrap();
+    let spool = &settings["listener"][0]["spool"];
+    assert_eq!((spool["dir"].as_str(), spool["cluster_id"].as_str()), (Some("spool"), Some("MkU3OEVBNTcwNTJENDM2Qk")));
+    assert_eq!((spool["topics"]["readings"]["partitions"].as_integer(), &log[..]), (Some(12), ""));
+}

@@ -1,0 +1,127 @@
+//! A spool in version 1 of the format, which every later release must open. Never change the files in `format-1/`.
+//!
+//! They are what `write` leaves, compressed with zstd. For another format, `NEW_GOLDEN_SPOOL=DIR` saves a new set.
+
+use super::cluster::Cluster;
+use super::records::{PLAIN, Record, TIMESTAMP, batch, in_file, large, record, records, varied, words};
+use super::site::{BOTH, Site};
+use crate::relay::node::eventually;
+use crate::support::{NONE, Scratch};
+use kafka_view::ErrorCode;
+use kafka_view::compression::{Codec, append_decompressed, compress};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const FILES: [&str; 3] = ["readings/outbox", "events/outbox", "events/refused"];
+
+const CONFIGS: [(&str, &str); 4] = [
+    ("max.message.bytes", "900000"),
+    ("message.timestamp.before.max.ms", "1577880000000"), // 50 years
+    ("message.timestamp.after.max.ms", "3600000"),
+    ("cleanup.policy", "compact"),
+];
+
+/// Producer 1's last five batches, with their sequence numbers.
+const FIVE: [(i32, &str); 5] = [(10, "a"), (11, "b c"), (13, "d e f"), (16, "g h i j"), (20, "k l")];
+
+#[test]
+fn a_spool_of_format_1_opens() {
+    let scratch = Scratch::new();
+    for name in FILES {
+        let (packed, mut bytes) = (fs::read(format!("tests/relay/spool/format-1/{name}.zst")).unwrap(), Vec::new());
+        append_decompressed(Codec::Zstd, &packed, 32 << 20, &mut bytes).unwrap();
+        create(&scratch.path(name), &bytes);
+    }
+    verify(Site::start(Cluster::start(), scratch, BOTH));
+}
+
+#[test]
+fn a_new_spool_keeps_the_same() {
+    let mut site = write();
+    site.gateway.kill();
+    if let Some(dir) = std::env::var_os("NEW_GOLDEN_SPOOL").map(PathBuf::from) {
+        for name in FILES {
+            let mut packed = vec![0; 1 << 20];
+            let len = compress(Codec::Zstd, &fs::read(site.path(name)).unwrap(), &mut packed).unwrap();
+            create(&dir.join(name).with_extension("zst"), &packed[..len]);
+        }
+    }
+    site.cluster.state().topics.clear();
+    site.gateway.restart();
+    verify(site);
+}
+
+fn write() -> Site {
+    let mut site = Site::online(BOTH, &CONFIGS);
+    eventually(|| site.partitions("events") == 3);
+    site.store("events", "forwarded bad");
+    site.drain("events", 2);
+    site.cluster.state().is_up = false;
+    site.gateway.restart();
+
+    // `events` gets a note with facts, two batches that a power cut has left incomplete, and the note that ends one.
+    assert_eq!(site.send("events", (4, 0, 0), &records("one two first-cut")), NONE);
+    site.restart_without("events", "first-cut", 4096);
+    site.store("events", "plain");
+    assert_eq!(site.send("events", (5, 0, 0), &records("three second-cut four")), NONE);
+    site.restart_without("events", "second-cut", 4096);
+
+    // The second sector of `readings` starts within producer 2's batch. Only its summary has the facts and producer 1.
+    for (sequence, values) in FIVE {
+        assert_eq!(site.send("readings", (1, 2, sequence), &records(values)), NONE);
+    }
+    assert_eq!(site.produce("readings", 2, &batch(&across_sectors(), (2, 0, 0), Codec::Zstd)), NONE);
+    assert_eq!(site.send("readings", (3, 0, 0), &with_keys()), NONE);
+    site
+}
+
+fn verify(site: Site) {
+    for topic in ["readings", "events"] {
+        assert_eq!(site.partitions(topic), 3);
+        for (record, error) in [
+            (large("large", 900_000), ErrorCode::MESSAGE_TOO_LARGE),
+            (Record { timestamp: 0, ..record("early") }, ErrorCode::INVALID_TIMESTAMP),
+            (Record { timestamp: 2 * TIMESTAMP, ..record("late") }, ErrorCode::INVALID_TIMESTAMP),
+            (Record { key: None, ..record("keyless") }, ErrorCode::INVALID_RECORD),
+        ] {
+            assert_eq!(site.send(topic, PLAIN, &[record]), error, "{topic}");
+        }
+    }
+
+    assert_eq!(site.send("readings", (3, 0, 0), &with_keys()), NONE);
+    assert_eq!(site.produce("readings", 2, &batch(&across_sectors(), (2, 0, 0), Codec::Zstd)), NONE);
+    for (sequence, values) in FIVE {
+        assert_eq!(site.send("readings", (1, 2, sequence), &records(values)), NONE);
+    }
+    assert_eq!(site.send("readings", (1, 1, 22), &records("fenced")), ErrorCode::INVALID_PRODUCER_EPOCH);
+    assert_eq!(site.send("readings", (1, 2, 23), &records("gap")), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_eq!(site.send("readings", (1, 2, 22), &records("m")), NONE);
+
+    // A retry adds only the missing records.
+    assert_eq!(site.send("events", (4, 0, 0), &records("one two first-cut")), NONE);
+    assert_eq!(site.send("events", (5, 0, 0), &records("three second-cut four")), NONE);
+    site.store("events", "bad-again");
+
+    let (readings, expected) =
+        (site.drain("readings", 20), [records("a b c d e f g h i j k l m"), with_keys(), across_sectors()]);
+    assert!(readings == expected.concat(), "{}", words(&readings));
+    assert_eq!(site.drain("events", 10), records("one two plain three first-cut second-cut four"));
+    site.expect("events", &[("refused_records_total", 2), ("damaged_records_total", 0)]);
+    let refused = in_file(&site.path("events/refused"));
+    assert_eq!(words(&refused), "bad bad-again");
+    let [(header, Some(reason))] = &refused[0].headers[..] else { panic!("{refused:?}") };
+    assert!(header == "kafka-view-refusal" && reason.contains("INVALID_RECORD"), "{refused:?}");
+}
+
+fn across_sectors() -> Vec<Record> {
+    ["x", "y", "z"].map(|word| Record { partition: 2, ..large(word, 800_000) }).into()
+}
+
+fn with_keys() -> Vec<Record> {
+    varied().into_iter().map(|record| Record { key: record.key.or(Some("key".into())), ..record }).collect()
+}
+
+fn create(path: &Path, bytes: &[u8]) {
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, bytes).unwrap();
+}

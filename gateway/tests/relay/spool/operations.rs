@@ -1,0 +1,155 @@
+//! Topics that are full or held, and what an operator sees of them.
+
+use super::records::{PLAIN, Record, in_file, large, record, records, varied, words};
+use super::site::{BOTH, READINGS, Site};
+use crate::relay::node::eventually;
+use crate::support::NONE;
+use kafka_view::ErrorCode;
+use std::fs;
+
+#[test]
+fn health_and_metrics_follow_the_backlog_and_the_link() {
+    let site = Site::offline(READINGS);
+    let health = || ["/health", "/health/upstream"].map(|path| site.gateway.page(path).0);
+    eventually(|| health() == [200, 503]);
+    site.expect("readings", &[("taking_records", 1), ("link_up", 0), ("backlog_records", 0), ("backlog_bytes", 0)]);
+    openmetrics_parser::openmetrics::parse_openmetrics(&site.gateway.page("/metrics").1).unwrap();
+    let metric = |name| site.metric("readings", name).unwrap();
+    // Two sectors of 2 MiB stay free of records.
+    eventually(|| (11 << 20..=12 << 20).contains(&metric("free_bytes")));
+    let free = metric("free_bytes");
+
+    assert_eq!(site.send("readings", PLAIN, &vec![large("a", 1000); 100]), NONE);
+    site.expect("readings", &[("accepted_records_total", 100), ("backlog_records", 100), ("link_up", 0), ("held", 0)]);
+    // The age counts from the arrival, not from the timestamp.
+    eventually(|| (1..100).contains(&metric("backlog_age_seconds")));
+    // The manual has about 35 bytes besides topic, key and value.
+    for bytes in [metric("backlog_bytes"), free - metric("free_bytes")] {
+        assert!((30..40).contains(&(bytes / 100 - "readingskey".len() as u64 - 1000)), "{bytes}");
+    }
+
+    assert_eq!(site.drain("readings", 100).len(), 100);
+    eventually(|| health() == [200, 200]);
+    site.expect("readings", &[("link_up", 1), ("backlog_bytes", 0), ("backlog_age_seconds", 0)]);
+}
+
+#[test]
+fn a_full_and_held_topic_does_not_hold_up_another() {
+    let site = Site::online(BOTH, &[]);
+    site.cluster.state().forbidden = "readings";
+    let send =
+        |producer, sequence| site.send("readings", (producer, 0, sequence), &[large(&sequence.to_string(), 1_000_000)]);
+    let taken = (0..16).find(|&sequence| send(1, sequence) != NONE).unwrap();
+    assert!(taken >= 10, "{taken}");
+    assert_eq!([send(1, taken), send(2, 0)], [ErrorCode::NOT_ENOUGH_REPLICAS; 2]);
+    // A retry needs no room.
+    assert_eq!(send(1, taken - 1), NONE);
+    site.expect("readings", &[("taking_records", 0), ("held", 1), ("link_up", 1), ("backlog_records", taken as u64)]);
+    assert_eq!(site.gateway.page("/health"), (503, "the spool of readings takes no records: it is full\n".into()));
+    assert!(site.gateway.line_with("the spool holds its records").contains("TOPIC_AUTHORIZATION_FAILED"));
+
+    site.store("events", "a");
+    assert_eq!(words(&site.drain("events", 1)), "a");
+    site.expect("events", &[("taking_records", 1), ("held", 0)]);
+
+    site.cluster.state().forbidden = "";
+    site.expect("readings", &[("taking_records", 1), ("held", 0), ("backlog_records", 0)]);
+    assert_eq!(site.gateway.page("/health").0, 200);
+    // There is room now, but producer 2's first batch is still missing.
+    assert_eq!([send(2, 1), send(1, taken)], [ErrorCode::NOT_ENOUGH_REPLICAS, NONE]);
+    let expected: Vec<_> = (0..=taken).map(|sequence| sequence.to_string()).collect();
+    assert_eq!(words(&site.drain("readings", taken as u64 + 1)), expected.join(" "));
+}
+
+#[test]
+fn a_refused_record_leaves_only_for_its_file() {
+    let site = Site::online(READINGS, &[]);
+    let path = site.path("readings/refused");
+    fs::create_dir(&path).unwrap();
+    let bad = Record { value: Some("bad".into()), ..varied().remove(0) };
+    let [before, after] = ["before", "after"].map(|value| Record { partition: 1, ..record(value) });
+    assert_eq!(site.send("readings", PLAIN, &[before.clone(), bad.clone(), after.clone()]), NONE);
+    site.gateway.wait_for("a refused record cannot be set aside");
+    site.expect("readings", &[("held", 1), ("taking_records", 1), ("refused_records_total", 0)]);
+    assert_eq!(words(&site.cluster.records("readings")), "before");
+
+    fs::remove_dir(&path).unwrap();
+    assert_eq!(site.drain("readings", 3), [before, after]);
+    site.expect("readings", &[("held", 0), ("refused_records_total", 1), ("possible_duplicates_total", 0)]);
+    let mut refused = in_file(&path);
+    let (header, reason) = refused[0].headers.pop().unwrap();
+    assert!(header == "kafka-view-refusal" && reason.as_ref().unwrap().contains("INVALID_RECORD"), "{reason:?}");
+    assert_eq!(refused, [bad]);
+}
+
+#[test]
+fn a_full_file_of_refused_records_holds_the_topic() {
+    let site = Site::online(READINGS, &[("max.message.bytes", "2000000")]);
+    // Each takes a sector, and the file has six for records.
+    for number in 1..=7 {
+        assert_eq!(site.send("readings", PLAIN, &[large(&format!("bad{number}"), 1_100_000)]), NONE);
+        site.expect("readings", &[("refused_records_total", number.min(6))]);
+    }
+    site.store("readings", "good");
+    site.gateway.wait_for("the file of refused records is full");
+    site.expect("readings", &[("held", 1), ("backlog_records", 2)]);
+
+    fs::rename(site.path("readings/refused"), site.path("moved")).unwrap();
+    assert_eq!(words(&site.drain("readings", 8)), "good");
+    assert_eq!(words(&in_file(&site.path("readings/refused"))), "bad7");
+    assert_eq!(words(&in_file(&site.path("moved"))), "bad1 bad2 bad3 bad4 bad5 bad6");
+}
+
+#[test]
+fn a_missing_partition_holds_the_topic_until_it_is_added() {
+    let site = Site::offline(READINGS);
+    let [second, fifth] = [1, 4].map(|partition| [Record { partition, ..record("a") }]);
+    assert_eq!(site.send("readings", PLAIN, &second), NONE);
+    site.cluster.state().partitions = 1;
+    site.cluster.state().is_up = true;
+    // A reload asks the cluster at once.
+    site.reload(READINGS);
+    eventually(|| site.partitions("readings") == 1);
+    site.expect("readings", &[("held", 1), ("backlog_records", 1)]);
+    assert_eq!(site.send("readings", PLAIN, &fifth), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+
+    site.cluster.state().partitions = 5;
+    assert_eq!(site.drain("readings", 1), second);
+    site.reload(READINGS);
+    eventually(|| site.partitions("readings") == 5);
+    assert_eq!(site.send("readings", PLAIN, &fifth), NONE);
+    assert_eq!(site.drain("readings", 2), [second, fifth].concat());
+}
+
+#[test]
+fn another_cluster_gets_nothing_until_the_operator_agrees() {
+    let mut site = Site::online(READINGS, &[]);
+    site.store("readings", "a");
+    site.drain("readings", 1);
+    site.cluster.state().id = "second";
+    site.cluster.state().partitions = 5;
+    site.gateway.restart();
+    site.store("readings", "b");
+    site.gateway.wait_for("this is another cluster");
+    site.expect("readings", &[("held", 1), ("taking_records", 1), ("backlog_records", 1)]);
+
+    site.reload(&format!("{READINGS}\nspool.cluster_id = 'third'"));
+    site.store("readings", "c");
+    site.expect("readings", &[("held", 1), ("backlog_records", 2)]);
+    assert_eq!(words(&site.cluster.records("readings")), "a");
+    assert_eq!(site.partitions("readings"), 3);
+
+    site.reload(&format!("{READINGS}\nspool.cluster_id = 'second'"));
+    assert_eq!(words(&site.drain("readings", 3)), "a b c");
+    eventually(|| site.partitions("readings") == 5);
+}
+
+#[test]
+fn damage_loses_only_the_record_that_it_hits() {
+    let mut site = Site::offline(READINGS);
+    site.store("readings", "before damaged after");
+    site.restart_without("readings", "damaged", 1);
+    assert_eq!(site.drain("readings", 3), records("before after"));
+    site.expect("readings", &[("damaged_records_total", 1)]);
+    site.gateway.wait_for("damaged records are skipped");
+}
