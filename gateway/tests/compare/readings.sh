@@ -32,8 +32,7 @@ metric() {
     awk -v name="kafka_gateway_spool_$1{" 'index($0, name) == 1 { sum += $NF; found = 1 } END { printf "%.0f\n", sum; exit !found }'
 }
 
-# is_taking COUNT: whether this many topics of the spool take records.
-is_taking() { [ "$(metric taking_records 2>/dev/null)" = "$1" ]; }
+is_taking() { [ "$(metric taking_records 2>/dev/null)" = 1 ]; }
 
 # is_open HOST:PORT
 is_open() { (: <>"/dev/tcp/${1/://}") 2>/dev/null; }
