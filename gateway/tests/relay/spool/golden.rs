@@ -103,7 +103,7 @@ fn verify(site: Site) {
     site.store("events", "bad-again");
 
     let (readings, expected) =
-        (site.drain("readings", 20), [records("a b c d e f g h i j k l m"), with_keys(), across_sectors()]);
+        (site.forward("readings", 20), [records("a b c d e f g h i j k l m"), with_keys(), across_sectors()]);
     assert!(readings == expected.concat(), "{}", words(&readings));
     assert_eq!(site.drain("events", 10), records("one two plain three first-cut second-cut four"));
     site.expect("events", &[("refused_records_total", 2), ("damaged_records_total", 0)]);

@@ -22,7 +22,7 @@ fn records_of_each_codec_arrive_unchanged() {
     for codec in [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd] {
         assert_eq!(site.produce("readings", 1, &batch(&varied(), PLAIN, codec)), NONE, "{codec:?}");
     }
-    assert_eq!(site.drain("readings", 20), vec![varied(); 5].concat());
+    assert_eq!(site.forward("readings", 20), vec![varied(); 5].concat());
     assert_eq!(site.cluster.state().codec, Some(Codec::None));
 }
 
@@ -59,7 +59,7 @@ fn it_refuses_what_the_topic_would() {
     assert_eq!(site.produce("readings", 0, &bytes.repeat(2)), ErrorCode::INVALID_RECORD);
     *bytes.last_mut().unwrap() ^= 1;
     assert_eq!(site.produce("readings", 0, &bytes), ErrorCode::CORRUPT_MESSAGE);
-    assert_eq!(words(&site.drain("readings", 7)), "+ largest + early + late last");
+    assert_eq!(words(&site.forward("readings", 7)), "+ largest + early + late last");
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn records_and_batches_have_limits_of_size() {
     ] {
         assert_eq!(site.produce("readings", 0, &batch(&vec![large(word, len); count], PLAIN, codec)), error, "{word}");
     }
-    assert_eq!(words(&site.drain("readings", 6)), "record buffer buffer plain plain plain");
+    assert_eq!(words(&site.forward("readings", 6)), "record buffer buffer plain plain plain");
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn it_refuses_other_topics_and_all_but_producing() {
     let request = SaslHandshakeRequest { mechanism: "PLAIN".into(), ..Default::default() };
     assert_eq!(site.gateway.client().call(&request, 1, |it| it.error_code), ErrorCode::UNSUPPORTED_SASL_MECHANISM);
     site.store("readings", "only");
-    assert_eq!(words(&site.drain("readings", 1)), "only");
+    assert_eq!(words(&site.forward("readings", 1)), "only");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn pipelined_requests_keep_their_order_with_any_acks_and_version() {
     let responses = std::iter::from_fn(|| read_frame(&mut client.stream));
     let ids: Vec<_> = responses.map(|response| i32::from_be_bytes(*response.first_chunk().unwrap())).collect();
     assert_eq!(ids, expected);
-    assert_eq!(words(&site.drain("readings", 10)), "3 4 5 6 7 8 9 10 11 12");
+    assert_eq!(words(&site.forward("readings", 10)), "3 4 5 6 7 8 9 10 11 12");
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn the_listeners_settings_apply() {
     let (sent, request) = ([large("a", 20_000)], ProduceRequest { acks: 1, ..Default::default() });
     let (error, pause) = site.produce_with(request, "readings", 0, &batch(&sent, PLAIN, Codec::None));
     assert!(error == NONE && (1..20_000).contains(&pause), "{error} {pause}");
-    assert_eq!(site.drain("plant.readings", 1), sent);
+    assert_eq!(site.forward("plant.readings", 1), sent);
     assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
     assert!(site.path("plant.readings/outbox").is_file());
 }

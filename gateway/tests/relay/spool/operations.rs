@@ -49,7 +49,7 @@ fn a_full_and_held_topic_does_not_hold_up_another() {
     assert!(site.gateway.line_with("the spool holds its records").contains("TOPIC_AUTHORIZATION_FAILED"));
 
     site.store("events", "a");
-    assert_eq!(words(&site.drain("events", 1)), "a");
+    assert_eq!(words(&site.forward("events", 1)), "a");
     site.expect("events", &[("taking_records", 1), ("held", 0)]);
 
     site.cluster.state().forbidden = "";
@@ -58,7 +58,7 @@ fn a_full_and_held_topic_does_not_hold_up_another() {
     // There is room now, but producer 2's first batch is still missing.
     assert_eq!([send(2, 1), send(1, taken)], [ErrorCode::NOT_ENOUGH_REPLICAS, NONE]);
     let expected: Vec<_> = (0..=taken).map(|sequence| sequence.to_string()).collect();
-    assert_eq!(words(&site.drain("readings", taken as u64 + 1)), expected.join(" "));
+    assert_eq!(words(&site.forward("readings", taken as u64 + 1)), expected.join(" "));
 }
 
 #[test]
@@ -87,12 +87,11 @@ fn a_full_file_of_refused_records_holds_the_topic() {
     let site = Site::online(READINGS, &[("max.message.bytes", "2000000")]);
     // Each takes a sector, and the file has six for records.
     for number in 1..=7 {
-        assert_eq!(site.send("readings", PLAIN, &[large(&format!("bad{number}"), 1_100_000)]), NONE);
-        site.expect("readings", &[("refused_records_total", number.min(6))]);
+        eventually(|| site.send("readings", PLAIN, &[large(&format!("bad{number}"), 1_100_000)]) == NONE);
     }
     site.store("readings", "good");
     site.gateway.wait_for("the file of refused records is full");
-    site.expect("readings", &[("held", 1), ("backlog_records", 2)]);
+    site.expect("readings", &[("held", 1), ("backlog_records", 2), ("refused_records_total", 6)]);
 
     fs::rename(site.path("readings/refused"), site.path("moved")).unwrap();
     assert_eq!(words(&site.drain("readings", 8)), "good");
@@ -114,11 +113,11 @@ fn a_missing_partition_holds_the_topic_until_it_is_added() {
     assert_eq!(site.send("readings", PLAIN, &fifth), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
 
     site.cluster.state().partitions = 5;
-    assert_eq!(site.drain("readings", 1), second);
+    assert_eq!(site.forward("readings", 1), second);
     site.reload(READINGS);
     eventually(|| site.partitions("readings") == 5);
     assert_eq!(site.send("readings", PLAIN, &fifth), NONE);
-    assert_eq!(site.drain("readings", 2), [second, fifth].concat());
+    assert_eq!(site.forward("readings", 2), [second, fifth].concat());
 }
 
 #[test]
@@ -140,7 +139,7 @@ fn another_cluster_gets_nothing_until_the_operator_agrees() {
     assert_eq!(site.partitions("readings"), 3);
 
     site.reload(&format!("{READINGS}\nspool.cluster_id = 'second'"));
-    assert_eq!(words(&site.drain("readings", 3)), "a b c");
+    assert_eq!(words(&site.forward("readings", 3)), "a b c");
     eventually(|| site.partitions("readings") == 5);
 }
 

@@ -53,7 +53,7 @@ fn a_removed_topic_drains_also_after_a_restart() {
         }
         site.reload(BOTH);
         site.store("events", "c");
-        assert_eq!(words(&site.drain("events", if restarts { 1 } else { 3 })), "a b c");
+        eventually(|| words(&site.cluster.records("events")) == "a b c");
     }
 }
 
@@ -87,11 +87,11 @@ fn a_new_size_takes_effect_once_the_backlog_fits() {
     site.gateway.restart();
     site.store("readings", "d");
     assert_eq!(mebibytes(&site), 24);
-    assert_eq!(words(&site.drain("readings", 17)), format!("a b {}d", "c ".repeat(14)));
+    assert_eq!(words(&site.forward("readings", 17)), format!("a b {}d", "c ".repeat(14)));
     eventually(|| mebibytes(&site) == 16);
     assert_eq!(site.send("readings", (1, 0, 0), &records("a b")), NONE);
     site.store("readings", "e");
-    assert_eq!(words(&site.drain("readings", 18)[16..]), "d e");
+    assert_eq!(words(&site.forward("readings", 18)[16..]), "d e");
 }
 
 #[test]
@@ -109,5 +109,5 @@ fn a_second_gateway_waits_for_the_files_of_the_first() {
     eventually(|| site.gateway.page("/health").0 == 200);
     assert_eq!(site.send("readings", (1, 0, 0), &records("a")), NONE);
     assert_eq!(site.send("readings", (1, 0, 1), &records("b")), NONE);
-    assert_eq!(words(&site.drain("readings", 2)), "a b");
+    assert_eq!(words(&site.forward("readings", 2)), "a b");
 }

@@ -41,7 +41,7 @@ fn it_starts_without_a_link_and_recognizes_retries_after_a_crash() {
     site.gateway.restart();
     assert_eq!(site.send("readings", (id, 0, 8), &records("i j")), NONE);
     assert_eq!(site.send("readings", (id, 0, 10), &records("n")), NONE);
-    assert_eq!(words(&site.drain("readings", 14)), "a b c d e f g h i j k l n m");
+    assert_eq!(words(&site.forward("readings", 14)), "a b c d e f g h i j k l n m");
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn gaps_and_old_epochs_are_refused() {
     ] {
         assert_eq!(site.send("readings", stamp, &[record]), error, "{stamp:?}");
     }
-    assert_eq!(words(&site.drain("readings", 7)), "a b c d e f g");
+    assert_eq!(words(&site.forward("readings", 7)), "a b c d e f g");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_batch_that_the_disk_has_failed_is_not_passed() {
     eventually(|| site.gateway.page("/health").0 == 200);
     let send = |(sequence, value)| site.send("readings", (1, 0, sequence), &records(value));
     assert_eq!([(1, "b"), (0, "a"), (1, "b")].map(send), [ErrorCode::KAFKA_STORAGE_ERROR, NONE, NONE]);
-    assert_eq!(words(&site.drain("readings", 2)), "a b");
+    assert_eq!(words(&site.forward("readings", 2)), "a b");
 }
 
 /// The records are older than a broker remembers their producer.

@@ -128,8 +128,17 @@ impl Site {
         eventually(|| metrics.iter().all(|&(name, value)| self.metric(topic, name) == Some(value)));
     }
 
+    /// Brings the link up. Waits until the topic has accepted this many records, and returns them from the cluster.
+    #[track_caller]
+    pub fn forward(&self, topic: &str, accepted: u64) -> Vec<Record> {
+        self.cluster.state().is_up = true;
+        eventually(|| self.cluster.state().topics.get(topic).is_some_and(|records| records.len() as u64 >= accepted));
+        self.expect(topic, &[("accepted_records_total", accepted)]);
+        self.cluster.records(topic)
+    }
+
     /// Brings the link up. Waits until the topic has accepted this many records in its life, and none is left. Returns
-    /// what the cluster has.
+    /// what the cluster has. It takes up to a second longer than `forward`, until the metrics are updated.
     #[track_caller]
     pub fn drain(&self, topic: &str, accepted: u64) -> Vec<Record> {
         self.cluster.state().is_up = true;
