@@ -1,5 +1,6 @@
 //! What `--check` says about a spool.
 
+use crate::relay::pki::Ca;
 use crate::support::Scratch;
 
 const SPOOL: &str = "spool.dir = 'spool'\nspool.topics.readings = { size = '16MiB', partitions = 2 }";
@@ -60,14 +61,17 @@ fn it_finds_a_disk_that_cannot_take_the_files() {
 #[test]
 fn it_warns_of_a_listener_that_anyone_can_write_to() {
     let scratch = Scratch::new();
-    let log = |listen: &str| {
-        scratch
-            .write("file", format!("upstream.bootstrap = ['broker.test']\n[[listener]]\nlisten = '{listen}'\n{SPOOL}"));
+    let log = |listen: &str, tls: &str| {
+        let listener = format!("[[listener]]\nlisten = '{listen}'\n{SPOOL}\n{tls}");
+        scratch.write("file", format!("upstream.bootstrap = ['broker.test']\n{listener}"));
         scratch.sh("gateway --check --config file").1
     };
-    assert_eq!(log("127.0.0.1:9092"), "");
+    let [tls, _] = Ca::new("ca").install(&scratch);
+    assert_eq!(log("127.0.0.1:9092", ""), "");
+    assert!(log("0.0.0.0:9092", &tls).contains("from anyone"));
+    assert!(!log("0.0.0.0:9092", &(tls + "client_ca = 'ca.pem'")).contains("from anyone"));
     // Unlike other listeners, it needs no `advertise`.
-    let log = log("0.0.0.0:9092");
+    let log = log("0.0.0.0:9092", "");
     assert!(log.contains("0.0.0.0:9092 takes records from anyone who reaches it") && log.lines().count() == 1, "{log}");
 }
 
