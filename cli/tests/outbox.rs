@@ -190,7 +190,6 @@ fn outboxes_are_found_in_the_dump_of_a_chip() {
     dump.resize((256 << 10) - 9, 0xff);
     let start = dump.len();
     dump.extend([&wrapped[..], &[0; 77], &readings(Geometry::new(Medium::Flash, 4, 4096, 256), 3), b"end"].concat());
-    assert_eq!(Geometry::find(&dump), Some((start, FLASH)));
     let output = records(&["--json"], &dump);
     assert_eq!((output.status, &*output.stderr), (0, ""));
     let outboxes = all(&output, "outbox");

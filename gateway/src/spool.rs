@@ -20,6 +20,7 @@ mod refused;
 mod registry;
 mod requests;
 mod sequences;
+mod stragglers;
 mod topic;
 mod worker;
 

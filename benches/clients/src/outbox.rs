@@ -1,9 +1,9 @@
 //! The benchmark's program for the outbox, and for the bare loops beside it. `driver/outbox.go` describes its arguments.
 
 use kafka_view_client::adapters::{FileStorage, StdNetwork};
+use kafka_view_client::blocking;
 use kafka_view_client::outbox::{OutboxConfig, OutboxError};
 use kafka_view_client::producer::{Memory, Record};
-use kafka_view_client::{Error, blocking};
 use rustix::fs::{Advice, fadvise};
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -89,7 +89,7 @@ fn write(file: &str, count: usize, group: usize, per_write: usize, values: &Valu
         buffer.clear();
         (first..end).for_each(|at| buffer.extend_from_slice(values.of(at)));
         file.write_all_at(&buffer, (first * VALUE_LEN) as u64)?;
-        if end % group == 0 || end == count {
+        if end.is_multiple_of(group) || end == count {
             file.sync_data()?;
         }
     }
@@ -120,7 +120,7 @@ fn fill(broker: &str, file: &str, topic: &str, limit: usize, values: &Values) ->
     with_outbox(broker, file, 1 << 30, |outbox| {
         for number in 0..limit {
             match outbox.try_send(&Record::new(topic, values.of(number)).key(&(number as u64).to_be_bytes())) {
-                Err(OutboxError::Client(Error::Full)) => break,
+                Err(OutboxError::Full) => break,
                 result => result?,
             }
         }

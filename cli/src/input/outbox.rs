@@ -4,12 +4,11 @@ mod header;
 mod segment;
 
 use header::{HEADER_LEN, Header, MAGIC};
+use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Geometry, Storage};
 use std::fs::File;
 use std::io::{self, BufRead, Cursor, Read, Seek, SeekFrom};
 use std::ops::Range;
-use std::pin::pin;
-use std::task::{Context, Poll, Waker};
 
 /// How far a file is searched. It covers the largest NOR chips.
 const FILE_SEARCH: u64 = 256 << 20;
@@ -137,7 +136,7 @@ impl Image {
         // Entries are valid only at their own offset in a sector.
         let rank = |location: Location| {
             let mut buffer = location.buffer();
-            let contents = ready(Contents::open(self.sectors(location), &mut buffer));
+            let contents = block_on(Contents::open(self.sectors(location), &mut buffer));
             (contents.map_or(0, |contents| contents.status().accepted), location.start == 0)
         };
         Ok(Some(Found::Outbox(if rank(back) > rank(front) { back } else { front })))
@@ -259,15 +258,5 @@ impl Storage for Sectors<'_> {
 
     async fn sync(&mut self) -> io::Result<()> {
         Ok(())
-    }
-}
-
-/// Runs a call on [`Sectors`], which never waits.
-pub(crate) fn ready<T>(future: impl Future<Output = T>) -> T {
-    let mut future = pin!(future);
-    loop {
-        if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-            return output;
-        }
     }
 }

@@ -3,9 +3,10 @@
 use super::records::{Options, Source, table};
 use super::text::Text;
 use crate::error::{Error, Faults};
-use crate::input::outbox::{Found, Image, Location, ready};
+use crate::input::outbox::{Found, Image, Location};
 use crate::input::progress_bar;
 use crate::value::{count, quoted, safe, time};
+use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Medium, OutboxError, Status, StoredRecord};
 use serde_json::{Value, json};
 use std::io;
@@ -47,7 +48,7 @@ impl Printer<'_, '_> {
         let earlier_faults = self.faults.count();
         let missing = self.check_size(image, location);
         let mut buffer = location.buffer();
-        let mut contents = match ready(Contents::open(image.sectors(location), &mut buffer)) {
+        let mut contents = match block_on(Contents::open(image.sectors(location), &mut buffer)) {
             Ok(contents) => contents,
             Err(error) => {
                 self.unreadable(location, &error);
@@ -59,7 +60,7 @@ impl Printer<'_, '_> {
         let bar = progress_bar(status.bytes, self.text.width.is_some());
         let (mut next, mut records) = (status.accepted - status.records, 0);
         loop {
-            match ready(contents.next_record()) {
+            match block_on(contents.next_record()) {
                 Ok(Some(record)) => {
                     self.gap(next..record.number)?;
                     self.record(&record, in_flight.contains(&record.number))?;

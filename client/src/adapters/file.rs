@@ -22,6 +22,12 @@ pub struct FileStorage {
     sectors: u32,
     /// Whether the kernel's cache may have bytes that the disk lacks.
     has_doubtful_cache: bool,
+    /// Whether the kernel may read ahead.
+    #[cfg_attr(
+        not(any(target_os = "linux", target_os = "android")),
+        allow(dead_code, reason = "it is only advised there")
+    )]
+    reads_ahead: bool,
 }
 
 impl FileStorage {
@@ -50,7 +56,7 @@ impl FileStorage {
             let len = file.metadata()?.len();
             match u32::try_from(len / Self::SECTOR_LEN) {
                 Ok(sectors) if len >= Self::MIN_LEN && len % Self::SECTOR_LEN == 0 => {
-                    Ok(FileStorage { file, sectors, has_doubtful_cache: true })
+                    Ok(FileStorage { file, sectors, has_doubtful_cache: true, reads_ahead: true })
                 }
                 _ => Err(io::Error::new(ErrorKind::InvalidData, format!("a file of {len} bytes is not an outbox"))),
             }
@@ -126,6 +132,13 @@ impl Storage for FileStorage {
     }
 
     async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> io::Result<()> {
+        // A sector's last header and the next one's first are neighbors, which the kernel would take for a stream.
+        #[cfg(any(target_os = "linux", target_os = "android"))]
+        if self.reads_ahead != (bytes.len() > 4096) {
+            self.reads_ahead = !self.reads_ahead;
+            let advice = if self.reads_ahead { rustix::fs::Advice::Normal } else { rustix::fs::Advice::Random };
+            let _ = rustix::fs::fadvise(&self.file, 0, None, advice);
+        }
         self.file.read_exact_at(bytes, position(sector, offset))
     }
 
@@ -156,3 +169,47 @@ impl Storage for FileStorage {
 }
 
 impl Blocking for FileStorage {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::adapters::block_on;
+    use std::string::ToString;
+
+    fn folder(name: &str) -> PathBuf {
+        let folder = std::env::temp_dir().join(format!("kafka-view-{name}-{}", std::process::id()));
+        fs::create_dir(&folder).unwrap();
+        folder
+    }
+
+    #[test]
+    fn a_file_has_one_user_and_keeps_its_size_and_bytes() {
+        let folder = folder("file");
+        let (path, mut bytes) = (folder.join("outbox"), [0; 4]);
+        // A crash during the creation leaves these two.
+        fs::write(&path, "").and_then(|()| fs::write(folder.join("outbox.creating"), "stale")).unwrap();
+        let mut storage = FileStorage::open(&path, FileStorage::MIN_LEN + 1).unwrap();
+        block_on(storage.write(3, 1, b"abc")).and_then(|()| block_on(storage.sync())).unwrap();
+        assert_eq!(FileStorage::open(&path, FileStorage::MIN_LEN).unwrap_err().kind(), ErrorKind::WouldBlock);
+        drop(storage);
+        let mut storage = FileStorage::open(&path, 1 << 30).unwrap();
+        block_on(storage.read(3, 0, &mut bytes)).unwrap();
+        assert_eq!((storage.size(), &bytes), (FileStorage::MIN_LEN, b"\0abc"));
+        assert!(fs::read(&path).unwrap().starts_with(&[0; 5]) && fs::read_dir(&folder).unwrap().count() == 1);
+        fs::remove_dir_all(folder).unwrap();
+    }
+
+    #[test]
+    fn a_failure_names_the_file_and_changes_nothing() {
+        let folder = folder("refused-file");
+        fs::write(folder.join("notes"), "text").unwrap();
+        for (name, reason) in
+            [("notes", "4 bytes is not an outbox"), ("new", "at least 8388608 bytes"), ("no/such", "")]
+        {
+            let error = FileStorage::open(folder.join(name), 1 << 20).unwrap_err().to_string();
+            assert!(error.contains(name) && error.contains(reason), "{error}");
+        }
+        assert!(fs::read(folder.join("notes")).unwrap() == b"text" && fs::read_dir(&folder).unwrap().count() == 1);
+        fs::remove_dir_all(folder).unwrap();
+    }
+}

@@ -39,13 +39,14 @@ impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
 #[derive(Clone, Copy, Debug)]
 struct Region {
     start: u32,
-    geometry: Geometry,
+    sectors: u32,
+    sector_len: u32,
 }
 
 impl Region {
     /// A range that does not consist of whole sectors within the flash has none, which the outbox refuses.
     fn new(range: Range<u32>, capacity: usize, [read_len, write_len, page_len]: [usize; 3], min_len: u32) -> Self {
-        let [unit_len, page_len] = [read_len.max(write_len), page_len].map(|len| u32::try_from(len).unwrap_or(0));
+        let (unit_len, page_len) = (unit_len(read_len, write_len), u32::try_from(page_len).unwrap_or(0));
         let sector_len = min_len.max(unit_len.saturating_mul(8)).checked_next_multiple_of(page_len).unwrap_or(0);
         let len = range.end.saturating_sub(range.start);
         let is_valid = range.start.checked_rem(page_len) == Some(0)
@@ -53,12 +54,19 @@ impl Region {
             && range.end as usize <= capacity
             && VERIFY_LEN.checked_rem(read_len) == Some(0);
         let sectors = len.checked_div(sector_len).filter(|_| is_valid).unwrap_or(0);
-        Region { start: range.start, geometry: Geometry::new(Medium::Flash, sectors, sector_len, unit_len) }
+        Region { start: range.start, sectors, sector_len }
     }
 
     fn address(&self, sector: u32, offset: u32) -> u32 {
-        self.start + sector * self.geometry.sector_len + offset
+        self.start + sector * self.sector_len + offset
     }
+}
+
+/// The bytes of the smallest read or write. The outbox refuses 0.
+#[allow(clippy::cast_possible_truncation, reason = "it is checked")]
+const fn unit_len(read_len: usize, write_len: usize) -> u32 {
+    let len = if read_len > write_len { read_len } else { write_len };
+    if len as u64 > u32::MAX as u64 { 0 } else { len as u32 }
 }
 
 #[repr(align(4))]
@@ -94,7 +102,9 @@ macro_rules! flash {
             type Error = FlashError<F::Error>;
 
             fn geometry(&self) -> Geometry {
-                self.region.geometry
+                // What is constant here costs no code in the outbox.
+                let unit_len = const { unit_len(F::READ_SIZE, F::WRITE_SIZE) };
+                Geometry::new(Medium::Flash, self.region.sectors, self.region.sector_len, unit_len)
             }
 
             async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
@@ -141,11 +151,80 @@ impl<F> Blocking for BlockingFlash<F> {}
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::adapters::block_on;
+    use blocking::{ErrorType, NorFlashErrorKind};
+
+    /// Its byte at `WORN` stays erased.
+    struct Chip([u8; 8192]);
+
+    const WORN: usize = 5000;
+
+    impl ErrorType for Chip {
+        type Error = NorFlashErrorKind;
+    }
+
+    macro_rules! driver {
+        ($traits:ident $(, $async:ident)?) => {
+            impl $traits::ReadNorFlash for Chip {
+                const READ_SIZE: usize = 1;
+
+                $($async)? fn read(&mut self, at: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
+                    blocking::check_read(self, at, bytes.len())?;
+                    bytes.copy_from_slice(&self.0[at as usize..][..bytes.len()]);
+                    Ok(())
+                }
+
+                fn capacity(&self) -> usize {
+                    self.0.len()
+                }
+            }
+
+            impl $traits::NorFlash for Chip {
+                const WRITE_SIZE: usize = 8;
+                const ERASE_SIZE: usize = 512;
+
+                $($async)? fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
+                    blocking::check_erase(self, from, to)?;
+                    self.0[from as usize..to as usize].fill(0xff);
+                    Ok(())
+                }
+
+                $($async)? fn write(&mut self, at: u32, bytes: &[u8]) -> Result<(), Self::Error> {
+                    blocking::check_write(self, at, bytes.len())?;
+                    self.0[at as usize..].iter_mut().zip(bytes).for_each(|(cell, byte)| *cell &= byte);
+                    self.0[WORN] = 0xff;
+                    Ok(())
+                }
+            }
+        };
+    }
+
+    driver!(blocking);
+    driver!(asynchronous, async);
+
+    async fn write_twice(storage: &mut impl Storage<Error = FlashError<NorFlashErrorKind>>) {
+        let mut bytes = [0; 16];
+        storage.erase(2).await.unwrap();
+        storage.write(2, 8, &[7; 8]).await.unwrap();
+        storage.read(2, 0, &mut bytes).await.unwrap();
+        assert_eq!(bytes.split_at(8), (&[0xff; 8][..], &[7; 8][..]));
+        assert_eq!(storage.write(2, 864, &[7; 80]).await, Err(FlashError::Mismatch(4992)));
+        assert_eq!(storage.write(2, 1, &[7; 8]).await, Err(FlashError::Driver(NorFlashErrorKind::NotAligned)));
+    }
+
+    #[test]
+    fn both_kinds_of_driver_stay_in_their_sector_and_notice_a_worn_cell() {
+        let mut first = Flash::new(Chip([0; 8192]), 2048..6144);
+        let mut second = BlockingFlash::new(Chip([0; 8192]), 2048..6144);
+        block_on(write_twice(&mut first));
+        block_on(write_twice(&mut second));
+        assert_eq!(first.flash.0, second.flash.0);
+        assert!((0..8192).all(|at| (first.flash.0[at] != 0) == (4096..5120).contains(&at)));
+    }
 
     fn sectors(range: Range<u32>, sizes: [usize; 3]) -> (u32, u32, u32) {
-        let Geometry { sectors, sector_len, unit_len, .. } =
-            Region::new(range, 1 << 20, sizes, MIN_SECTOR_LEN).geometry;
-        (sectors, sector_len, unit_len)
+        let Region { sectors, sector_len, .. } = Region::new(range, 1 << 20, sizes, MIN_SECTOR_LEN);
+        (sectors, sector_len, unit_len(sizes[0], sizes[1]))
     }
 
     #[test]

@@ -102,7 +102,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         let mut held_since = NEVER;
         loop {
             match self.try_send(record).await {
-                Err(OutboxError::Client(Error::Full)) => {}
+                Err(OutboxError::Full) => {}
                 result => return result,
             }
             self.run(Goal::Work, NEVER, &mut held_since).await?;
@@ -113,7 +113,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// The record is invalid or can never fit, or the storage has failed or is full ([`Error::Full`]).
+    /// The record is invalid or can never fit, or the storage has failed or is full ([`OutboxError::Full`]).
     #[inline]
     pub fn try_send<'a>(
         &'a mut self,
@@ -134,6 +134,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     }
 
     /// Forwards for a time, whenever the cluster is reachable. `run_for(Duration::MAX)` can wait in a `select!`.
+    ///
+    /// With a storage that is really async, prefer short calls: canceling one during its I/O costs as much as a start.
     ///
     /// # Errors
     ///
@@ -188,8 +190,13 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         self.machine.refuse_next()
     }
 
-    /// The outbox without its network, for the rarer calls.
-    pub fn machine(&mut self) -> &mut outbox::Outbox<'m, S, H> {
+    /// The outbox without its network.
+    pub fn machine(&self) -> &outbox::Outbox<'m, S, H> {
+        &self.machine
+    }
+
+    /// The same, for the rarer calls that change it.
+    pub fn machine_mut(&mut self) -> &mut outbox::Outbox<'m, S, H> {
         &mut self.machine
     }
 
@@ -209,7 +216,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
 
     /// `held_since` is the uptime from which the caller has seen an obstacle that needs an operator.
     async fn run(&mut self, goal: Goal, deadline: u64, held_since: &mut u64) -> Result<(), OutboxError<S::Error>> {
-        self.machine.set_paused(goal == Goal::Settled);
+        self.machine.set_settling(goal == Goal::Settled);
         let watches_holds = matches!(goal, Goal::Work | Goal::Empty);
         loop {
             let now = self.network.now();

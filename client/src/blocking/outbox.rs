@@ -101,9 +101,14 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         block_on(self.0.format())
     }
 
-    /// The outbox without its network, for the rarer calls. [`block_on`] runs those that are async.
-    pub fn machine(&mut self) -> &mut outbox::Outbox<'m, S, H> {
+    /// The outbox without its network.
+    pub fn machine(&self) -> &outbox::Outbox<'m, S, H> {
         self.0.machine()
+    }
+
+    /// The same, for the rarer calls that change it. [`block_on`] runs those that are async.
+    pub fn machine_mut(&mut self) -> &mut outbox::Outbox<'m, S, H> {
+        self.0.machine_mut()
     }
 
     /// The network.

@@ -1,7 +1,7 @@
 //! The one buffer between the log and its storage. It joins small writes, reads ahead, and keeps all I/O aligned.
 
 use super::entry::PADDING;
-use super::error::{Fault, OutboxError};
+use super::error::{LogError, OutboxError};
 use super::storage::{Geometry, Storage};
 use crate::error::{Error, Resource};
 
@@ -13,7 +13,6 @@ const ALIGNMENT: usize = 4;
 
 pub(super) struct Buffer<'m, S: Storage> {
     storage: S,
-    geometry: Geometry,
     bytes: &'m mut [u8],
     /// The place in the storage that the first `len` bytes belong to.
     sector: u32,
@@ -24,7 +23,7 @@ pub(super) struct Buffer<'m, S: Storage> {
     is_dirty: bool,
     /// Whether a write has failed or was canceled.
     is_torn: bool,
-    /// The details of the latest `Fault`.
+    /// The details of the latest `LogError`.
     error: Option<S::Error>,
     needed: u32,
 }
@@ -44,7 +43,6 @@ impl<'m, S: Storage> Buffer<'m, S> {
         let bytes = bytes.get_mut(start..).and_then(|rest| rest.get_mut(..geometry.round_down(len) as usize));
         Buffer {
             storage,
-            geometry,
             bytes: bytes.unwrap_or_default(),
             sector: 0,
             offset: 0,
@@ -61,8 +59,9 @@ impl<'m, S: Storage> Buffer<'m, S> {
         &self.storage
     }
 
-    pub fn geometry(&self) -> &Geometry {
-        &self.geometry
+    /// It is not kept here, so that the compiler sees what is constant for a kind of storage.
+    pub fn geometry(&self) -> Geometry {
+        self.storage.geometry()
     }
 
     #[allow(clippy::cast_possible_truncation, reason = "it is no longer than a sector")]
@@ -72,33 +71,33 @@ impl<'m, S: Storage> Buffer<'m, S> {
 
     /// The longest entry that can be read, wherever it starts within a unit.
     pub fn max_entry_len(&self) -> u32 {
-        self.capacity().saturating_sub(self.geometry.unit_len - 1)
+        self.capacity().saturating_sub(self.geometry().unit_len - 1)
     }
 
     /// The error for a buffer that cannot take an entry of `len` bytes.
     pub fn needs(&self, len: u32) -> Error {
-        let len = self.geometry.round_down(len.saturating_add(2 * (self.geometry.unit_len - 1)));
+        let len = self.geometry().round_down(len.saturating_add(2 * (self.geometry().unit_len - 1)));
         Resource::OutboxBuffer.needs((len as usize).saturating_add(ALIGNMENT))
     }
 
     /// The same as a fault.
-    pub fn too_small(&mut self, len: u32) -> Fault {
+    pub fn too_small(&mut self, len: u32) -> LogError {
         self.needed = len;
-        Fault::Buffer
+        LogError::Buffer
     }
 
     pub fn has_error(&self) -> bool {
         self.error.is_some()
     }
 
-    pub fn explain(&mut self, fault: Fault) -> OutboxError<S::Error> {
+    pub fn explain(&mut self, fault: LogError) -> OutboxError<S::Error> {
         match (fault, self.error.take()) {
             (_, Some(error)) => OutboxError::Storage(error),
-            (Fault::Foreign, _) => OutboxError::Foreign,
-            (Fault::NewerFormat, _) => OutboxError::NewerFormat,
-            (Fault::OtherGeometry, _) => OutboxError::OtherGeometry,
-            (Fault::Buffer | Fault::Storage, None) => {
-                debug_assert_eq!(fault, Fault::Buffer, "the storage's error should have been kept");
+            (LogError::Foreign, _) => OutboxError::Foreign,
+            (LogError::NewerFormat, _) => OutboxError::NewerFormat,
+            (LogError::OtherGeometry, _) => OutboxError::OtherGeometry,
+            (LogError::Buffer | LogError::Storage, None) => {
+                debug_assert_eq!(fault, LogError::Buffer, "the storage's error should have been kept");
                 self.needs(self.needed).into()
             }
         }
@@ -110,9 +109,9 @@ impl<'m, S: Storage> Buffer<'m, S> {
         self.is_torn
     }
 
-    fn check(&mut self, result: Result<(), S::Error>) -> Result<(), Fault> {
+    fn check(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
         self.error = result.err();
-        if self.error.is_some() { Err(Fault::Storage) } else { Ok(()) }
+        if self.error.is_some() { Err(LogError::Storage) } else { Ok(()) }
     }
 
     // Reading
@@ -124,10 +123,10 @@ impl<'m, S: Storage> Buffer<'m, S> {
     }
 
     /// Loads `len` bytes, and more as far as `limit`. There must be no unwritten bytes.
-    pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), Fault> {
+    pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), LogError> {
         debug_assert!(self.mode == Mode::Reading && offset + len <= limit);
-        let start = self.geometry.round_down(offset);
-        let end = self.geometry.round_up(limit.min(start + CHUNK_LEN.min(self.capacity())).max(offset + len));
+        let start = self.geometry().round_down(offset);
+        let end = self.geometry().round_up(limit.min(start + CHUNK_LEN.min(self.capacity())).max(offset + len));
         let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.too_small(len)) };
         self.len = 0;
         let result = self.storage.read(sector, start, bytes).await;
@@ -146,7 +145,7 @@ impl<'m, S: Storage> Buffer<'m, S> {
     /// Returns the room for `len` bytes at a place, which follows the unwritten bytes or else starts a unit.
     pub fn push(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
         if core::mem::replace(&mut self.mode, Mode::Writing) == Mode::Reading {
-            debug_assert_eq!(self.geometry.round_down(offset), offset);
+            debug_assert_eq!(self.geometry().round_down(offset), offset);
             (self.sector, self.offset, self.len) = (sector, offset, 0);
         }
         debug_assert!((sector, offset) == (self.sector, self.offset + self.len) && self.len + len <= self.capacity());
@@ -157,35 +156,39 @@ impl<'m, S: Storage> Buffer<'m, S> {
 
     /// Where the next bytes go, if the last ones ended at `offset`. A unit that has been written is closed.
     pub fn next_offset(&self, offset: u32) -> u32 {
-        if self.mode == Mode::Writing { offset } else { self.geometry.round_up(offset) }
+        if self.mode == Mode::Writing { offset } else { self.geometry().round_up(offset) }
     }
 
     /// Writes the unwritten bytes, and pads their last unit. They stay loaded.
-    pub async fn flush(&mut self) -> Result<(), Fault> {
-        if core::mem::replace(&mut self.mode, Mode::Reading) == Mode::Reading {
-            return Ok(());
-        }
-        let len = self.len as usize;
-        self.len = self.geometry.round_up(self.len);
-        let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
-        bytes.iter_mut().skip(len).for_each(|byte| *byte = PADDING);
-        (self.is_dirty, self.is_torn) = (true, true);
-        let result = self.storage.write(self.sector, self.offset, bytes).await;
-        self.is_torn = result.is_err();
-        self.check(result)
+    pub fn flush(&mut self) -> impl Future<Output = Result<(), LogError>> {
+        self.write(false)
     }
 
     /// Makes all bytes durable.
-    pub async fn sync(&mut self) -> Result<(), Fault> {
-        self.flush().await?;
-        if core::mem::take(&mut self.is_dirty) {
+    pub fn sync(&mut self) -> impl Future<Output = Result<(), LogError>> {
+        self.write(true)
+    }
+
+    /// One future for both takes less code.
+    async fn write(&mut self, syncs: bool) -> Result<(), LogError> {
+        if core::mem::replace(&mut self.mode, Mode::Reading) == Mode::Writing {
+            let len = self.len as usize;
+            self.len = self.geometry().round_up(self.len);
+            let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
+            bytes.iter_mut().skip(len).for_each(|byte| *byte = PADDING);
+            (self.is_dirty, self.is_torn) = (true, true);
+            let result = self.storage.write(self.sector, self.offset, bytes).await;
+            self.is_torn = result.is_err();
+            self.check(result)?;
+        }
+        if syncs && core::mem::take(&mut self.is_dirty) {
             let result = self.storage.sync().await;
             self.check(result)?;
         }
         Ok(())
     }
 
-    pub async fn erase(&mut self, sector: u32) -> Result<(), Fault> {
+    pub async fn erase(&mut self, sector: u32) -> Result<(), LogError> {
         debug_assert!(self.mode == Mode::Reading);
         self.len = 0;
         let result = self.storage.erase(sector).await;

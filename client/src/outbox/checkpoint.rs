@@ -45,6 +45,7 @@ impl Checkpoint {
     }
 
     /// Counts the records of the round as possible duplicates, once.
+    #[inline(never)]
     pub fn count_round(&mut self) {
         if !core::mem::replace(&mut self.round.is_counted, true) {
             self.count_duplicates(self.round.end.saturating_add(self.round.dropped));

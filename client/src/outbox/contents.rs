@@ -2,7 +2,7 @@
 
 use super::buffer::Buffer;
 use super::checkpoint::Checkpoint;
-use super::error::{Fault, OutboxError};
+use super::error::{LogError, OutboxError};
 use super::log::{Found, Log, Place};
 use super::record::{Body, StoredRecord};
 use super::recovery::recover;
@@ -37,7 +37,7 @@ impl<'m, S: Storage> Contents<'m, S> {
         Ok(Contents { log, status, round: number..checkpoint.round.end.max(number), place, number })
     }
 
-    async fn locate(log: &mut Log<'m, S>, checkpoint: &mut Checkpoint) -> Result<Place, Fault> {
+    async fn locate(log: &mut Log<'m, S>, checkpoint: &mut Checkpoint) -> Result<Place, LogError> {
         recover(log, checkpoint).await?;
         let place = log.find(Place::default(), checkpoint.cursor).await?.as_ref().map(Found::place);
         log.release(place);

@@ -1,6 +1,7 @@
 //! The entries of a sector: how they are framed, and how they are found among padding, stale bytes and damage.
 
 use super::header::Header;
+use crate::config::IS_HOST;
 use core::ops::Range;
 use kafka_view::records::crc32c;
 use zerocopy::little_endian::{U16, U32};
@@ -21,6 +22,8 @@ pub(super) enum Kind {
     Note = 4,
     /// The note that sums up the earlier sectors.
     Summary = 5,
+    /// A later release may add kinds that this one can skip. It is never written.
+    Unknown = 6,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -121,7 +124,9 @@ impl Scan {
                 }
             }
             self.has_garbage |= frame.crc.to_bytes()[0] != PADDING;
-            (self.offset, bytes) = (self.offset + 1, bytes.get(1..).unwrap_or_default());
+            // No entry has the kind 0, and the unused part of a file is all zeros.
+            let step: u8 = if IS_HOST && bytes.starts_with(&[0; 256]) { 240 } else { 1 };
+            (self.offset, bytes) = (self.offset + u32::from(step), bytes.get(step.into()..).unwrap_or_default());
         }
         Step::End
     }
@@ -134,6 +139,7 @@ fn kind(byte: u8) -> Option<Kind> {
         3 => Kind::Mark,
         4 => Kind::Note,
         5 => Kind::Summary,
+        6..=127 => Kind::Unknown,
         _ => return None,
     })
 }

@@ -17,9 +17,11 @@ pub enum OutboxError<E> {
     NewerFormat,
     /// The outbox in the storage was made for another size, position or kind of sectors.
     OtherGeometry,
-    /// A setting or the record is invalid, the memory is too small, or there is no room ([`Error::Full`]).
+    /// There is no room until records have been forwarded.
+    Full,
+    /// A setting or the record is invalid, or the memory is too small.
     Client(Error),
-    /// The storage failed or a call was canceled before these records were synced. Each of them may be forwarded or not.
+    /// The storage failed or a call was canceled before these records were synced. Each may or may not be forwarded.
     #[non_exhaustive]
     Unconfirmed {
         /// The number of records.
@@ -50,7 +52,7 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
             OutboxError::Foreign => f.write_str("the storage holds something other than an outbox"),
             OutboxError::NewerFormat => f.write_str("the outbox has the format of a later release"),
             OutboxError::OtherGeometry => f.write_str("the outbox was made for a storage of another size or layout"),
-            OutboxError::Client(Error::Full) => f.write_str("the outbox is full"),
+            OutboxError::Full => f.write_str("the outbox is full"),
             OutboxError::Client(error) => error.fmt(f),
             OutboxError::Unconfirmed { records } => write!(f, "{records} records may not have reached the storage"),
             OutboxError::Held(obstacle) => write!(f, "the outbox holds its records: {obstacle}"),
@@ -63,7 +65,7 @@ impl<E: fmt::Debug + fmt::Display> core::error::Error for OutboxError<E> {}
 
 /// An error on its way to the application. The details wait in the `Buffer`, which keeps futures and their code small.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Fault {
+pub(super) enum LogError {
     Storage,
     Foreign,
     NewerFormat,

@@ -27,10 +27,17 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
-    /// Whether new rounds have to wait.
-    is_paused: bool,
+    /// For each [`Pause`], whether it makes new rounds wait.
+    pauses: [bool; 2],
     /// While the bootstrap list leads to another cluster: when to look again.
     bootstrap_at: Option<u64>,
+}
+
+/// Why no round may start.
+#[derive(Clone, Copy)]
+pub(super) enum Pause {
+    Ordered,
+    Settling,
 }
 
 #[derive(Clone, Copy)]
@@ -73,6 +80,8 @@ enum Gate {
 /// A pass over the records of a round, which builds the batches of an attempt.
 pub(super) struct Fill {
     purpose: Purpose,
+    /// The first record that it would add is refused with this error instead.
+    ordered_refusal: Option<Error>,
     readable: u64,
     first: u64,
     count: usize,
@@ -100,7 +109,7 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             ordered_refusal: None,
-            is_paused: false,
+            pauses: [false; 2],
             bootstrap_at: None,
         }
     }
@@ -258,8 +267,10 @@ impl Forwarder<'_> {
         if !matches!(self.phase, Phase::Idle | Phase::Waiting(_)) {
             return None;
         }
+        // An order that cannot be carried out now must not hit a record later.
+        let ordered_refusal = self.ordered_refusal.take();
         let (round, brokers) = (&mut self.checkpoint.round, &mut self.courier.cluster.brokers);
-        if self.checkpoint.cursor >= end || self.is_paused && !round.is_open() {
+        if self.checkpoint.cursor >= end || self.pauses != [false; 2] && !round.is_open() {
             self.phase = Phase::Idle;
             return None;
         }
@@ -280,7 +291,7 @@ impl Forwarder<'_> {
             }
         };
         round.layouts.iter_mut().for_each(|layout| layout.slot = None);
-        Some(Fill { purpose, readable: 0, first: 0, count: 0, stop: None })
+        Some(Fill { purpose, ordered_refusal, readable: 0, first: 0, count: 0, stop: None })
     }
 
     /// Takes the next readable record of the round.
@@ -312,7 +323,7 @@ impl Forwarder<'_> {
         {
             let fit = match fill.purpose {
                 Purpose::Repeat(_) => Fit::AsBefore,
-                _ if self.ordered_refusal.is_some() => return Err(Error::Full),
+                _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
                 Purpose::NextPiece if fill.count >= self.piece_len => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
             };
@@ -397,7 +408,7 @@ impl Forwarder<'_> {
             }
             // The batches wait for a producer ID.
             _ if fill.count > 0 => {}
-            _ => match self.ordered_refusal.take() {
+            _ => match fill.ordered_refusal {
                 Some(cause) => {
                     (self.phase, self.due_at) = (Phase::Refusing { number: fill.first, cause, was_declined: false }, 0);
                 }
@@ -417,8 +428,8 @@ impl Forwarder<'_> {
 
 /// What the application orders.
 impl Forwarder<'_> {
-    pub fn set_paused(&mut self, is_paused: bool) {
-        if core::mem::replace(&mut self.is_paused, is_paused) != is_paused {
+    pub fn set_paused(&mut self, pause: Pause, is_paused: bool) {
+        if core::mem::replace(&mut self.pauses[pause as usize], is_paused) != is_paused {
             self.due_at = 0;
         }
     }
@@ -449,11 +460,19 @@ impl Forwarder<'_> {
         }
     }
 
-    /// Refuses the record that a fault holds back. Returns whether there is such a fault.
+    /// Refuses the record that a fault holds back. Returns whether the fault belongs to a record.
     pub fn refuse_next(&mut self) -> bool {
-        let Some(Obstacle::Fault(cause)) = self.obstacle() else { return false };
+        let (Phase::Waiting(Some(cause)) | Phase::Sending(Flight { cause: Some(cause), .. })) = self.phase else {
+            return false;
+        };
+        if self.obstacle() != Some(Obstacle::Fault(cause)) {
+            return false;
+        }
         if let Phase::Sending(Flight { failure, .. }) = &mut self.phase {
-            self.courier.clear(&mut |failed| note_failure(&mut self.checkpoint, failure, failed));
+            // The lane that fails last is repaired first.
+            let mut failed = |failed: &Failure| note_failure(&mut self.checkpoint, failure, failed);
+            self.courier.clear_unless(Some(cause), &mut failed);
+            self.courier.clear(&mut failed);
         }
         (self.ordered_refusal, self.due_at) = (Some(cause), 0);
         true

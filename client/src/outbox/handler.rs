@@ -5,8 +5,8 @@ use crate::error::Error;
 
 /// Takes the records that the cluster refuses. A closure with the arguments of [`refused`](Self::refused) is a handler.
 ///
-/// A handler can also keep state in the log, which then always agrees with the records, also after a power cut. The gateway
-/// keeps its clients' sequence numbers there. Such state changes only in [`apply`](Self::apply).
+/// A handler can also keep state in the log, which agrees with the records after any power cut, unless a note is damaged.
+/// The gateway keeps its clients' sequence numbers there. Such state changes only in [`apply`](Self::apply).
 pub trait Handler {
     /// Whether the handler keeps state in the log. A quarter of each sector is then reserved for its summary.
     const KEEPS_NOTES: bool = false;
@@ -28,7 +28,7 @@ pub trait Handler {
     }
 }
 
-/// What a [`Handler`] that keeps notes learns about the log.
+/// What a [`Handler`] that keeps notes learns about the log. It should ignore variants that it does not know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Logged<'a> {
@@ -36,7 +36,7 @@ pub enum Logged<'a> {
     Start,
     /// A note or a summary.
     Note(&'a [u8]),
-    /// A record.
+    /// A record, even if it is damaged now.
     Record,
 }
 

@@ -1,6 +1,6 @@
 //! The header of a sector, which stands at its start and again at its end.
 
-use super::error::Fault;
+use super::error::LogError;
 use super::storage::{Geometry, Medium};
 use core::ops::Range;
 use kafka_view::records::crc32c;
@@ -59,7 +59,7 @@ impl Fields {
 
 impl Header {
     /// Reads the header at the front of `bytes`, with the geometry that it was written for.
-    pub fn decode(bytes: &[u8]) -> Result<Option<(Self, Geometry)>, Fault> {
+    pub fn decode(bytes: &[u8]) -> Result<Option<(Self, Geometry)>, LogError> {
         let Ok((fields, _)) = Fields::ref_from_prefix(bytes) else { return Ok(None) };
         if fields.magic != MAGIC || fields.crc.get() != fields.checksum() {
             return Ok(None);
@@ -67,7 +67,7 @@ impl Header {
         let medium = match (fields.version.get(), fields.medium) {
             (VERSION, 1) => Medium::Flash,
             (VERSION, 2) => Medium::Disk,
-            _ => return Err(Fault::NewerFormat),
+            _ => return Err(LogError::NewerFormat),
         };
         let unit_len = 1u32.checked_shl(fields.unit_log2.into()).unwrap_or(0);
         let geometry = Geometry::new(medium, fields.sectors.get(), fields.sector_len.get(), unit_len);
@@ -109,18 +109,17 @@ impl Header {
 }
 
 impl Geometry {
-    /// Finds an outbox in a file or a flash dump. Returns the position of its first sector in `bytes`, and its geometry.
-    ///
-    /// `bytes` has to reach to the end of a sector that is in use.
+    /// Reads a sector's header at the front of `bytes`, to find an outbox in a file or a flash dump. Returns the outbox's
+    /// geometry and the sector's index, or the version if it is a later one. `None` means that the bytes are no header.
     #[must_use]
-    pub fn find(bytes: &[u8]) -> Option<(usize, Geometry)> {
-        let decode = |at: usize| Header::decode(bytes.get(at..)?).ok()?.filter(|(_, geometry)| geometry.is_valid());
-        // A header alone does not say which of the two it is.
-        (0..bytes.len()).filter(|at| bytes.get(*at..).is_some_and(|rest| rest.starts_with(&MAGIC))).find_map(|at| {
-            let found @ (header, geometry) = decode(at)?;
-            let start = at.checked_sub((header.index as usize).checked_mul(geometry.sector_len as usize)?)?;
-            (decode(at.checked_add(geometry.entries().end as usize)?)? == found).then_some((start, geometry))
-        })
+    pub fn from_header(bytes: &[u8]) -> Option<Result<(Geometry, u32), u16>> {
+        match Header::decode(bytes) {
+            Ok(found) => {
+                let (header, geometry) = found?;
+                (geometry.is_valid() && header.index < geometry.sectors).then_some(Ok((geometry, header.index)))
+            }
+            Err(_) => Some(Err(Fields::ref_from_prefix(bytes).ok()?.0.version.get())),
+        }
     }
 
     /// The part of a sector between its headers.
@@ -147,19 +146,11 @@ mod tests {
     #[test]
     fn no_flipped_bit_passes_or_looks_like_a_newer_format() {
         assert_eq!(Header::decode(&encoded()), Ok(Some((HEADER, GEOMETRY))));
+        assert_eq!(Geometry::from_header(&encoded()), Some(Ok((GEOMETRY, 2))));
         for bit in 0..8 * HEADER_LEN as usize {
             let mut bytes = encoded();
             bytes[bit / 8] ^= 1 << (bit % 8);
             assert_eq!(Header::decode(&bytes), Ok(None));
         }
-    }
-
-    #[test]
-    fn an_outbox_is_found_within_a_dump() {
-        let mut dump = [0xff; 10_000];
-        dump[300 + 2048..][..64].copy_from_slice(&encoded());
-        assert_eq!(Geometry::find(&dump), None);
-        dump[300 + 3072 - 64..][..64].copy_from_slice(&encoded());
-        assert_eq!(Geometry::find(&dump), Some((300, GEOMETRY)));
     }
 }

@@ -5,7 +5,7 @@
 
 use super::buffer::Buffer;
 use super::entry::{Entry, FRAME_LEN, Kind, Scan, Step, Tally};
-use super::error::Fault;
+use super::error::LogError;
 use super::header::{HEADER_LEN, Header};
 use super::storage::{Geometry, Medium, Storage};
 
@@ -94,7 +94,7 @@ impl<'m, S: Storage> Log<'m, S> {
         self.synced = self.end();
     }
 
-    pub fn geometry(&self) -> &Geometry {
+    pub fn geometry(&self) -> Geometry {
         self.buffer.geometry()
     }
 
@@ -174,7 +174,7 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// Makes all entries durable.
-    pub async fn sync(&mut self) -> Result<(), Fault> {
+    pub async fn sync(&mut self) -> Result<(), LogError> {
         if self.pending != Pending::Nothing {
             self.buffer.sync().await?;
             self.synced = self.end();
@@ -188,10 +188,10 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// Moves the head to another sector. That counts after a start only once it has a checkpoint.
-    pub async fn open_sector(&mut self, salt: u64) -> Result<(), Fault> {
+    pub async fn open_sector(&mut self, salt: u64) -> Result<(), LogError> {
         // Only the head can then have holes.
         self.buffer.sync().await?;
-        let (geometry, old) = (*self.geometry(), &self.head.header);
+        let (geometry, old) = (self.geometry(), &self.head.header);
         let (generation, index) = match self.free_sectors() {
             0 => (old.generation - 1, old.index.checked_sub(1).unwrap_or(geometry.sectors - 1)),
             _ => (old.generation + 1, if old.index + 1 < geometry.sectors { old.index + 1 } else { 0 }),
@@ -226,7 +226,7 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// The first readable record from `number` on. The search starts at a place that is not after it.
-    pub async fn find(&mut self, from: Place, number: u64) -> Result<Option<Found>, Fault> {
+    pub async fn find(&mut self, from: Place, number: u64) -> Result<Option<Found>, LogError> {
         self.buffer.flush().await?;
         let mut place = if from.generation < self.tail { Place { generation: self.tail, offset: 0 } } else { from };
         while number < self.end() && place.generation <= self.head.header.generation {
@@ -238,7 +238,7 @@ impl<'m, S: Storage> Log<'m, S> {
                 while let Some(entry) = next_entry(&mut self.buffer, &header, limit, &mut scan).await? {
                     let found = header.first + u64::from(entry.index);
                     // The next sector says where this one ended. What follows was cut off by a start.
-                    if found >= end {
+                    if entry.kind == Kind::Record && found >= end {
                         break;
                     }
                     if entry.kind == Kind::Record && found >= number {
@@ -257,7 +257,7 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// The header of a generation, unless it is damaged, and the number at which its records end.
-    async fn visit(&mut self, generation: u64) -> Result<Option<(Header, u64)>, Fault> {
+    async fn visit(&mut self, generation: u64) -> Result<Option<(Header, u64)>, LogError> {
         if generation == self.head.header.generation {
             return Ok(Some((self.head.header, self.end())));
         }
@@ -295,7 +295,7 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// Copies the sectors in use to a blank storage into which they fit. Entries do not depend on their sector's index.
-    pub async fn copy_to(&mut self, target: &mut Buffer<'_, impl Storage>) -> Result<(), Fault> {
+    pub async fn copy_to(&mut self, target: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
         for (generation, backlog) in (self.tail..=self.head.header.generation).zip(0..) {
             let Some((header, _)) = self.visit(generation).await? else { continue };
             let entries = self.geometry().entries();
@@ -316,8 +316,8 @@ impl<'m, S: Storage> Log<'m, S> {
 }
 
 /// Makes a storage blank.
-pub(super) async fn wipe(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), Fault> {
-    let geometry = *buffer.geometry();
+pub(super) async fn wipe(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
+    let geometry = buffer.geometry();
     buffer.reset();
     for sector in 0..geometry.sectors {
         if geometry.medium == Medium::Flash {
@@ -335,8 +335,8 @@ pub(super) async fn wipe(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), Fa
     buffer.sync().await
 }
 
-async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(), Fault> {
-    let geometry = *buffer.geometry();
+async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(), LogError> {
+    let geometry = buffer.geometry();
     if geometry.medium == Medium::Flash {
         buffer.erase(header.index).await?;
     }
@@ -348,13 +348,13 @@ async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -
 }
 
 /// The later of a sector's two headers. They differ only if its opening was cut off.
-pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u32) -> Result<Option<Header>, Fault> {
+pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u32) -> Result<Option<Header>, LogError> {
     let mut latest: Option<Header> = None;
     for offset in [0, buffer.geometry().entries().end] {
         buffer.load(index, offset, HEADER_LEN, offset + HEADER_LEN).await?;
         if let Some((header, geometry)) = Header::decode(buffer.loaded(index, offset))? {
-            if geometry != *buffer.geometry() || header.index != index {
-                return Err(Fault::OtherGeometry);
+            if geometry != buffer.geometry() || header.index != index {
+                return Err(LogError::OtherGeometry);
             }
             if latest.is_none_or(|other| other.serial < header.serial) {
                 latest = Some(header);
@@ -370,7 +370,7 @@ pub(super) async fn next_entry(
     sector: &Header,
     limit: u32,
     scan: &mut Scan,
-) -> Result<Option<Entry>, Fault> {
+) -> Result<Option<Entry>, LogError> {
     loop {
         match scan.step(sector, limit, buffer.loaded(sector.index, scan.offset)) {
             Step::Found(entry) => return Ok(Some(entry)),

@@ -55,7 +55,7 @@ impl<'a> Body<'a> {
             partition: Some(prefix.offset_delta).filter(|partition| *partition >= 0),
             timestamp: accepted_at.wrapping_add(prefix.timestamp_delta),
             accepted_at,
-            content: record.get(len..)?,
+            content: record.get(len..)?.get(..prefix.content_len)?,
             record,
         })
     }

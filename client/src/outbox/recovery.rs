@@ -11,7 +11,7 @@
 use super::buffer::Buffer;
 use super::checkpoint::Checkpoint;
 use super::entry::{Entry, Kind, PADDING, Scan, Tally};
-use super::error::Fault;
+use super::error::LogError;
 use super::handler::{Handler, Logged};
 use super::header::Header;
 use super::log::{Head, Log, body, next_entry, read_header};
@@ -45,13 +45,15 @@ impl Survey {
         } else if entry.checkpoints != self.tally.checkpoints {
             self.before_damage = Some(entry.index);
         }
-        (self.tally, self.is_marked) = (entry.tally(), entry.kind == Kind::Mark);
+        // A number is never given out twice, whatever the entries say.
+        let records = entry.tally().records.max(self.tally.records);
+        (self.tally, self.is_marked) = (Tally { records, ..entry.tally() }, entry.kind == Kind::Mark);
         self.is_used |= entry.kind != Kind::Summary;
     }
 }
 
 /// Sets up the log and the checkpoint from the storage.
-pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<(), Fault> {
+pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<(), LogError> {
     let buffer = &mut log.buffer;
     let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
     // What a crashed process has left in a cache must not be taken for durable.
@@ -78,6 +80,8 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
             if entry
                 .is_some_and(|entry| entry.offset == offset && checkpoint.decode(body(buffer, header.index, &entry)))
             {
+                // It knows of no records after itself, such as those that will follow this start.
+                checkpoint.reconcile(header.first + entry.map_or(0, |entry| entry.index.into()), 0);
                 break;
             }
             unaccounted = u64::MAX;
@@ -94,20 +98,24 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
 }
 
 /// Passes the head's notes and records to a handler, which its summary brings up to date.
-pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl Handler) -> Result<(), Fault> {
+pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl Handler) -> Result<(), LogError> {
     handler.apply(Logged::Start);
     let (Head { header, tally, .. }, mut scan) = (*log.head(), Scan::at(log.geometry().entries().start));
+    let mut records = 0;
     while let Some(entry) = next_entry(&mut log.buffer, &header, tally.end, &mut scan).await? {
-        match entry.kind {
-            Kind::Record => handler.apply(Logged::Record),
-            Kind::Note | Kind::Summary => handler.apply(Logged::Note(body(&log.buffer, header.index, &entry))),
-            Kind::Checkpoint | Kind::Mark => {}
+        // The count includes the records that are damaged.
+        while records < entry.tally().records {
+            handler.apply(Logged::Record);
+            records += 1;
+        }
+        if matches!(entry.kind, Kind::Note | Kind::Summary) {
+            handler.apply(Logged::Note(body(&log.buffer, header.index, &entry)));
         }
     }
     Ok(())
 }
 
-async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Result<Option<Header>, Fault> {
+async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Result<Option<Header>, LogError> {
     let mut newest: Option<Header> = None;
     for index in 0..buffer.geometry().sectors {
         if let Some(header) = read_header(buffer, index).await? {
@@ -120,8 +128,8 @@ async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Res
 }
 
 /// The entries of a sector that count, and whether new ones can follow them.
-async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(Survey, bool), Fault> {
-    let geometry = *buffer.geometry();
+async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(Survey, bool), LogError> {
+    let geometry = buffer.geometry();
     let (is_flash, entries) = (geometry.medium == Medium::Flash, geometry.entries());
     let mut all = Survey { tally: Tally { end: entries.start, ..Tally::default() }, ..Survey::default() };
     let (mut counted, mut has_hole) = (all, false);
@@ -140,8 +148,8 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
     }
 }
 
-async fn check_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), Fault> {
-    let geometry = *buffer.geometry();
+async fn check_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
+    let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
         let is_sampled = geometry.medium == Medium::Disk && sector > 0;
         let (mut offset, end) = (0, geometry.sector_len.min(if is_sampled { SAMPLE_LEN } else { u32::MAX }));
@@ -149,7 +157,7 @@ async fn check_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), Fault>
             buffer.load(sector, offset, 1, end).await?;
             let bytes = buffer.loaded(sector, offset);
             if bytes.iter().any(|byte| !matches!(*byte, 0 | PADDING)) {
-                return Err(Fault::Foreign);
+                return Err(LogError::Foreign);
             }
             offset += u32::try_from(bytes.len()).unwrap_or(end);
         }

@@ -4,8 +4,8 @@ use super::buffer::Buffer;
 use super::checkpoint::Checkpoint;
 use super::config::{OutboxConfig, WhenFull};
 use super::entry::{FRAME_LEN, Kind};
-use super::error::{Fault, OutboxError};
-use super::forwarder::Forwarder;
+use super::error::{LogError, OutboxError};
+use super::forwarder::{Forwarder, Pause};
 use super::handler::{Handler, Logged};
 use super::log::{self, Log, Place, Room};
 use super::record::{self, Body};
@@ -99,7 +99,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
         })
     }
 
-    /// Passes refused records to a handler. One that keeps notes needs an outbox that has not accepted records yet.
+    /// Passes refused records to a handler. Add one that keeps notes before the first `send`, at every start.
     #[inline]
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
         let Outbox { when_full, place, after_round, oldest, unconfirmed, refusals, log, forwarder, .. } = self;
@@ -136,7 +136,7 @@ fn budget(log: &Log<'_, impl Storage>) -> Result<(Limits, u32), Error> {
     Ok((limits, (entries.end - entries.start).saturating_sub(log.cost(len) + log.cost(0))))
 }
 
-fn max_summary_len(geometry: &Geometry) -> u32 {
+fn max_summary_len(geometry: Geometry) -> u32 {
     geometry.round_up(geometry.sector_len / 4 + FRAME_LEN)
 }
 
@@ -147,7 +147,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// # Errors
     ///
-    /// The record is invalid or can never fit, the storage has failed or is no outbox, or it is full ([`Error::Full`]).
+    /// The record is invalid or can never fit, the storage has failed or is no outbox, or it is full ([`OutboxError::Full`]).
     pub async fn send(&mut self, record: &Record<'_>, now: Time) -> Result<(), OutboxError<S::Error>> {
         let accepted_at = now.unix_ms.unwrap_or(-1).max(-1);
         let len = self.check(record, accepted_at)?;
@@ -226,7 +226,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
 
     /// Keeps new rounds from starting, or lets them start again. An open one goes on.
     pub fn set_paused(&mut self, is_paused: bool) {
-        self.forwarder.set_paused(is_paused);
+        self.forwarder.set_paused(Pause::Ordered, is_paused);
     }
 
     /// Whether no round is open, and the storage says so. A start then sends nothing again.
@@ -263,8 +263,16 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.run(Task::Sync).await
     }
 
+    /// Whether the outbox would forward to the cluster with this ID.
+    #[must_use]
+    pub fn accepts_cluster(&self, cluster_id: &str) -> bool {
+        self.forwarder.checkpoint.cluster.is_none_or(|bound| bound == hash_cluster_id(cluster_id.into()))
+    }
+
     /// Gives up the record that an [`Obstacle::Fault`](super::Obstacle::Fault) holds back, such as one for a misspelled
-    /// topic. It goes to the handler, and counts as refused. Returns whether there is such an obstacle.
+    /// topic. It goes to the handler, and counts as refused.
+    ///
+    /// Returns whether there is such a record. A fault that concerns all records, such as a wrong password, has none.
     pub fn refuse_next(&mut self) -> bool {
         self.health == Health::Sound && self.forwarder.refuse_next()
     }
@@ -283,9 +291,11 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
 
     /// Copies the outbox to a blank storage with another number of sectors, through `buffer`. Use only one of the two afterwards.
     ///
+    /// Until this returns `Ok`, the target may open as an outbox that lacks records. After a failure, erase it.
+    ///
     /// # Errors
     ///
-    /// A storage has failed, the target is not blank or has other sectors, or the backlog does not fit ([`Error::Full`]).
+    /// A storage has failed, the target is not blank or has other sectors, or the backlog does not fit ([`OutboxError::Full`]).
     pub async fn copy_to(
         &mut self,
         target: impl Storage<Error = S::Error>,
@@ -294,17 +304,17 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.run(Task::Sync).await?;
         let geometry = target.geometry();
         if !geometry.is_valid()
-            || *self.log.geometry() != (Geometry { sectors: self.log.geometry().sectors, ..geometry })
+            || self.log.geometry() != (Geometry { sectors: self.log.geometry().sectors, ..geometry })
         {
             return Err(OutboxError::OtherGeometry);
         }
         if !self.log.fits_into(geometry.sectors) {
-            return Err(Error::Full.into());
+            return Err(OutboxError::Full);
         }
         let mut target = Log::new(Buffer::new(target, buffer));
         let result = match recover(&mut target, &mut { Checkpoint::NEW }).await {
             Ok(()) if target.head().last_serial == 0 => self.log.copy_to(&mut target.buffer).await,
-            result => result.and(Err(Fault::Foreign)),
+            result => result.and(Err(LogError::Foreign)),
         };
         result.map_err(|fault| {
             if self.log.buffer.has_error() { self.log.buffer.explain(fault) } else { target.buffer.explain(fault) }
@@ -317,7 +327,12 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     }
 
     /// The handler.
-    pub fn handler(&mut self) -> &mut H {
+    pub fn handler(&self) -> &H {
+        &self.handler
+    }
+
+    /// The handler, to change it.
+    pub fn handler_mut(&mut self) -> &mut H {
         &mut self.handler
     }
 
@@ -336,6 +351,11 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// For the adapter: whether it was due in the latest `advance`.
     pub(crate) fn was_due(&self) -> bool {
         self.is_due(Time::new(self.forwarder.courier.cluster.brokers.context.now(), None))
+    }
+
+    /// For the adapter: a pause of its own, beside the application's.
+    pub(crate) fn set_settling(&mut self, is_settling: bool) {
+        self.forwarder.set_paused(Pause::Settling, is_settling);
     }
 
     /// For the adapter.
@@ -384,13 +404,13 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         match self.try_run(task).await {
             Ok(is_done) => {
                 self.health = Health::Sound;
-                if is_done { Ok(()) } else { Err(Error::Full.into()) }
+                if is_done { Ok(()) } else { Err(OutboxError::Full) }
             }
             Err(fault) => Err(self.log.buffer.explain(fault)),
         }
     }
 
-    async fn try_run(&mut self, task: Task) -> Result<bool, Fault> {
+    async fn try_run(&mut self, task: Task) -> Result<bool, LogError> {
         if self.health != Health::Sound {
             self.open().await?;
         }
@@ -416,7 +436,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         }
     }
 
-    async fn open(&mut self) -> Result<(), Fault> {
+    async fn open(&mut self) -> Result<(), LogError> {
         if core::mem::replace(&mut self.health, Health::Unread) == Health::Busy {
             self.unconfirmed += self.log.unsynced();
         }
@@ -433,7 +453,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
     }
 
     /// Finds the first record that waits.
-    async fn locate(&mut self) -> Result<(), Fault> {
+    async fn locate(&mut self) -> Result<(), LogError> {
         if let Some(found) = self.log.find(self.place, self.forwarder.checkpoint.cursor).await? {
             self.place = found.place();
             self.oldest = Body::decode(self.log.body(&found)).map_or(-1, |body| body.accepted_at);
@@ -447,7 +467,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
     }
 
     /// Appends the checkpoint, and syncs. It starts a new sector if it has to, or with `needs_sector`.
-    async fn save(&mut self, needs_sector: bool) -> Result<(), Fault> {
+    async fn save(&mut self, needs_sector: bool) -> Result<(), LogError> {
         let mut counter = Writer::new(&mut []);
         self.forwarder.checkpoint.encode(&mut counter);
         let len = self.own_entry_len(counter.len(), u32::MAX)?;
@@ -470,13 +490,13 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         Ok(())
     }
 
-    fn own_entry_len(&mut self, body_len: usize, limit: u32) -> Result<u32, Fault> {
+    fn own_entry_len(&mut self, body_len: usize, limit: u32) -> Result<u32, LogError> {
         let len = u32::try_from(body_len).unwrap_or(u32::MAX).saturating_add(FRAME_LEN);
         if len > limit.min(self.log.buffer.max_entry_len()) { Err(self.log.buffer.too_small(len)) } else { Ok(len) }
     }
 
     /// Moves the cursor past the tail.
-    async fn drop_oldest(&mut self) -> Result<(), Fault> {
+    async fn drop_oldest(&mut self) -> Result<(), LogError> {
         let mut number = self.forwarder.checkpoint.cursor;
         number = loop {
             match self.log.find(self.place, number).await? {
@@ -489,7 +509,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         self.locate().await
     }
 
-    async fn forward(&mut self, now: Time) -> Result<(), Fault> {
+    async fn forward(&mut self, now: Time) -> Result<(), LogError> {
         let cursor = self.forwarder.checkpoint.cursor;
         if self.forwarder.conclude() && self.after_round > self.place {
             self.place = self.after_round;
@@ -512,7 +532,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         while number < self.forwarder.checkpoint.round.end {
             let found = self.log.find(self.after_round, number).await?;
             let Some(found) = found.filter(|found| found.number < self.forwarder.checkpoint.round.end) else { break };
-            let body = Body::decode(self.log.body(&found));
+            let body = Body::decode(self.log.body(&found)).filter(|body| body.view(found.number).is_some());
             if body.is_some_and(|body| self.forwarder.offer(&mut fill, found.number, &body).is_break()) {
                 break;
             }

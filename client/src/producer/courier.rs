@@ -75,8 +75,9 @@ impl<'m> Courier<'m> {
         spare_len: usize,
         entropy: [u8; 32],
     ) -> Result<(Self, &'m mut [u8]), Error> {
-        let ((cluster, partitioner, partitions, dispatcher, responses), spare) =
+        let ((mut cluster, partitioner, partitions, dispatcher, responses), spare) =
             memory.divide(config, spare_len, entropy)?;
+        cluster.brokers.topics.allow_sparse();
         let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
         Ok((Courier { partitions, partitioner, dispatcher, identity, cluster, responses, numbering, numbers }, spare))
     }
@@ -135,6 +136,7 @@ impl Courier<'_> {
     /// # Errors
     ///
     /// It does not fit. That is [`Error::Full`] if it would without the other records.
+    #[inline(never)]
     pub fn add(&mut self, topic: TopicSlot, index: i32, timestamp: i64, content: &[u8], fit: Fit) -> Result<(), Error> {
         let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
         let (config, partitions) = (self.config(), &mut self.partitions);
@@ -229,8 +231,16 @@ impl Courier<'_> {
 
     /// Drops all batches, and passes them to `failed`.
     pub fn clear(&mut self, failed: &mut dyn FnMut(&Failure)) {
+        self.clear_unless(None, failed);
+    }
+
+    /// The same, except for the batches that an error keeps back.
+    pub fn clear_unless(&mut self, spared: Option<Error>, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(block) = self.partitions.sequencers[slot].queue.first() else { continue };
+            if spared.is_some() && self.cause(slot) == spared {
+                continue;
+            }
             // The request may still need the batch's memory.
             if let Some(ticket) = self.partitions.pool[block].ticket() {
                 self.cluster.brokers.links[ticket.socket()].connection.close();
@@ -253,7 +263,7 @@ impl Courier<'_> {
     }
 }
 
-/// The steps of a round of I/O, in their order.
+/// The steps of each `advance`, in their order.
 impl Courier<'_> {
     /// Reads the responses. Returns whether a refresh of the metadata has ended, or a new producer ID has come.
     pub fn begin(&mut self, now: Time) -> bool {

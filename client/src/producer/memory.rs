@@ -171,14 +171,13 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             (None, None) => (&mut [][..], None),
         };
         let pool = Pool::new(self.blocks.table()?, bytes, batch_len);
-        let mut parts = (
+        let parts = (
             Cluster::with_tables(&config.client, &mut self.tables, for_sockets, entropy)?,
             Partitioner::new(self.topics.table()?),
             Partitions::new(config, pool, self.sequencers.table()?, Agenda::new(agenda)?),
             Dispatcher::new(self.requests.table()?, scratch),
             Responses::new(self.readings.table()?),
         );
-        parts.0.brokers.topics.allow_sparse();
         Ok((parts, spare))
     }
 }

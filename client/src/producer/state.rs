@@ -49,7 +49,8 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        let ((cluster, partitioner, partitions, dispatcher, responses), _) = memory.divide(config, 0, entropy)?;
+        let ((mut cluster, partitioner, partitions, dispatcher, responses), _) = memory.divide(config, 0, entropy)?;
+        cluster.brokers.topics.allow_sparse();
         let identity = Identity::new(config.idempotent);
         Ok(Producer { is_awaited: false, partitions, partitioner, dispatcher, identity, cluster, responses })
     }

@@ -12,7 +12,6 @@ use firmware::readings::{self, MEMORY_LEN, Readings, TOPIC};
 use firmware::tcp::{self, Tcp};
 use firmware::{board, console::argument, place, say};
 use heapless::String;
-use kafka_view_client::Error;
 use kafka_view_client::adapters::{BlockingFlash, EmbeddedNetwork, FlashError, block_on};
 use kafka_view_client::blocking::Outbox;
 use kafka_view_client::outbox::{Contents, OutboxConfig, OutboxError, Status};
@@ -67,7 +66,7 @@ fn report(readings: &Readings, tcp: Tcp, driver: &mut FileFlash) -> Result<(), F
         let timestamp = readings.start_unix_ms.saturating_add_unsigned(uptime_ms());
         let record = Record::new(TOPIC, value.as_bytes()).key(key.as_bytes()).timestamp(timestamp);
         match outbox.try_send(&record) {
-            Err(OutboxError::Client(Error::Full)) => {
+            Err(OutboxError::Full) => {
                 say!("full: waits for the link");
                 outbox.send_record(&record)?;
             }

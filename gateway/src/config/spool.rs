@@ -11,8 +11,11 @@ use std::path::PathBuf;
 pub struct Spool {
     /// Each topic gets a folder in it.
     pub dir: PathBuf,
-    /// The cluster that may get the records. By default, it is the first one that does.
+    /// The ID of the cluster to forward to. By default, it is the first one that gets records.
     pub cluster_id: Option<String>,
+    /// The brokers' `producer.id.expiration.ms`, if it is not a day.
+    #[serde(default, deserialize_with = "forms::seconds")]
+    pub producer_expiry_seconds: Option<u64>,
     /// By the names that clients use.
     pub topics: BTreeMap<String, SpoolTopic>,
 }

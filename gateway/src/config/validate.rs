@@ -175,6 +175,7 @@ fn check_spool(listener: &Listener, spool: &Spool) -> Result<(), Invalid> {
     require(!spool.dir.as_os_str().is_empty(), Invalid::SpoolNeeds("a dir"))?;
     require(!spool.topics.is_empty(), Invalid::SpoolNeeds("at least one topic, such as topics.readings"))?;
     require(spool.cluster_id.as_deref() != Some(""), Invalid::SpoolNeeds("a cluster_id that is not empty, or none"))?;
+    spool.producer_expiry_seconds.map_or(Ok(()), |seconds| at_least(1, "producer_expiry_seconds", seconds))?;
     for ((name, topic), own_name) in listener.spooled_topics().zip(spool.topics.keys()) {
         require(is_topic_name(&name) && is_topic_name(own_name), Invalid::TopicName(own_name.clone()))?;
         check_spool_topic(topic).map_err(|error| Invalid::InTopic(own_name.clone(), error.into()))?;
@@ -193,7 +194,8 @@ fn check_shared_topics(a: &Listener, b: &Listener) -> Result<(), Invalid> {
     let Some((own, other)) = a.spool.as_ref().zip(b.spool.as_ref()).filter(|(own, other)| own.dir == other.dir) else {
         return Ok(());
     };
-    let forward_alike = (a.compress, &own.cluster_id) == (b.compress, &other.cluster_id);
+    let forward_alike = (a.compress, &own.cluster_id, own.producer_expiry_seconds)
+        == (b.compress, &other.cluster_id, other.producer_expiry_seconds);
     a.spooled_topics().try_for_each(|(name, topic)| {
         let agrees = b.spooled_topics().all(|theirs| theirs.0 != name || forward_alike && theirs.1 == topic);
         require(agrees, Invalid::SharedTopic(a.listen, b.listen, name))

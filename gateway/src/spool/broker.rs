@@ -6,7 +6,7 @@ use super::requests::{Requests, WINDOW_LEN};
 use crate::config::{Address, Limits};
 use crate::failure::{Failure, Side, Violation};
 use crate::transport::connection::{Connection, wrapped};
-use crate::transport::memory::Pool;
+use crate::transport::memory::{Pool, Share, transfer};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::init_producer_id::{InitProducerIdRequestView, InitProducerIdResponse};
@@ -16,6 +16,7 @@ use ring::rand::SystemRandom;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::io::{AsyncWriteExt, DuplexStream, WriteHalf, duplex, split};
 use tokio::sync::mpsc;
 use tracing::{Instrument, warn};
@@ -30,6 +31,9 @@ const PIPE_LEN: usize = 32 << 10;
 
 /// The requests that may wait for their sync. Kafka's clients send at most 5 at once.
 const PIPELINE_LEN: usize = 16;
+
+/// A larger answer takes its memory from the pool while it waits.
+const SMALL_ANSWER_LEN: usize = 8 << 10;
 
 /// Later versions have topic IDs instead of names. Those are unknown without the cluster.
 const MAX_VERSION_WITH_NAMES: i16 = 12;
@@ -70,7 +74,7 @@ impl LocalBroker {
         };
         tokio::select! {
             () = read => {}
-            result = write(queue, to) => self.report(result),
+            result = write(queue, to, self.limits.stall()) => self.report(result),
         }
     }
 
@@ -81,7 +85,11 @@ impl LocalBroker {
         }
     }
 
-    async fn read(&self, mut requests: Requests<'_>, answers: mpsc::Sender<Answer>) -> Result<(), Failure> {
+    async fn read(
+        &self,
+        mut requests: Requests<'_>,
+        answers: mpsc::Sender<(Answer, Option<Share>)>,
+    ) -> Result<(), Failure> {
         while let Some(request) = requests.next().await? {
             let (topics, version) = (self.spools.topics(self.listener), request.api_version);
             let answer = match request.api_key {
@@ -93,7 +101,13 @@ impl LocalBroker {
                 ApiKey::METADATA => self.metadata(request, &requests.body().await?.bytes, &topics).await?,
                 _ => return Err(Violation::Version(request).into()),
             };
-            if answers.send(answer).await.is_err() {
+            let len = match &answer {
+                Answer::Frame(frame) => frame.len(),
+                Answer::Produce(receipt) => receipt.len,
+            };
+            let share =
+                if len > SMALL_ANSWER_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
+            if answers.send((answer, share)).await.is_err() {
                 break;
             }
         }
@@ -150,13 +164,17 @@ impl LocalBroker {
 }
 
 /// Sends the responses in the order of their requests.
-async fn write(mut answers: mpsc::Receiver<Answer>, mut to: WriteHalf<DuplexStream>) -> Result<(), Failure> {
-    while let Some(answer) = answers.recv().await {
+async fn write(
+    mut answers: mpsc::Receiver<(Answer, Option<Share>)>,
+    mut to: WriteHalf<DuplexStream>,
+    patience: Duration,
+) -> Result<(), Failure> {
+    while let Some((answer, share)) = answers.recv().await {
         let frame = match answer {
             Answer::Frame(frame) => frame,
             Answer::Produce(receipt) => receipt.response().await?,
         };
-        to.write_all(&frame).await.map_err(|error| Failure::io(Side::Client, error))?;
+        transfer(Side::Client, patience, share.as_ref(), to.write_all(&frame)).await?;
     }
     Ok(())
 }

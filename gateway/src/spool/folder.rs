@@ -2,7 +2,8 @@
 
 use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
-use kafka_view_client::adapters::FileStorage;
+use kafka_view_client::adapters::{FileStorage, block_on};
+use kafka_view_client::outbox::Contents;
 use rustix::fs::{Access, access, statvfs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder, File};
@@ -41,6 +42,11 @@ impl Folder {
         &self.0
     }
 
+    /// The spool's `dir`.
+    pub fn dir(&self) -> &Path {
+        self.0.parent().unwrap_or(&self.0)
+    }
+
     pub fn refused(&self) -> PathBuf {
         self.0.join("refused")
     }
@@ -55,6 +61,19 @@ impl Folder {
 
     pub fn has_outbox(&self) -> bool {
         self.outbox().metadata().is_ok_and(|file| file.len() > 0)
+    }
+
+    /// Whether the backlog is that of another topic, as in `readings.bak`. Forwarding it would repeat those records.
+    pub fn is_copy_of_another(&self, topic: &str) -> bool {
+        let Ok(storage) = FileStorage::open(self.outbox(), SpoolTopic::MIN_SIZE) else { return false };
+        let mut buffer = vec![0; FileStorage::SECTOR_LEN as usize];
+        let Ok(mut contents) = block_on(Contents::open(storage, &mut buffer)) else { return false };
+        block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
+    }
+
+    /// The bytes that a crash during the outbox's creation has left. The next attempt uses them again.
+    fn leftover_len(&self) -> u64 {
+        self.outbox().with_extension("creating").metadata().map_or(0, |file| file.len())
     }
 
     /// Opens the outbox. If there is none, it creates one of `size` bytes.
@@ -76,8 +95,9 @@ impl Folder {
     }
 
     pub fn remove_draft(&self) -> io::Result<()> {
-        fs::remove_file(self.draft())
-            .or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+        [self.draft(), self.draft().with_extension("resized.creating")].into_iter().try_for_each(|path| {
+            fs::remove_file(path).or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+        })
     }
 
     /// Puts the draft in the outbox's place.
@@ -114,8 +134,9 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         for (name, &SpoolTopic { size, refused_size, .. }) in listener.spooled_topics() {
             let folder = Folder::new(&dir, &name);
             // A backlog has to drain however full its disk is.
-            if !folder.has_outbox() && seen.insert(folder) {
-                *needed = needed.saturating_add(size).saturating_add(refused_size);
+            if !folder.has_outbox() && seen.insert(folder.clone()) {
+                *needed =
+                    needed.saturating_add(size.saturating_sub(folder.leftover_len())).saturating_add(refused_size);
             }
         }
         if *needed > free {

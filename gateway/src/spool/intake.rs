@@ -2,24 +2,24 @@
 
 use super::ledger::{Ledger, PLAIN_NOTE, batch_note};
 use super::refused::new_record;
-use super::sequences::{Debuts, Stamp, Turn};
-use super::topic::{Job, Refusal};
+use super::sequences::{Stamp, Turn};
+use super::stragglers::Stragglers;
+use super::topic::{Job, Refusal, Verdict};
 use crate::upstream::{Network, TopicFacts};
 use kafka_view::ErrorCode;
 use kafka_view::compression::{Codec, DecompressErrorKind};
 use kafka_view::records::{Batches, HEADER_LEN, Record, RecordBatch, RecordIter, TimestampType};
-use kafka_view_client::Error;
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::OutboxError;
 use std::io;
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 pub type Outbox<'m> = adapters::Outbox<'m, FileStorage, Network, Ledger>;
 
 /// The most bytes of a record. With its topic and a reason for refusing it, it fits into an outbox's default buffer.
 const MAX_RECORD_LEN: usize = 1120 << 10;
 
-/// The most bytes that a batch may decompress to. A client splits a larger one.
+/// The most bytes that a batch may decompress to.
 const MAX_PLAIN_LEN: usize = 8 << 20;
 
 /// The memory for decompressing is kept up to this size.
@@ -37,7 +37,7 @@ pub struct Intake {
     topic: String,
     /// Whether the gateway compresses what it forwards.
     pub compresses: bool,
-    debuts: Debuts,
+    stragglers: Stragglers,
     plain: Vec<u8>,
 }
 
@@ -58,7 +58,7 @@ impl From<Refusal> for NotTaken {
 impl From<OutboxError<io::Error>> for NotTaken {
     fn from(error: OutboxError<io::Error>) -> Self {
         match error {
-            OutboxError::Client(Error::Full) => NotTaken::Full(FileStorage::SECTOR_LEN),
+            OutboxError::Full => NotTaken::Full(FileStorage::SECTOR_LEN),
             error => NotTaken::Storage(error),
         }
     }
@@ -66,16 +66,17 @@ impl From<OutboxError<io::Error>> for NotTaken {
 
 impl Intake {
     pub fn new(topic: String) -> Self {
-        Intake { topic, compresses: false, debuts: Debuts::default(), plain: Vec::new() }
+        Intake { topic, compresses: false, stragglers: Stragglers::default(), plain: Vec::new() }
     }
 
     /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
     pub async fn take(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, job: &Job) -> Result<(), NotTaken> {
-        let (stamp, sequences) = (stamp(job), &outbox.machine().handler().sequences);
+        let (stamp, sequences) = (stamp(&job.bytes, job.partition), &outbox.machine().handler().sequences);
         // An unknown producer's first batch is noted whatever becomes of it.
-        let debut = stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.debuts.check(&stamp));
+        let as_first =
+            stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.stragglers.check_unknown(&stamp));
         let batch = whole_batch(job)?;
-        let turn = debut.and_then(|()| stamp.map_or(Ok(Turn::New), |stamp| sequences.turn(&stamp)));
+        let turn = as_first.and_then(|()| stamp.map_or(Ok(Turn::New), |stamp| sequences.turn(&stamp)));
         // Unlike Kafka, it confirms a retry even if the topic's settings have since turned against it.
         if turn == Ok(Turn::Duplicate) {
             return Ok(());
@@ -92,7 +93,8 @@ impl Intake {
         // A batch that ends in the middle would be sent again whole by a producer that is not idempotent.
         let count = usize::try_from(batch.records_count().unwrap_or(0)).unwrap_or(0);
         let (len, status) = ((len + count * (RECORD_OVERHEAD + self.topic.len())) as u64, outbox.status());
-        let needed = len + (len / FileStorage::SECTOR_LEN + 1) * (largest + summary_len + SECTOR_OVERHEAD) as u64;
+        let waste = (largest + summary_len + SECTOR_OVERHEAD) as u64;
+        let needed = len + (len / (FileStorage::SECTOR_LEN - waste) + 1) * waste;
         match status.records {
             _ if needed <= status.free_bytes => {}
             0 => {
@@ -105,9 +107,9 @@ impl Intake {
         match stamp {
             Some(stamp) => {
                 let missing = i32::try_from(count - stored).unwrap_or(i32::MAX);
-                outbox.machine().note(&batch_note(&stamp, missing)).await?;
+                outbox.machine_mut().note(&batch_note(&stamp, missing)).await?;
             }
-            None if is_open => outbox.machine().note(PLAIN_NOTE).await?,
+            None if is_open => outbox.machine_mut().note(PLAIN_NOTE).await?,
             None => {}
         }
         let mut headers = Vec::new();
@@ -124,14 +126,10 @@ impl Intake {
         Ok(())
     }
 
-    /// Takes a batch that is refused without an outbox.
-    pub fn miss(&mut self, job: &Job) {
-        let _ = stamp(job).map(|stamp| self.debuts.check(&stamp));
-    }
-
-    /// Takes the news that a batch is synced.
-    pub fn synced(&mut self, stamp: &Stamp) {
-        self.debuts.forget(stamp);
+    /// Takes the final verdict on a batch, and returns the one for its client.
+    pub fn answer(&mut self, stamp: Option<Stamp>, verdict: Verdict) -> Verdict {
+        let Some(stamp) = stamp else { return verdict };
+        self.stragglers.answer(&stamp, verdict, Instant::now())
     }
 
     /// Applies the rules of Kafka's `LogValidator`. Returns the size of the largest record.
@@ -171,15 +169,15 @@ impl Intake {
 }
 
 /// The numbers of an idempotent producer's batch. Its header is enough.
-pub fn stamp(job: &Job) -> Option<Stamp> {
+pub fn stamp(batch: &[u8], partition: i32) -> Option<Stamp> {
     // With this in its length field, a header reads as a batch without records.
     const EMPTY_LENGTH: [u8; 4] = (HEADER_LEN as u32 - 12).to_be_bytes();
-    let mut bytes = *job.bytes.first_chunk::<HEADER_LEN>()?;
+    let mut bytes = *batch.first_chunk::<HEADER_LEN>()?;
     bytes[8..12].copy_from_slice(&EMPTY_LENGTH);
     let header = Batches::new(&bytes).next()?.ok().filter(|header| header.producer_id() >= 0)?;
     Some(Stamp {
         producer_id: header.producer_id().into(),
-        partition: job.partition.into(),
+        partition: partition.into(),
         epoch: header.producer_epoch().into(),
         sequence: Some(header.base_sequence()).filter(|sequence| *sequence >= 0)?.into(),
         count: header.records_count()?.into(),

@@ -14,11 +14,16 @@ const PLAIN: u8 = 2;
 const FACTS: u8 = 3;
 const SUMMARY: u8 = 4;
 
+/// A later release uses the kinds from this one on for notes that can be ignored.
+const FIRST_OPTIONAL: u8 = 128;
+
 pub struct Ledger {
     pub sequences: Sequences,
     /// What the cluster has last said about the topic.
     pub facts: Option<TopicFacts>,
     pub refused: RefusedFile,
+    /// Whether the log has a note that only a later release can read.
+    pub has_newer_notes: bool,
     summary: Vec<u8>,
 }
 
@@ -73,7 +78,7 @@ pub fn facts_note(facts: TopicFacts) -> Vec<u8> {
 
 impl Ledger {
     pub fn new(refused: RefusedFile) -> Self {
-        Ledger { sequences: Sequences::default(), facts: None, refused, summary: Vec::new() }
+        Ledger { sequences: Sequences::default(), facts: None, refused, has_newer_notes: false, summary: Vec::new() }
     }
 
     /// `None` if the note is of no known kind.
@@ -91,6 +96,7 @@ impl Ledger {
                 self.sequences = Sequences::read(<[Row]>::ref_from_bytes(rows).ok()?, *is_open != 0);
                 self.facts = facts.get();
             }
+            (FIRST_OPTIONAL.., _) => {}
             _ => return None,
         }
         Some(())
@@ -107,9 +113,9 @@ impl Handler for Ledger {
     fn apply(&mut self, logged: Logged<'_>) {
         match logged {
             Logged::Record => self.sequences.record(),
-            // Another program may have used the outbox. Its records are no part of a client's batch.
-            Logged::Note(note) => self.read(note).unwrap_or_else(|| self.sequences.close()),
-            _ => (self.sequences, self.facts) = (Sequences::default(), None),
+            Logged::Note(note) => self.has_newer_notes |= self.read(note).is_none(),
+            Logged::Start => (self.sequences, self.facts) = (Sequences::default(), None),
+            _ => {}
         }
     }
 

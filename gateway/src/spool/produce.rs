@@ -29,6 +29,8 @@ const PART_LEN: usize = 128;
 pub struct Receipt {
     request: RequestPreamble,
     acks: i16,
+    /// About the bytes that it and its response take.
+    pub len: usize,
     /// The name and the partitions of each topic.
     topics: Vec<(Vec<u8>, Vec<Pending>)>,
 }
@@ -51,7 +53,7 @@ pub async fn submit(
     topics: &Topics,
 ) -> Result<Receipt, Failure> {
     let mut events = ChunkedEvents::<ProduceRequestView<'static>>::new(requests.body_len, request.api_version)?;
-    let (mut receipt, mut room) = (Receipt { request, acks: -1, topics: Vec::new() }, RECEIPT_LEN);
+    let mut receipt = Receipt { request, acks: -1, len: 0, topics: Vec::new() };
     let (mut whole, mut topic) = (Ok(()), Err(OTHER_TOPIC));
     loop {
         let (used, partition) = match events.next_part(&mut requests.window) {
@@ -84,7 +86,7 @@ pub async fn submit(
             Ok(_) => continue,
             Err(error) => return Err(RefusalError::Read(error).into()),
         };
-        room = room.checked_sub(used).ok_or(RefusalError::TooLarge)?;
+        receipt.len = Some(receipt.len + used).filter(|len| *len <= RECEIPT_LEN).ok_or(RefusalError::TooLarge)?;
         if let (Some((index, len)), Some((_, partitions))) = (partition, receipt.topics.last_mut()) {
             partitions.push((index, submit_batch(requests, &topic, index, len).await?));
         }

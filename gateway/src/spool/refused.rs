@@ -33,7 +33,7 @@ impl RefusedFile {
         match &result {
             Ok(()) => warn!(topic, %file, "the cluster refuses a record, which is set aside: {cause}"),
             Err(_) if self.is_failing => {}
-            Err(OutboxError::Client(Error::Full)) => {
+            Err(OutboxError::Full) => {
                 error!(topic, %file, "the file of refused records is full: move it away")
             }
             Err(failure) => error!(topic, %file, "a refused record cannot be set aside: {failure}"),

@@ -1,14 +1,14 @@
 //! The topics of all spools. They outlive configurations: one that is removed goes on until its backlog has drained.
 
 use super::folder::Folder;
-use super::topic::{Intake, Topic};
+use super::topic::{Readiness, Topic};
 use super::worker::{self, Forwarding, Plan, Role};
 use crate::config::Config;
 use crate::sync::lock;
 use crate::telemetry::metrics::AllMetrics;
 use crate::upstream::Upstream;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -38,7 +38,7 @@ struct Handle {
 /// Why a gateway cannot take records.
 #[derive(Debug, thiserror::Error)]
 #[error("the spool of {0} takes no records: {1}")]
-pub struct Unready(String, Intake);
+pub struct Unready(String, Readiness);
 
 impl Spools {
     /// Starts the topics of a configuration, and those that its folders have a backlog of. It retires all others.
@@ -49,17 +49,26 @@ impl Spools {
         for listener in &config.listeners {
             let Some(spool) = &listener.spool else { continue };
             let (dir, mut topics) = (std::path::absolute(spool.path())?, Topics::new());
-            let forwarding = Forwarding { compress: listener.compress, cluster_id: spool.cluster_id.clone() };
+            let forwarding = Forwarding {
+                compress: listener.compress,
+                cluster_id: spool.cluster_id.clone(),
+                producer_expiry_seconds: spool.producer_expiry_seconds,
+            };
             let configured = listener.spooled_topics().map(|(name, settings)| (name, Role::Configured(*settings)));
             for (name, role) in configured.chain(Folder::topics_in(&dir).map(|name| (name, Role::Retired))) {
                 let folder = Folder::new(&dir, &name);
                 let handle = match workers.entry(folder.clone()) {
                     Entry::Occupied(entry) => entry.into_mut(),
                     Entry::Vacant(entry) => {
-                        let plan =
-                            Plan { upstream: upstream.clone(), forwarding: forwarding.clone(), role, facts: None };
+                        let plan = Plan {
+                            upstream: upstream.clone(),
+                            forwarding: forwarding.clone(),
+                            role,
+                            facts: None,
+                            found_cluster: None,
+                        };
                         let (plan, plans) = watch::channel(plan);
-                        let topic = worker::spawn(&name, folder.clone(), listener.listen, plans, metrics.clone())?;
+                        let topic = worker::spawn(&name, folder.clone(), plans, metrics.clone())?;
                         entry.insert(Handle { name: name.clone(), topic, plan })
                     }
                 };
@@ -91,9 +100,9 @@ impl Spools {
     /// Whether all configured topics take records. `None` if no listener has a spool.
     pub fn health(&self) -> Option<Result<(), Unready>> {
         let listeners = lock(&self.listeners);
-        let check = |(name, topic): (&String, &Topic)| match &topic.state.borrow().intake {
-            Intake::Open => Ok(()),
-            intake => Err(Unready(name.clone(), intake.clone())),
+        let check = |(name, topic): (&String, &Topic)| match &topic.state.borrow().readiness {
+            Readiness::Open => Ok(()),
+            other => Err(Unready(name.clone(), other.clone())),
         };
         (!listeners.is_empty()).then(|| listeners.values().flat_map(|topics| topics.iter()).try_for_each(check))
     }
@@ -103,18 +112,22 @@ impl Spools {
         let mut retry = Duration::ZERO;
         loop {
             let is_configured = |handle: &&Handle| matches!(handle.plan.borrow().role, Role::Configured(_));
-            let names: Vec<_> = lock(&self.workers).values().filter(is_configured).map(|it| it.name.clone()).collect();
+            let names: BTreeSet<_> =
+                lock(&self.workers).values().filter(is_configured).map(|it| it.name.clone()).collect();
             if names.is_empty() {
                 return;
             }
             // Discovery reports an outage.
-            let found = upstream.describe(&names).await.unwrap_or_default();
-            for handle in lock(&self.workers).values() {
-                if let Some(facts) = found.get(&handle.name) {
-                    handle.plan.send_if_modified(|plan| plan.facts.replace(*facts) != Some(*facts));
+            let found = upstream.describe(&names).await.ok();
+            if let Some(found) = &found {
+                for handle in lock(&self.workers).values() {
+                    handle.plan.send_modify(|plan| {
+                        (plan.facts, plan.found_cluster) =
+                            (found.topics.get(&handle.name).copied(), found.cluster_id.clone());
+                    });
                 }
             }
-            let is_complete = names.iter().all(|name| found.contains_key(name));
+            let is_complete = found.is_some_and(|found| found.topics.len() == names.len());
             retry = if is_complete { Duration::ZERO } else { (retry * 2).clamp(Duration::from_secs(1), MAX_RETRY) };
             sleep(if is_complete { FOLLOW_INTERVAL } else { retry }).await;
         }

@@ -12,8 +12,8 @@ pub const CAPACITY: usize = 4096;
 /// A producer has at most this many batches of a partition in flight.
 const RETAINED: usize = 5;
 
-const GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "An earlier batch is missing.");
-const FENCED: Refusal = Refusal::new(ErrorCode::INVALID_PRODUCER_EPOCH, "The producer has used a later epoch.");
+pub const GAP: Refusal = Refusal::new(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "An earlier batch is missing.");
+pub const FENCED: Refusal = Refusal::new(ErrorCode::INVALID_PRODUCER_EPOCH, "The producer has used a later epoch.");
 
 /// The numbers of a client's batch, as a note stores them before its records.
 #[derive(Clone, Copy, Debug, PartialEq, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
@@ -48,7 +48,8 @@ pub enum Turn {
     Duplicate,
 }
 
-type Key = (i64, i32);
+/// A producer and a partition.
+pub type Key = (i64, i32);
 
 /// It changes only with the log's notes and records, and so always agrees with them.
 #[derive(Default)]
@@ -59,15 +60,8 @@ pub struct Sequences {
     batches: u64,
 }
 
-/// The first batch of each producer that the log does not know, until one of them is synced.
-///
-/// Kafka takes any sequence from an unknown producer. But a spool that is full or failing refuses the first batch much more
-/// often than a broker does, and then the second must not pass it.
-#[derive(Default)]
-pub struct Debuts(HashMap<Key, Stamp>);
-
 impl Stamp {
-    fn key(&self) -> Key {
+    pub fn key(&self) -> Key {
         (self.producer_id.get(), self.partition.get())
     }
 }
@@ -163,39 +157,12 @@ impl Sequences {
     }
 }
 
-impl Debuts {
-    /// Notes a batch of a producer that the log does not know, and refuses it if it passes an earlier one.
-    pub fn check(&mut self, stamp: &Stamp) -> Result<(), Refusal> {
-        if self.0.len() >= CAPACITY && !self.0.contains_key(&stamp.key()) {
-            self.0.clear();
-        }
-        let first = self.0.entry(stamp.key()).or_insert(*stamp);
-        if stamp.epoch.get() > first.epoch.get() {
-            *first = Stamp { sequence: I32::ZERO, ..*stamp };
-        }
-        // An earlier batch is welcome: a client that has reconnected may send it only now.
-        if stamp.epoch == first.epoch && stamp.sequence.get() < first.sequence.get() {
-            *first = *stamp;
-        }
-        match first {
-            _ if stamp.epoch != first.epoch => Err(FENCED),
-            _ if stamp.sequence != first.sequence => Err(GAP),
-            _ => Ok(()),
-        }
-    }
-
-    /// Takes the news that a batch is synced.
-    pub fn forget(&mut self, stamp: &Stamp) {
-        self.0.remove(&stamp.key());
-    }
-}
-
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "it is a test")]
-mod tests {
+pub mod tests {
     use super::*;
 
-    fn stamp(producer_id: i64, epoch: i16, sequence: i32, count: i32) -> Stamp {
+    pub fn stamp(producer_id: i64, epoch: i16, sequence: i32, count: i32) -> Stamp {
         let (producer_id, epoch, sequence, count) = (producer_id.into(), epoch.into(), sequence.into(), count.into());
         Stamp { producer_id, partition: 3.into(), epoch, sequence, count }
     }
@@ -260,13 +227,5 @@ mod tests {
         store(&mut table, stamp(1 << 40, 0, 0, 1), 1);
         assert_eq!([0, 1, 2].map(|id| table.knows(&stamp(id, 0, 0, 1))), [true, false, true]);
         assert_eq!(table.rows.len(), CAPACITY);
-    }
-
-    #[test]
-    fn no_batch_passes_a_refused_first_one() {
-        let mut debuts = Debuts::default();
-        let results = [(0, 40), (0, 45), (0, 40), (1, 5), (1, 0), (0, 40)];
-        let results = results.map(|(epoch, sequence)| debuts.check(&stamp(1, epoch, sequence, 5)));
-        assert_eq!(results, [Ok(()), Err(GAP), Ok(()), Err(GAP), Ok(()), Err(FENCED)]);
     }
 }

@@ -22,12 +22,12 @@ pub struct Topic {
 pub struct State {
     /// The number that clients see. It is unknown until the file has been read.
     pub partitions: Option<i32>,
-    pub intake: Intake,
+    pub readiness: Readiness,
 }
 
 /// Whether a topic takes records.
 #[derive(Clone, Debug, Default, PartialEq, thiserror::Error)]
-pub enum Intake {
+pub enum Readiness {
     #[default]
     #[error("its file is being opened")]
     Opening,
@@ -78,7 +78,7 @@ impl Topic {
     /// A guess would send keys to the wrong partitions, so there is none before the file has been read.
     pub async fn partitions(&self) -> Option<i32> {
         let mut state = self.state.clone();
-        let is_known = |state: &State| state.partitions.is_some() || state.intake != Intake::Opening;
+        let is_known = |state: &State| state.partitions.is_some() || state.readiness != Readiness::Opening;
         timeout(OPENING_PATIENCE, state.wait_for(is_known)).await.ok()?.ok()?.partitions
     }
 }

@@ -1,10 +1,10 @@
 //! The thread of one topic. It appends and syncs batches, and forwards them in between.
 
 use super::folder::Folder;
-use super::intake::{self, NotTaken, Outbox};
+use super::intake::{self, Intake, NotTaken, Outbox};
 use super::ledger::{Ledger, facts_note};
 use super::refused::RefusedFile;
-use super::topic::{Intake, Job, Refusal, State, Topic, Verdict};
+use super::topic::{Job, Readiness, Refusal, State, Topic, Verdict};
 use crate::config::{Compression, SpoolTopic};
 use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
@@ -14,7 +14,6 @@ use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::{Obstacle, OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::{self, Memory};
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
@@ -42,6 +41,8 @@ const RESIZE_PAUSE: Duration = Duration::from_secs(60);
 /// A topic with fewer free bytes counts as full.
 const MIN_FREE_LEN: u64 = 32 << 10;
 
+const DAY_MS: i64 = 86_400_000;
+
 /// What the configuration and the cluster say about a topic.
 #[derive(Clone)]
 pub struct Plan {
@@ -49,6 +50,8 @@ pub struct Plan {
     pub forwarding: Forwarding,
     pub role: Role,
     pub facts: Option<TopicFacts>,
+    /// The ID of the cluster that has last answered.
+    pub found_cluster: Option<String>,
 }
 
 /// The settings that an outbox is opened with.
@@ -56,6 +59,7 @@ pub struct Plan {
 pub struct Forwarding {
     pub compress: Option<Compression>,
     pub cluster_id: Option<String>,
+    pub producer_expiry_seconds: Option<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -70,12 +74,11 @@ pub enum Role {
 struct Worker {
     name: String,
     folder: Folder,
-    listener: SocketAddr,
     jobs: mpsc::Receiver<Job>,
     plans: watch::Receiver<Plan>,
     state: watch::Sender<State>,
     metrics: Arc<AllMetrics>,
-    intake: intake::Intake,
+    intake: Intake,
     /// Whether the topic has LogAppendTime, as far as the outbox was last seen to know.
     has_append_time: bool,
     /// The free bytes that the latest batch without room needed.
@@ -93,18 +96,11 @@ enum Closed {
 type Failure = OutboxError<io::Error>;
 
 /// Starts the worker of a topic. It ends after [`Role::Stopping`], and then drops the sender of the topic's state.
-pub fn spawn(
-    name: &str,
-    folder: Folder,
-    listener: SocketAddr,
-    plans: watch::Receiver<Plan>,
-    metrics: Arc<AllMetrics>,
-) -> io::Result<Topic> {
+pub fn spawn(name: &str, folder: Folder, plans: watch::Receiver<Plan>, metrics: Arc<AllMetrics>) -> io::Result<Topic> {
     let ((sender, jobs), (state, receiver)) = (mpsc::channel(QUEUE_LEN), watch::channel(State::default()));
-    let (name, intake) = (name.to_owned(), intake::Intake::new(name.into()));
+    let (name, intake) = (name.to_owned(), Intake::new(name.into()));
     let (has_append_time, needed_len, resize_at) = (false, 0, Instant::now());
-    let worker =
-        Worker { name, folder, listener, jobs, plans, state, metrics, intake, has_append_time, needed_len, resize_at };
+    let worker = Worker { name, folder, jobs, plans, state, metrics, intake, has_append_time, needed_len, resize_at };
     let (started, result) = std::sync::mpsc::channel();
     // A runtime must not be dropped within another, so the thread builds its own.
     std::thread::Builder::new().name("spool".into()).spawn(move || {
@@ -130,12 +126,16 @@ impl Worker {
             let result = match plan.role {
                 Role::Stopping => return,
                 Role::Retired if !self.folder.has_outbox() => Ok(Closed::Done),
+                Role::Retired if self.folder.is_copy_of_another(&self.name) => {
+                    warn!(dir = %self.folder.path().display(), "the spool ignores a folder with another topic's records");
+                    Ok(Closed::Done)
+                }
                 _ => self.open(plan).await,
             };
             match result {
                 Ok(Closed::ToReopen) => {}
                 Ok(Closed::Done) => {
-                    self.metrics.spools().remove(self.listener, &self.name);
+                    self.metrics.spools().remove(self.folder.dir(), &self.name);
                     self.state.send_replace(State::default());
                     self.rest(Duration::MAX).await;
                 }
@@ -156,20 +156,19 @@ impl Worker {
                 Ok(()) = self.plans.changed() => return,
                 () = &mut pause => return,
                 Some(job) = self.jobs.recv() => {
-                    self.intake.miss(&job);
-                    let _ = job.reply.send(Err(Refusal::STORAGE));
+                    let _ = job.reply.send(self.intake.answer(intake::stamp(&job.bytes, job.partition), Err(Refusal::STORAGE)));
                 }
             }
         }
     }
 
     fn fail(&mut self, failure: &Failure) {
-        let intake = Intake::Failed(failure.to_string().into());
-        if self.state.borrow().intake != intake {
+        let readiness = Readiness::Failed(failure.to_string().into());
+        if self.state.borrow().readiness != readiness {
             error!(topic = self.name, dir = %self.folder.path().display(), "the spool takes no records: {failure}");
-            self.state.send_modify(|state| state.intake = intake);
+            self.state.send_modify(|state| state.readiness = readiness);
         }
-        self.metrics.spools().of(self.listener, &self.name).set_failed();
+        self.metrics.spools().of(self.folder.dir(), &self.name).set_failed();
     }
 
     /// Opens the outbox, and serves it until it has to be closed. After a failure, its file is opened and read again.
@@ -185,6 +184,9 @@ impl Worker {
         let mut config = OutboxConfig::new("");
         config.producer.client = access.config(bearer.as_ref());
         config.producer.linger_ms = LINGER_MS;
+        if let Some(seconds) = plan.forwarding.producer_expiry_seconds {
+            config.producer.producer_expiry_ms = seconds.saturating_mul(1000).try_into().unwrap_or(u32::MAX);
+        }
         config.producer.log_append_time = self.has_append_time;
         config.producer.compression = plan.forwarding.compress.map(|compression| match compression {
             Compression::Gzip => producer::Compression::GZIP,
@@ -196,6 +198,9 @@ impl Worker {
         let ledger = Ledger::new(RefusedFile::new(self.folder.refused(), refused_size));
         let mut outbox = adapters::Outbox::new(storage, network, &config, &mut memory)?.with_handler(ledger);
         outbox.sync().await?;
+        if outbox.machine().handler().has_newer_notes {
+            return Err(OutboxError::NewerFormat);
+        }
         if let Some(id) = &plan.forwarding.cluster_id {
             outbox.bind(Some(id)).await?;
         }
@@ -204,8 +209,8 @@ impl Worker {
     }
 
     async fn serve(&mut self, outbox: &mut Outbox<'_>, opened_with: &Plan) -> Result<Closed, Failure> {
-        let (metrics, mut before) = (self.metrics.spools().of(self.listener, &self.name), outbox.status());
-        if before.records > 0 || matches!(self.state.borrow().intake, Intake::Failed(_)) {
+        let (metrics, mut before) = (self.metrics.spools().of(self.folder.dir(), &self.name), outbox.status());
+        if before.records > 0 || matches!(self.state.borrow().readiness, Readiness::Failed(_)) {
             info!(topic = self.name, records = before.records, "the spool is open");
         }
         let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
@@ -230,7 +235,7 @@ impl Worker {
                 Role::Configured(settings) if self.resize(outbox, &status, settings.size).await? => {
                     return Ok(Closed::ToReopen);
                 }
-                Role::Configured(settings) => outbox.machine().handler().refused.size = settings.refused_size,
+                Role::Configured(settings) => outbox.machine_mut().handler_mut().refused.size = settings.refused_size,
                 _ if outbox.machine().is_empty() && self.jobs.is_empty() => {
                     let dir = self.folder.path().display();
                     info!(topic = self.name, %dir, "no listener has this topic, and its backlog has drained");
@@ -256,16 +261,29 @@ impl Worker {
     /// Stores what the cluster has said about the topic, and returns what batches are checked against.
     async fn learn(&mut self, outbox: &mut Outbox<'_>, plan: &Plan) -> Result<TopicFacts, Failure> {
         let stored = outbox.machine().handler().facts;
-        if let Some(facts) = plan.facts.filter(|facts| Some(*facts) != stored) {
-            match outbox.machine().note(&facts_note(facts)).await {
-                Ok(()) => outbox.sync().await?,
+        // Another cluster's partitions would send keys astray, and confirm records that this one cannot take.
+        let found =
+            plan.facts.filter(|_| plan.found_cluster.as_ref().is_none_or(|id| outbox.machine().accepts_cluster(id)));
+        if let Some(facts) = found.filter(|facts| Some(*facts) != stored) {
+            match outbox.machine_mut().note(&facts_note(facts)).await {
+                Ok(()) => {
+                    outbox.sync().await?;
+                    if facts.max_ms_before < DAY_MS && !facts.has_append_time {
+                        let (topic, seconds) = (&self.name, facts.max_ms_before / 1000);
+                        warn!(
+                            topic,
+                            seconds,
+                            "the cluster refuses records that wait longer: raise message.timestamp.before.max.ms"
+                        );
+                    }
+                }
                 // It is tried again in each turn.
-                Err(OutboxError::Client(kafka_view_client::Error::Full)) => {}
+                Err(OutboxError::Full) => {}
                 Err(failure) => return Err(failure),
             }
         }
         let partitions = if let Role::Configured(settings) = plan.role { settings.partitions.into() } else { 0 };
-        Ok(plan.facts.or(stored).unwrap_or(TopicFacts::assumed(partitions)))
+        Ok(found.or(stored).unwrap_or(TopicFacts::assumed(partitions)))
     }
 
     /// Appends this batch and those that wait behind it, syncs once, and answers them.
@@ -284,7 +302,7 @@ impl Worker {
                     Err(Refusal::STORAGE)
                 }
             };
-            answers.push((intake::stamp(&job), verdict, job.reply));
+            answers.push((intake::stamp(&job.bytes, job.partition), verdict, job.reply));
             if result.is_ok() && answers.len() < QUEUE_LEN {
                 next = self.jobs.try_recv().ok();
             }
@@ -294,10 +312,7 @@ impl Worker {
         }
         for (stamp, verdict, reply) in answers {
             let verdict = if result.is_ok() { verdict } else { Err(Refusal::STORAGE) };
-            if let (Some(stamp), Ok(())) = (stamp, &verdict) {
-                self.intake.synced(&stamp);
-            }
-            let _ = reply.send(verdict);
+            let _ = reply.send(self.intake.answer(stamp, verdict));
         }
         result
     }
@@ -322,7 +337,7 @@ impl Worker {
                 if status.obstacle.is_none() {
                     outbox.settle(SETTLE_LIMIT).await?;
                 }
-                outbox.machine().copy_to(draft, &mut vec![0; 128 << 10]).await
+                outbox.machine_mut().copy_to(draft, &mut vec![0; 128 << 10]).await
             }
             Err(error) => Err(OutboxError::Storage(error)),
         };
@@ -343,10 +358,10 @@ impl Worker {
             self.needed_len = 0;
         }
         let is_full = status.free_bytes < self.needed_len.max(MIN_FREE_LEN);
-        let intake = if is_full { Intake::Full } else { Intake::Open };
-        let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), intake };
+        let readiness = if is_full { Readiness::Full } else { Readiness::Open };
+        let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), readiness };
         self.state.send_if_modified(|old| {
-            if is_full && old.intake != Intake::Full {
+            if is_full && old.readiness != Readiness::Full {
                 warn!(topic, "the spool is full, and clients have to wait");
             }
             std::mem::replace(old, state.clone()) != state
@@ -360,9 +375,11 @@ impl Worker {
         match status.obstacle {
             obstacle if obstacle == before.obstacle => {}
             Some(Obstacle::OtherCluster) => {
+                let cluster_id = plan.found_cluster.as_deref();
                 error!(
                     topic,
-                    "the spool holds its records, because this is another cluster: set spool.cluster_id to agree"
+                    cluster_id,
+                    "the spool holds its records, because this is another cluster: set spool.cluster_id to accept it"
                 )
             }
             Some(Obstacle::Outage(error)) => warn!(topic, "the spool cannot forward its records: {error}"),

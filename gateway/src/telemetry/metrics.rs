@@ -1,7 +1,7 @@
 //! What the gateway counts, for Prometheus.
 //!
-//! The encoder does not escape labels. They hold only IP addresses, ports, the library's names and valid topic names, never a
-//! peer's text.
+//! The encoder does not escape labels. They hold only IP addresses, ports, the library's names, valid topic names and escaped
+//! paths, never a peer's text.
 
 use super::spool::SpoolFamilies;
 use crate::sync::lock;

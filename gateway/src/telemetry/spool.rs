@@ -6,7 +6,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 const GAUGES: [(&str, &str); 7] = [
@@ -29,8 +29,15 @@ const COUNTERS: [(&str, &str); 4] = [
 /// The topic's name is one that Kafka allows, so it needs no escaping.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct Labels {
-    listener: String,
+    dir: String,
     topic: String,
+}
+
+impl Labels {
+    fn new(dir: &Path, topic: &str) -> Self {
+        let dir = dir.to_string_lossy().replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+        Labels { dir, topic: topic.into() }
+    }
 }
 
 #[derive(Default)]
@@ -59,16 +66,16 @@ impl SpoolFamilies {
         families
     }
 
-    pub fn of(&self, listener: SocketAddr, topic: &str) -> SpoolMetrics {
-        let labels = Labels { listener: listener.to_string(), topic: topic.into() };
+    pub fn of(&self, dir: &Path, topic: &str) -> SpoolMetrics {
+        let labels = Labels::new(dir, topic);
         SpoolMetrics {
             gauges: self.gauges.each_ref().map(|family| family.get_or_create_owned(&labels)),
             counters: self.counters.each_ref().map(|family| family.get_or_create_owned(&labels)),
         }
     }
 
-    pub fn remove(&self, listener: SocketAddr, topic: &str) {
-        let labels = Labels { listener: listener.to_string(), topic: topic.into() };
+    pub fn remove(&self, dir: &Path, topic: &str) {
+        let labels = Labels::new(dir, topic);
         self.gauges.iter().for_each(|family| _ = family.remove(&labels));
         self.counters.iter().for_each(|family| _ = family.remove(&labels));
     }

@@ -11,7 +11,7 @@ use kafka_view::messages::describe_configs::{DescribeConfigsRequest, DescribeCon
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view_client::Config;
 use kafka_view_client::adapters::TokioNetwork;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 
@@ -43,6 +43,13 @@ pub struct TopicFacts {
     pub max_ms_after: i64,
     pub is_compacted: bool,
     pub has_append_time: bool,
+}
+
+/// What one broker has said.
+#[derive(Default)]
+pub struct Description {
+    pub cluster_id: Option<String>,
+    pub topics: BTreeMap<String, TopicFacts>,
 }
 
 /// The bootstrap list and the credentials for a client of the gateway's own.
@@ -134,21 +141,27 @@ impl Upstream {
     }
 
     /// Asks any broker about topics. Those that it does not have, or does not show, are left out.
-    pub async fn describe(&self, names: &[String]) -> Result<BTreeMap<String, TopicFacts>, Error> {
+    pub async fn describe(&self, names: &BTreeSet<String>) -> Result<Description, Error> {
         let open = |address: Address| async move { self.attempt(&address, Box::pin(self.open(&address))).await };
         let (address, ready) = self.first(self.candidates(None), open).await?;
-        let (mut memory, mut found) = (vec![0; BUFFER_LEN + RESPONSE_LEN], BTreeMap::new());
+        let (mut memory, mut found) = (vec![0; BUFFER_LEN + RESPONSE_LEN], Description::default());
         let mut client = client::new(ready.connection, &CONFIG, &mut memory).map_err(|cause| cause.at(&address))?;
         for name in names {
-            let facts = self.dialer.limit(&address, async { Ok(describe(&mut client, name).await?) }).await?;
-            found.extend(facts.map(|facts| (name.clone(), facts)));
+            let asked = async { Ok(describe(&mut client, name, &mut found.cluster_id).await?) };
+            let facts = self.dialer.limit(&address, asked).await?;
+            found.topics.extend(facts.map(|facts| (name.clone(), facts)));
         }
         Ok(found)
     }
 }
 
-async fn describe(client: &mut Client<'_>, name: &str) -> Result<Option<TopicFacts>, kafka_view_client::Error> {
+async fn describe(
+    client: &mut Client<'_>,
+    name: &str,
+    cluster_id: &mut Option<String>,
+) -> Result<Option<TopicFacts>, kafka_view_client::Error> {
     let metadata = client.call(&MetadataRequest::new(&[MetadataRequestTopic::by_name(name)])).await?;
+    *cluster_id = metadata.cluster_id.map(|id| id.to_string());
     let topic = metadata.topics.iter().find(|topic| topic.error_code.is_ok() && topic.name == Some(name.into()));
     let count = topic.and_then(|topic| i32::try_from(topic.partitions.len()).ok()).filter(|count| *count > 0);
     let Some(mut facts) = count.map(TopicFacts::assumed) else { return Ok(None) };

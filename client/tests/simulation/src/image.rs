@@ -13,7 +13,6 @@ use crate::model::Topic;
 use crate::storage::{Drive, Mishap};
 use crate::world::World;
 use forge::{Image, Input, Stored, TOPICS};
-use kafka_view_client::Error;
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Contents, Obstacle, Outbox, OutboxConfig, OutboxError, Status, WhenFull};
 use kafka_view_client::producer::{Memory, Record};
@@ -66,7 +65,7 @@ pub fn run(input: &[u8]) -> Outcome {
     for number in (status.accepted..).take(sends) {
         let stored = Stored { number, topic: TOPICS[0].into(), value: Some(vec![b'+'; 60]), ..Stored::default() };
         match block_on(outbox.send(&Record::new(TOPICS[0], &[b'+'; 60]).timestamp(0), world.time())) {
-            Err(OutboxError::Client(Error::Full)) if config.when_full == WhenFull::Wait => break,
+            Err(OutboxError::Full) if config.when_full == WhenFull::Wait => break,
             result => result.unwrap(),
         }
         records.push(Stored { accepted_at: world.time().unix_ms, ..stored });

@@ -12,7 +12,7 @@ use kafka_view_client::outbox::{
 use kafka_view_client::producer::{Memory, Record};
 
 pub fn outbox() {
-    black_box(Geometry::find(unknown()));
+    black_box(Geometry::from_header(unknown()));
     display(OutboxError::<u8>::from(Error::Full));
     display(Obstacle::OtherCluster);
 
@@ -35,7 +35,8 @@ pub fn outbox() {
     black_box((outbox.is_due(now()), outbox.is_empty(), outbox.is_settled(), outbox.status(now())));
     black_box((outbox.take_refused(), outbox.refuse_next()));
     black_box((outbox.storage(), outbox.error_message(), outbox.login_failure()));
-    black_box(outbox.handler());
+    black_box((outbox.handler(), outbox.accepts_cluster(unknown())));
+    black_box(outbox.handler_mut());
 }
 
 pub fn contents() {

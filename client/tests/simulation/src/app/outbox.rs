@@ -71,7 +71,8 @@ impl Handler for Keeper {
         self.count = match logged {
             Logged::Note(note) => note.try_into().unwrap(),
             Logged::Record => (u64::from_be_bytes(self.count) + 1).to_be_bytes(),
-            _ => [0; 8],
+            Logged::Start => [0; 8],
+            _ => self.count,
         };
     }
 
@@ -268,7 +269,7 @@ impl OutboxApp<'_, '_> {
             );
             self.site.records.iter_mut().for_each(|(_, fate)| fate.is_counted |= fate.number >= cursor);
         }
-        for (id, cause) in self.outbox.handler().refused.drain(..) {
+        for (id, cause) in self.outbox.handler_mut().refused.drain(..) {
             self.site.records[id].1.refusal = Some(cause);
         }
     }
@@ -294,7 +295,7 @@ impl App for OutboxApp<'_, '_> {
         if !self.outbox.is_due(self.world.time()) {
             return false;
         }
-        self.outbox.handler().declines = self.site.declines;
+        self.outbox.handler_mut().declines = self.site.declines;
         let result = call(self.outbox.work(self.world.time()));
         assert!(matches!(result, Ok(()) | Err(OutboxError::Storage(_))), "{result:?}");
         self.site.declines = self.outbox.handler().declines;

@@ -9,7 +9,6 @@ use crate::storage::{Drive, Mishap};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
 use kafka_view::IS_MICROCONTROLLER;
-use kafka_view_client::Error;
 use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig, OutboxError, WhenFull};
 
 struct Plan {
@@ -154,7 +153,7 @@ fn send(app: &mut OutboxApp<'_, '_>, plan: &Plan) -> bool {
     }
     match app.send(&sent) {
         Ok(()) => return true,
-        Err(OutboxError::Client(Error::Full)) => event!("full", ""),
+        Err(OutboxError::Full) => event!("full", ""),
         Err(OutboxError::Storage(_)) => {}
         Err(error) => panic!("a record is not accepted: {error:?}"),
     }

@@ -3,5 +3,6 @@
 mod adapters;
 mod broker;
 mod cases;
+mod images;
 mod kafka;
 mod schedules;
