@@ -234,7 +234,12 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 return Ok(());
             }
             let hold = hold(&self.machine).filter(|_| watches_holds);
-            *held_since = if hold.is_some() { now.uptime().min(*held_since) } else { NEVER };
+            // A wrong password takes turns with the outage of a dead bootstrap address.
+            match self.machine.obstacle() {
+                None => *held_since = NEVER,
+                Some(_) if hold.is_some() => *held_since = now.uptime().min(*held_since),
+                Some(_) => {}
+            }
             let gives_up_at = hold.map_or(NEVER, |(_, patience_ms)| *held_since + u64::from(patience_ms));
             if let Some((obstacle, _)) = hold.filter(|_| now.uptime() >= gives_up_at) {
                 return Err(OutboxError::Held(obstacle));

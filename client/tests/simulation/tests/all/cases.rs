@@ -6,6 +6,7 @@ mod diagnosis;
 mod group;
 mod limits;
 mod memory;
+mod outbox;
 mod producer;
 mod routing;
 mod scale;
