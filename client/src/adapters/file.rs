@@ -158,6 +158,9 @@ impl Storage for FileStorage {
 
     async fn sync(&mut self) -> io::Result<()> {
         self.note(self.file.sync_data())?;
+        if self.file.metadata()?.nlink() == 0 {
+            return Err(io::Error::new(ErrorKind::NotFound, "the outbox's file has been deleted"));
+        }
         // Linux marks the pages of a failed sync as clean and keeps them, so the next sync succeeds without writing them.
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if self.has_doubtful_cache {
@@ -183,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_one_user_and_keeps_its_size_and_bytes() {
+    fn a_file_has_one_user_and_keeps_its_size_and_bytes_until_it_is_deleted() {
         let folder = folder("file");
         let (path, mut bytes) = (folder.join("outbox"), [0; 4]);
         // A crash during the creation leaves these two.
@@ -197,6 +200,7 @@ mod tests {
         assert_eq!((storage.size(), &bytes), (FileStorage::MIN_LEN, b"\0abc"));
         assert!(fs::read(&path).unwrap().starts_with(&[0; 5]) && fs::read_dir(&folder).unwrap().count() == 1);
         fs::remove_dir_all(folder).unwrap();
+        assert_eq!(block_on(storage.sync()).unwrap_err().kind(), ErrorKind::NotFound);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Why a call to an outbox failed.
 
-use super::status::Obstacle;
+use super::obstacle::Obstacle;
 use crate::error::Error;
 use core::fmt;
 

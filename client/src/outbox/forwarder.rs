@@ -1,9 +1,9 @@
 //! Takes rounds through their attempts. It does no I/O on the storage: `state` reads the records and saves the checkpoint.
 
 use super::checkpoint::Checkpoint;
+use super::obstacle::Obstacle;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Stage};
-use super::status::Obstacle;
 use crate::error::{Error, ProtocolError};
 use crate::producer::{Courier, Failure, Fit};
 use crate::time::{NEVER, Time};
@@ -27,8 +27,9 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
-    /// For each [`Pause`], whether it makes new rounds wait.
-    pauses: [bool; 2],
+    /// Either makes new rounds wait. The first is the application's, and the second the adapter's.
+    is_paused: bool,
+    is_settling: bool,
     /// While the bootstrap list leads to another cluster: when to look again.
     bootstrap_at: Option<u64>,
 }
@@ -109,7 +110,8 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             ordered_refusal: None,
-            pauses: [false; 2],
+            is_paused: false,
+            is_settling: false,
             bootstrap_at: None,
         }
     }
@@ -270,7 +272,7 @@ impl Forwarder<'_> {
         // An order that cannot be carried out now must not hit a record later.
         let ordered_refusal = self.ordered_refusal.take();
         let (round, brokers) = (&mut self.checkpoint.round, &mut self.courier.cluster.brokers);
-        if self.checkpoint.cursor >= end || self.pauses != [false; 2] && !round.is_open() {
+        if self.checkpoint.cursor >= end || (self.is_paused || self.is_settling) && !round.is_open() {
             self.phase = Phase::Idle;
             return None;
         }
@@ -429,7 +431,11 @@ impl Forwarder<'_> {
 /// What the application orders.
 impl Forwarder<'_> {
     pub fn set_paused(&mut self, pause: Pause, is_paused: bool) {
-        if core::mem::replace(&mut self.pauses[pause as usize], is_paused) != is_paused {
+        let flag = match pause {
+            Pause::Ordered => &mut self.is_paused,
+            Pause::Settling => &mut self.is_settling,
+        };
+        if core::mem::replace(flag, is_paused) != is_paused {
             self.due_at = 0;
         }
     }

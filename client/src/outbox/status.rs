@@ -2,9 +2,8 @@
 
 use super::checkpoint::Checkpoint;
 use super::log::{Log, Place};
+use super::obstacle::Obstacle;
 use super::storage::Storage;
-use crate::error::Error;
-use core::fmt;
 
 /// The backlog of an outbox, and what has become of its records. The counters are stored, and so cover its whole life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,31 +52,6 @@ impl Status {
             refused: checkpoint.refused,
             dropped: checkpoint.dropped,
             damaged: checkpoint.damaged.wrapping_add(checkpoint.round.missing),
-        }
-    }
-}
-
-/// Why the records of an outbox do not move. It keeps trying in each case.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "defmt", derive(defmt::Format))]
-#[non_exhaustive]
-pub enum Obstacle {
-    /// The link or a broker is down, which passes by itself.
-    Outage(Error),
-    /// An operator has to repair something, such as a password, a permission, or a missing topic or partition.
-    Fault(Error),
-    /// The bootstrap list leads to another cluster than the one that the outbox is bound to. See `Outbox::bind`.
-    OtherCluster,
-    /// The handler does not take a record that the cluster has refused with this error.
-    Handler(Error),
-}
-
-impl fmt::Display for Obstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Obstacle::Outage(error) | Obstacle::Fault(error) => error.fmt(f),
-            Obstacle::OtherCluster => f.write_str("the cluster is not the one that got the earlier records"),
-            Obstacle::Handler(error) => write!(f, "a refused record cannot be set aside: {error}"),
         }
     }
 }

@@ -10,6 +10,8 @@ use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
 use crate::telemetry::spool::SpoolMetrics;
 use crate::upstream::{TopicFacts, Upstream};
+use kafka_view::ErrorCode;
+use kafka_view_client::Error;
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::{Obstacle, OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::{self, Memory};
@@ -215,6 +217,10 @@ impl Worker {
         }
         let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
         loop {
+            if !self.folder.has_outbox() {
+                error!(topic = self.name, records = before.records, "the spool's file is gone, with its backlog");
+                return Ok(Closed::ToReopen);
+            }
             let facts = self.learn(outbox, &plan).await?;
             let status = outbox.status();
             self.report(&metrics, &plan, &facts, &before, &status);
@@ -229,6 +235,9 @@ impl Worker {
                 if has_forwarded && status.obstacle.is_none() {
                     outbox.settle(SETTLE_LIMIT).await?;
                 }
+                if let (Role::Stopping, records @ 1..) = (plan.role, outbox.status().records) {
+                    info!(topic = self.name, dir = %self.folder.path().display(), records, "a backlog stays in the spool");
+                }
                 return Ok(Closed::ToReopen);
             }
             match plan.role {
@@ -238,7 +247,7 @@ impl Worker {
                 Role::Configured(settings) => outbox.machine_mut().handler_mut().refused.size = settings.refused_size,
                 _ if outbox.machine().is_empty() && self.jobs.is_empty() => {
                     let dir = self.folder.path().display();
-                    info!(topic = self.name, %dir, "no listener has this topic, and its backlog has drained");
+                    info!(topic = self.name, %dir, "no listener has this topic, and its backlog has drained: you can delete its folder");
                     return Ok(Closed::Done);
                 }
                 _ => {}
@@ -319,7 +328,7 @@ impl Worker {
 
     /// A topic that has left LogAppendTime is no reason to take no records. The next facts correct the setting.
     fn forwarded(&self, result: Result<(), Failure>) -> Result<(), Failure> {
-        let Err(OutboxError::Client(error @ kafka_view_client::Error::Invalid(_))) = result else { return result };
+        let Err(OutboxError::Client(error @ Error::Invalid(_))) = result else { return result };
         warn!(topic = self.name, "{error}");
         Ok(())
     }
@@ -383,6 +392,13 @@ impl Worker {
                 )
             }
             Some(Obstacle::Outage(error)) => warn!(topic, "the spool cannot forward its records: {error}"),
+            Some(obstacle @ Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
+                let partitions = plan.facts.map(|facts| facts.partitions);
+                error!(
+                    topic,
+                    partitions, "the spool holds its records: {obstacle}: create the topic, or add partitions"
+                );
+            }
             Some(obstacle) => error!(topic, "the spool holds its records: {obstacle}"),
             None => info!(topic, records = status.records, "the spool forwards again"),
         }

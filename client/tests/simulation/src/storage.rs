@@ -171,7 +171,10 @@ impl Chip {
         let Geometry { sectors, sector_len, unit_len, .. } = self.geometry;
         let len = bytes.len() as u32;
         assert!(sector < sectors && len > 0 && offset + len <= sector_len, "{len} bytes at {sector}:{offset}");
-        assert!(offset % unit_len == 0 && len % unit_len == 0 && bytes.as_ptr().addr() % 4 == 0, "an unaligned access");
+        assert!(
+            (offset | len).is_multiple_of(unit_len) && bytes.as_ptr().addr().is_multiple_of(4),
+            "an unaligned access"
+        );
         let start = (sector * sector_len + offset) as usize;
         start..start + bytes.len()
     }
