@@ -33,7 +33,7 @@ pub struct Fate {
     number: u64,
     pub is_confirmed: bool,
     pub refusal: Option<Error>,
-    /// Whether it was dropped or damaged.
+    /// Whether it was dropped or damaged, or the handler took it just before a failure.
     is_excused: bool,
     /// Whether it waited when possible duplicates were counted.
     is_counted: bool,
@@ -299,6 +299,10 @@ impl App for OutboxApp<'_, '_> {
         let result = call(self.outbox.work(self.world.time()));
         assert!(matches!(result, Ok(()) | Err(OutboxError::Storage(_))), "{result:?}");
         self.site.declines = self.outbox.handler().declines;
+        if result.is_err() {
+            // The refusal may not be saved, and the cluster may take the record at the next attempt.
+            self.outbox.handler_mut().refused.drain(..).for_each(|(id, _)| self.site.records[id].1.is_excused = true);
+        }
         self.observe();
         trace!("work: {result:?}, {:?}", self.site.status);
         true
