@@ -2,11 +2,9 @@
 
 use super::setup::{Listener::Plain, *};
 use client_simulation::model::{HOUR, Topic};
-use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, IsolationLevel};
 use kafka_view::records::{RecordHeader, partition_for_key};
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::adapters::{FileStorage, StdNetwork};
-use kafka_view_client::cluster::Target;
 use kafka_view_client::outbox::{Handler, Obstacle, OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::{Compression, Memory, Record};
 use kafka_view_client::{Config, Error, blocking};
@@ -312,27 +310,4 @@ fn drain(outbox: &mut Outbox) {
 
 fn is_fault(obstacle: Option<Obstacle>, code: ErrorCode) -> bool {
     matches!(obstacle, Some(Obstacle::Fault(Error::Broker(_, found))) if found == code)
-}
-
-struct Batch {
-    codec: u8,
-    producer_id: i64,
-    epoch: i16,
-    sequence: i32,
-}
-
-/// The batches in a topic's first partition.
-fn batches(topic: &str) -> Vec<Batch> {
-    let mut cluster = any_broker();
-    let partitions = [FetchPartition::new(0, 0)];
-    let topics = [FetchTopic { topic: topic.into(), partitions: (&partitions).into(), ..Default::default() }];
-    let request = FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &topics);
-    let response = cluster.call(Target::Leader(topic, 0), &request).unwrap();
-    let partition = response.responses.iter().flat_map(|topic| topic.partitions).next().unwrap();
-    Vec::from_iter(partition.records.unwrap().batches().map(Result::unwrap).map(|batch| Batch {
-        codec: batch.codec().id(),
-        producer_id: batch.producer_id(),
-        epoch: batch.producer_epoch(),
-        sequence: batch.base_sequence(),
-    }))
 }

@@ -3,10 +3,8 @@
 use super::setup::{Listener::*, *};
 use client_simulation::model::Topic;
 use kafka_view::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
-use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, IsolationLevel};
 use kafka_view::records::RecordHeader;
 use kafka_view::{ApiKey, ErrorCode};
-use kafka_view_client::cluster::Target;
 use kafka_view_client::consumer::{self, ConsumeError, ConsumerConfig, Start};
 use kafka_view_client::producer::{self, Compression, ProduceError, ProducerConfig, Record};
 use kafka_view_client::{Error, blocking};
@@ -89,13 +87,7 @@ fn codecs_and_partitioner_agree_with_the_java_client() {
 
 /// The codecs of the batches in a topic's first partition.
 fn stored_codecs(topic: &str) -> BTreeSet<u8> {
-    let mut cluster = any_broker();
-    let partitions = [FetchPartition::new(0, 0)];
-    let topics = [FetchTopic { topic: topic.into(), partitions: (&partitions).into(), ..Default::default() }];
-    let request = FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &topics);
-    let response = cluster.call(Target::Leader(topic, 0), &request).unwrap();
-    let partition = response.responses.iter().flat_map(|topic| topic.partitions).next().unwrap();
-    partition.records.unwrap().batches().map(|batch| batch.unwrap().codec().id()).collect()
+    batches(topic).iter().map(|batch| batch.codec).collect()
 }
 
 #[test]

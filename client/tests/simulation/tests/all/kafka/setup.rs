@@ -4,6 +4,7 @@ use client_simulation::model::Topic;
 use kafka_view::ErrorCode;
 use kafka_view::compression::Decompressor;
 use kafka_view::messages::create_topics::{CreatableTopic, CreatableTopicConfig, CreateTopicsRequest};
+use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, IsolationLevel};
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use kafka_view::messages::offset_commit::OffsetCommitRequest;
 use kafka_view_client::Config;
@@ -197,4 +198,27 @@ pub fn round_trip<N: Network + Blocking>(name: &'static str, network: impl Fn() 
 /// Runs commands of `tests/kafka/java/Peer.java`, and returns the lines that they print.
 pub fn java_peer(commands: &[String]) -> Vec<String> {
     java::answers("Peer.java", commands).lines().map(String::from).collect()
+}
+
+pub struct Batch {
+    pub codec: u8,
+    pub producer_id: i64,
+    pub epoch: i16,
+    pub sequence: i32,
+}
+
+/// The batches in a topic's first partition.
+pub fn batches(topic: &str) -> Vec<Batch> {
+    let mut cluster = any_broker();
+    let partitions = [FetchPartition::new(0, 0)];
+    let topics = [FetchTopic { topic: topic.into(), partitions: (&partitions).into(), ..Default::default() }];
+    let request = FetchRequest::new(IsolationLevel::READ_UNCOMMITTED, &topics);
+    let response = cluster.call(Target::Leader(topic, 0), &request).unwrap();
+    let partition = response.responses.iter().flat_map(|topic| topic.partitions).next().unwrap();
+    Vec::from_iter(partition.records.unwrap().batches().map(Result::unwrap).map(|batch| Batch {
+        codec: batch.codec().id(),
+        producer_id: batch.producer_id(),
+        epoch: batch.producer_epoch(),
+        sequence: batch.base_sequence(),
+    }))
 }
