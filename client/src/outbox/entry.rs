@@ -13,11 +13,14 @@ pub(super) const FRAME_LEN: u32 = 14;
 /// What fills a unit after the last entry of a write. It is also what erased flash reads as.
 pub(super) const PADDING: u8 = 0xff;
 
+/// The bit beside an entry's kind for [`Entry::follows_sync`].
+const FOLLOWS_SYNC: u8 = 0x80;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Kind {
     Record = 1,
     Checkpoint = 2,
-    /// Everything before it has been synced.
+    /// An empty entry after a sync, so that the entries of that sync are not the last.
     Mark = 3,
     Note = 4,
     /// The note that sums up the earlier sectors.
@@ -29,6 +32,8 @@ pub(super) enum Kind {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Entry {
     pub kind: Kind,
+    /// On a disk: whether the earlier entries, except for a mark, were synced before this one was written.
+    pub follows_sync: bool,
     /// The number of records before it in its sector. A gap shows how many were damaged.
     pub index: u16,
     /// The same for checkpoints. It wraps.
@@ -94,7 +99,8 @@ impl Entry {
     /// Writes the frame in front of the body in `bytes`.
     pub fn seal(&self, sector: &Header, bytes: &mut [u8]) {
         let (tag, key) = checks(sector, self.offset);
-        let kind_and_len = (self.len << 8 | self.kind as u32).into();
+        let kind = self.kind as u8 | if self.follows_sync { FOLLOWS_SYNC } else { 0 };
+        let kind_and_len = (self.len << 8 | u32::from(kind)).into();
         let (index, checkpoints) = (self.index.into(), self.checkpoints.into());
         let frame = Frame { crc: U32::ZERO, tag: tag.into(), index, checkpoints, kind_and_len };
         crate::bytes::copy(bytes, frame.as_bytes());
@@ -114,11 +120,13 @@ impl Scan {
             let Ok((frame, _)) = Frame::ref_from_prefix(bytes) else { return Step::Needs(FRAME_LEN) };
             let ((tag, key), len) = (checks(sector, self.offset), frame.kind_and_len.get() >> 8);
             let fits = (FRAME_LEN..=sector.max_entry_len.min(limit - self.offset)).contains(&len);
-            if let Some(kind) = kind(frame.kind_and_len.to_bytes()[0]).filter(|_| frame.tag.get() == tag && fits) {
+            let [kind_byte, ..] = frame.kind_and_len.to_bytes();
+            if let Some(kind) = kind(kind_byte & !FOLLOWS_SYNC).filter(|_| frame.tag.get() == tag && fits) {
                 let Some(whole) = bytes.get(..len as usize) else { return Step::Needs(len) };
                 if checksum(whole) ^ key == frame.crc.get() {
                     let (index, checkpoints) = (frame.index.get(), frame.checkpoints.get());
-                    let entry = Entry { kind, index, checkpoints, offset: self.offset, len };
+                    let follows_sync = kind_byte & FOLLOWS_SYNC != 0;
+                    let entry = Entry { kind, follows_sync, index, checkpoints, offset: self.offset, len };
                     self.offset += len;
                     return Step::Found(entry);
                 }
@@ -158,7 +166,8 @@ fn checksum(entry: &[u8]) -> u32 {
 mod tests {
     use super::*;
 
-    const ENTRY: Entry = Entry { kind: Kind::Record, index: 3, checkpoints: 1, offset: 100, len: 20 };
+    const ENTRY: Entry =
+        Entry { kind: Kind::Record, follows_sync: true, index: 3, checkpoints: 1, offset: 100, len: 20 };
 
     fn sector(salt: u64) -> Header {
         Header { salt, max_entry_len: 100, ..Header::default() }

@@ -24,10 +24,12 @@ pub(super) struct Log<'m, S: Storage> {
     pending: Pending,
 }
 
-/// What the entries since the last sync call for.
+/// What the latest entries call for.
 #[derive(Clone, Copy, PartialEq)]
 enum Pending {
     Nothing,
+    /// They are synced.
+    Mark,
     Sync,
     /// On a disk, the mark tells damage from a torn tail. After a checkpoint, it shows if that gets damaged.
     SyncAndMark,
@@ -90,7 +92,7 @@ impl<'m, S: Storage> Log<'m, S> {
         let most = self.geometry().sectors - 1 - if head.tally.records > 0 { RESERVE } else { 0 };
         self.tail = head.header.generation.saturating_sub(head.header.backlog.min(most).into()).max(1);
         (self.head, self.visited) = (head, None);
-        self.pending = if lacks_mark { Pending::SyncAndMark } else { Pending::Nothing };
+        self.pending = if lacks_mark { Pending::Mark } else { Pending::Nothing };
         self.synced = self.end();
     }
 
@@ -162,28 +164,30 @@ impl<'m, S: Storage> Log<'m, S> {
     pub fn push(&mut self, kind: Kind, len: u32, write: &mut dyn FnMut(&mut [u8])) -> Place {
         let Head { header, tally, .. } = &mut self.head;
         let offset = self.buffer.next_offset(tally.end);
-        let entry = Entry { kind, index: tally.records, checkpoints: tally.checkpoints, offset, len };
+        let is_disk = self.buffer.geometry().medium == Medium::Disk;
+        let follows_sync = is_disk && matches!(self.pending, Pending::Nothing | Pending::Mark);
+        let entry = Entry { kind, follows_sync, index: tally.records, checkpoints: tally.checkpoints, offset, len };
         debug_assert!(entry.end() <= self.buffer.geometry().entries().end, "the room was checked");
         let bytes = self.buffer.push(header.index, offset, len);
         write(bytes.get_mut(entry.body()).unwrap_or_default());
         entry.seal(header, bytes);
         *tally = entry.tally();
-        let is_marked = kind == Kind::Checkpoint || self.buffer.geometry().medium == Medium::Disk;
-        self.pending = if is_marked { Pending::SyncAndMark } else { Pending::Sync };
+        self.pending = if is_disk || kind == Kind::Checkpoint { Pending::SyncAndMark } else { Pending::Sync };
         Place { generation: header.generation, offset }
     }
 
     /// Makes all entries durable.
     pub async fn sync(&mut self) -> Result<(), LogError> {
-        if self.pending != Pending::Nothing {
+        if matches!(self.pending, Pending::Sync | Pending::SyncAndMark) {
             self.buffer.sync().await?;
             self.synced = self.end();
+            self.pending = if self.pending == Pending::Sync { Pending::Nothing } else { Pending::Mark };
         }
-        if self.pending == Pending::SyncAndMark {
+        if self.pending == Pending::Mark {
             self.push(Kind::Mark, FRAME_LEN, &mut |_| {});
             self.buffer.flush().await?;
+            self.pending = Pending::Nothing;
         }
-        self.pending = Pending::Nothing;
         Ok(())
     }
 

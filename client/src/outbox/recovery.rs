@@ -6,7 +6,7 @@
 //! |---|---|---|
 //! | nothing | a torn write; the sector is closed | stale bytes, which are overwritten |
 //! | entries | damage | writes that overtook others; the log ends at the hole, and the sector is closed |
-//! | a mark | damage | damage |
+//! | an entry that was written after a sync | damage | damage |
 
 use super::buffer::Buffer;
 use super::checkpoint::Checkpoint;
@@ -136,12 +136,18 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
     loop {
         let mut scan = Scan::at(all.tally.end);
         let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
+            if let records @ 1.. = all.tally.records - counted.tally.records {
+                warn!(
+                    "the outbox drops {} records from a gap on: their sync did not end, or the disk is damaged",
+                    records
+                );
+            }
             return Ok((counted, if is_flash { !scan.has_garbage } else { !has_hole }));
         };
         // The padding itself may be missing, if a write has failed after its last entry.
         let follows_hole = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
         all.add(&entry);
-        has_hole = (has_hole || follows_hole) && !is_flash && entry.kind != Kind::Mark;
+        has_hole = (has_hole || follows_hole) && !is_flash && !entry.follows_sync;
         if !has_hole {
             counted = all;
         }

@@ -16,6 +16,7 @@ const CHECKPOINT: u8 = 2;
 const MARK: u8 = 3;
 const NOTE: u8 = 4;
 const SUMMARY: u8 = 5;
+const FOLLOWS_SYNC: u8 = 0x80;
 
 pub struct Image {
     pub geometry: Geometry,
@@ -127,6 +128,8 @@ struct Sector {
     salt: u64,
     records: i64,
     checkpoints: i64,
+    /// Whether its entries, except for a mark, have been synced.
+    is_synced: bool,
 }
 
 impl Image {
@@ -290,6 +293,7 @@ impl Forge<'_> {
 
     fn sync(&mut self, has_mark: bool) {
         self.pad(0xff);
+        self.sector.is_synced = true;
         // A mark is written after its sync, so a power cut can take it.
         if has_mark && self.input.below(8) != 1 {
             self.entry(MARK, &[]);
@@ -303,8 +307,10 @@ impl Forge<'_> {
 
     fn entry(&mut self, kind: u8, body: &[u8]) {
         let mut body = body.to_vec();
+        let flag = if self.sector.is_synced && self.geometry.medium == Medium::Disk { FOLLOWS_SYNC } else { 0 };
+        self.sector.is_synced &= kind == MARK;
         // The last two are a gap before it, and a change to a byte of its body.
-        let mut fields = [self.sector.records, self.sector.checkpoints, kind.into(), body.len() as i64, 0, 0];
+        let mut fields = [self.sector.records, self.sector.checkpoints, (kind | flag).into(), body.len() as i64, 0, 0];
         self.input.twist(&mut fields);
         let [records, checkpoints, kind, len, gap, change] = fields;
         body.resize(len as usize % 600, 0);

@@ -55,6 +55,27 @@ fn a_damaged_byte_takes_at_most_its_record_wherever_it_is() {
 }
 
 #[test]
+fn damage_before_the_last_sync_spares_its_records_though_a_power_cut_takes_its_mark() {
+    const MARK_LEN: usize = 14;
+    let end = |image: &[u8]| image[1024..1900].iter().rposition(|byte| *byte != 0).unwrap() + 1024 + 3;
+    for (len, lost) in [(1, 0), (MARK_LEN, 0), (MARK_LEN + 1, 1)] {
+        let mut rig = Rig::new(DISK);
+        let between = rig.site.boot(&mut rig.world, &CONFIG, Some(ROOMY), |app| {
+            app.store(0, 3);
+            let between = end(&app.site.drive.chip().bytes);
+            app.store(0, 9);
+            between
+        });
+        assert_eq!(rig.site.damage(between - len..between), lost);
+        let mut image = rig.image();
+        let last = end(&image);
+        image[last - MARK_LEN..last].fill(0);
+        rig.load(DISK, image);
+        assert_eq!((rig.finish(), rig.site.status.damaged), (12 - lost, lost as u64));
+    }
+}
+
+#[test]
 fn a_drained_outbox_sends_nothing_after_a_start() {
     on_both_media(|rig| {
         rig.boot(|app| {
