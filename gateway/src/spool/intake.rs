@@ -1,28 +1,33 @@
 //! Checks a client's batch as the cluster would, and appends it to the outbox.
 
 use super::ledger::{Ledger, PLAIN_NOTE, batch_note};
+use super::queue::Job;
 use super::refused::new_record;
 use super::sequences::{Stamp, Turn};
 use super::stragglers::Stragglers;
-use super::topic::{Job, Refusal, Verdict};
+use super::topic::{Refusal, Verdict};
 use crate::upstream::{Network, TopicFacts};
 use kafka_view::ErrorCode;
 use kafka_view::compression::{Codec, DecompressErrorKind};
-use kafka_view::records::{Batches, HEADER_LEN, Record, RecordBatch, RecordIter, TimestampType};
+use kafka_view::records::{
+    BatchHeader, BatchSettings, Batches, HEADER_LEN, NewRecord, Record, RecordBatch, RecordBatchBuilder, RecordIter,
+    TimestampType,
+};
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::OutboxError;
+use memmap2::MmapMut;
 use std::io;
 use std::time::{Instant, SystemTime};
 
 pub type Outbox<'m> = adapters::Outbox<'m, FileStorage, Network, Ledger>;
 
 /// The most bytes of a record. With its topic and a reason for refusing it, it fits into an outbox's default buffer.
-const MAX_RECORD_LEN: usize = 1120 << 10;
+pub const MAX_RECORD_LEN: usize = 1120 << 10;
 
 /// The most bytes that a batch may decompress to.
 const MAX_PLAIN_LEN: usize = 8 << 20;
 
-/// The memory for decompressing is kept up to this size.
+/// The memory for decompressing is kept while no more of it has been used.
 const KEPT_LEN: usize = 256 << 10;
 
 /// Upper bounds for what the outbox adds to a record besides its topic, and to a sector besides the table of sequences.
@@ -38,7 +43,8 @@ pub struct Intake {
     /// Whether the gateway compresses what it forwards.
     pub compresses: bool,
     stragglers: Stragglers,
-    plain: Vec<u8>,
+    /// The memory for decompressing. It is mapped, because `malloc` would keep megabytes for each thread.
+    plain: Option<MmapMut>,
 }
 
 /// Why a batch is not in the outbox.
@@ -66,12 +72,12 @@ impl From<OutboxError<io::Error>> for NotTaken {
 
 impl Intake {
     pub fn new(topic: String) -> Self {
-        Intake { topic, compresses: false, stragglers: Stragglers::default(), plain: Vec::new() }
+        Intake { topic, compresses: false, stragglers: Stragglers::default(), plain: None }
     }
 
     /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
     pub async fn take(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, job: &Job) -> Result<(), NotTaken> {
-        let (stamp, sequences) = (stamp(&job.bytes, job.partition), &outbox.machine().handler().sequences);
+        let (stamp, sequences) = (job.stamp, &outbox.machine().handler().sequences);
         // An unknown producer's first batch is noted whatever becomes of it.
         let as_first =
             stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.stragglers.check_unknown(&stamp));
@@ -85,14 +91,14 @@ impl Intake {
             return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The topic has no such partition.").into());
         }
         let (is_open, summary_len) = (sequences.is_open(), sequences.byte_len());
-        let mut plain = std::mem::take(&mut self.plain);
-        let (records, len) = decompress(&batch, &mut plain)?;
+        let mut plain = self.plain.take();
+        let (records, plain_len) = decompress(&batch, &mut plain)?;
         let largest = self.check_records(&batch, records.clone(), facts)?;
         let stored = if let Turn::Resume(stored) = turn? { stored } else { 0 };
 
         // A batch that ends in the middle would be sent again whole by a producer that is not idempotent.
         let count = usize::try_from(batch.records_count().unwrap_or(0)).unwrap_or(0);
-        let (len, status) = ((len + count * (RECORD_OVERHEAD + self.topic.len())) as u64, outbox.status());
+        let (len, status) = ((plain_len + count * (RECORD_OVERHEAD + self.topic.len())) as u64, outbox.status());
         let waste = (largest + summary_len + SECTOR_OVERHEAD) as u64;
         let needed = len + (len / (FileStorage::SECTOR_LEN - waste) + 1) * waste;
         match status.records {
@@ -120,7 +126,7 @@ impl Intake {
             outbox.try_send(&copy.timestamp(record.timestamp).headers(&headers)).await?;
         }
         drop(headers);
-        if plain.capacity() <= KEPT_LEN {
+        if plain_len <= KEPT_LEN || batch.codec() == Codec::None {
             self.plain = plain;
         }
         Ok(())
@@ -151,7 +157,7 @@ impl Intake {
         let mut largest = 0;
         for (record, index) in records.zip(0..) {
             let record = record.map_err(|error| invalid(format!("Record {index} cannot be read: {error}")))?;
-            let len = len_alone(&record);
+            let len = len_alone(record);
             if record.offset_delta != index {
                 return Err(invalid(format!("Record {index} has the offset delta {}.", record.offset_delta)));
             } else if len > max_len {
@@ -170,11 +176,7 @@ impl Intake {
 
 /// The numbers of an idempotent producer's batch. Its header is enough.
 pub fn stamp(batch: &[u8], partition: i32) -> Option<Stamp> {
-    // With this in its length field, a header reads as a batch without records.
-    const EMPTY_LENGTH: [u8; 4] = (HEADER_LEN as u32 - 12).to_be_bytes();
-    let mut bytes = *batch.first_chunk::<HEADER_LEN>()?;
-    bytes[8..12].copy_from_slice(&EMPTY_LENGTH);
-    let header = Batches::new(&bytes).next()?.ok().filter(|header| header.producer_id() >= 0)?;
+    let (header, _) = BatchHeader::decode_prefix(batch).ok().filter(|(header, _)| header.producer_id() >= 0)?;
     Some(Stamp {
         producer_id: header.producer_id().into(),
         partition: partition.into(),
@@ -214,32 +216,27 @@ fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
 }
 
 /// The records of a batch, and their bytes.
-fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Vec<u8>) -> Result<(RecordIter<'a>, usize), Refusal> {
+fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Result<(RecordIter<'a>, usize), Refusal> {
     let unreadable = |error: &dyn std::fmt::Display| invalid(format!("The records cannot be read: {error}"));
     let bytes = match batch.codec() {
         Codec::None => batch.payload(),
         _ => {
-            plain.clear();
-            batch.append_decompressed(MAX_PLAIN_LEN, plain).map_err(|error| match error.kind {
+            let memory = plain.take().map_or_else(|| MmapMut::map_anon(MAX_PLAIN_LEN), Ok);
+            batch.decompress(plain.insert(memory.map_err(|_| Refusal::MEMORY)?)).map_err(|error| match error.kind {
                 DecompressErrorKind::TooLarge { .. } => {
                     too_large(format!("The batch decompresses to more than {MAX_PLAIN_LEN} bytes."))
                 }
                 _ => unreadable(&error),
-            })?;
-            plain
+            })?
         }
     };
     Ok((batch.records_in(bytes).map_err(|error| unreadable(&error))?, bytes.len()))
 }
 
 /// The bytes of a record as the only one of a batch.
-fn len_alone(record: &Record<'_>) -> usize {
-    let varint_len = |value: usize| (2 * value).max(1).ilog2() as usize / 7 + 1;
-    let field_len = |field: Option<&[u8]>| field.map_or(1, |bytes| varint_len(bytes.len()) + bytes.len());
-    let headers_len = varint_len(record.headers.len()) + record.headers.as_bytes().len();
-    // The attributes and the two deltas take a byte each.
-    let len = 3 + field_len(record.key) + field_len(record.value) + headers_len;
-    varint_len(len) + len
+fn len_alone(record: Record<'_>) -> usize {
+    let alone = NewRecord { offset: None, timestamp: 0, ..record.into() };
+    RecordBatchBuilder::size_of(BatchSettings::default(), [alone]).map_or(usize::MAX, |len| len - HEADER_LEN)
 }
 
 fn invalid(reason: String) -> Refusal {

@@ -1,8 +1,10 @@
 //! Passes the batches of a Produce request to their topics as they arrive, and answers when all have their verdicts.
 
+use super::intake::stamp;
+use super::queue::Job;
 use super::registry::Topics;
 use super::requests::{Held, Requests};
-use super::topic::{Job, Refusal, Topic, Verdict};
+use super::topic::{Refusal, Topic, Verdict};
 use crate::failure::{Failure, RefusalError, Violation};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::header::RequestPreamble;
@@ -106,8 +108,8 @@ async fn submit_batch(
             let kept_len = if len > requests.limits.buffer { HEADER_LEN } else { len };
             let Held { bytes, share } = requests.take(kept_len).await?;
             requests.skip(len - kept_len).await?;
-            // A worker that has ended drops the reply.
-            let _ = topic.jobs.send(Job { partition, bytes, is_oversized: kept_len < len, _share: share, reply }).await;
+            let (stamp, is_oversized) = (stamp(&bytes, partition), kept_len < len);
+            topic.jobs.send(Job { partition, stamp, bytes, is_oversized, _share: share, reply }).await;
         }
         Err(refusal) => {
             requests.skip(len).await?;

@@ -120,7 +120,8 @@ impl Spools {
             // Discovery reports an outage.
             let found = upstream.describe(&names).await.ok();
             if let Some(found) = &found {
-                for handle in lock(&self.workers).values() {
+                // A change also wakes a worker whose backlog has drained, and makes it read its file again.
+                for handle in lock(&self.workers).values().filter(is_configured) {
                     handle.plan.send_modify(|plan| {
                         (plan.facts, plan.found_cluster) =
                             (found.topics.get(&handle.name).copied(), found.cluster_id.clone());

@@ -1,11 +1,11 @@
 //! The handle through which connections reach a topic's worker.
 
-use crate::transport::memory::Share;
+use super::queue;
 use kafka_view::ErrorCode;
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 /// How long a Metadata request waits for a topic whose file is being opened.
@@ -13,7 +13,7 @@ const OPENING_PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub struct Topic {
-    pub jobs: mpsc::Sender<Job>,
+    pub jobs: queue::Sender,
     pub state: watch::Receiver<State>,
 }
 
@@ -39,17 +39,6 @@ pub enum Readiness {
     Failed(Arc<str>),
 }
 
-/// A client's batch on its way to the disk.
-pub struct Job {
-    pub partition: i32,
-    /// The records field, or only its start if it is `is_oversized`.
-    pub bytes: Vec<u8>,
-    pub is_oversized: bool,
-    /// The memory for the bytes, if they are many.
-    pub _share: Option<Share>,
-    pub reply: oneshot::Sender<Verdict>,
-}
-
 /// `Ok` means that the batch is synced.
 pub type Verdict = Result<(), Refusal>;
 
@@ -61,7 +50,8 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// Clients retry both. Unlike the second, the first tells them that nothing was stored.
+    /// Clients retry these three. Unlike the last, the first two tell them that nothing was stored.
+    pub const MEMORY: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway is out of memory.");
     pub const FULL: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway's spool for this topic is full.");
     pub const STORAGE: Self = Self::new(ErrorCode::KAFKA_STORAGE_ERROR, "The gateway cannot write to its spool.");
 

@@ -3,30 +3,30 @@
 use super::folder::Folder;
 use super::intake::{self, Intake, NotTaken, Outbox};
 use super::ledger::{Ledger, facts_note};
+use super::queue::{self, Job};
 use super::refused::RefusedFile;
-use super::topic::{Job, Readiness, Refusal, State, Topic, Verdict};
+use super::report::Reporter;
+use super::topic::{Readiness, Refusal, State, Topic, Verdict};
 use crate::config::{Compression, SpoolTopic};
 use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
-use crate::telemetry::spool::SpoolMetrics;
 use crate::upstream::{TopicFacts, Upstream};
-use kafka_view::ErrorCode;
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{self, FileStorage};
-use kafka_view_client::outbox::{Obstacle, OutboxConfig, OutboxError, Status};
+use kafka_view_client::outbox::{OutboxConfig, OutboxError, Status};
 use kafka_view_client::producer::{self, Memory};
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-/// The most batches that wait for a worker, and that share a sync.
-const QUEUE_LEN: usize = 64;
+/// The most batches that share a sync.
+const GROUP_LEN: usize = 64;
 
-/// The memory for the batches of a round, which is what one round trip can forward.
-const ROUND_LEN: usize = 2 << 20;
+/// The memory for the batches of a round, which is what one round trip can forward. It just takes the largest record.
+const ROUND_LEN: usize = intake::MAX_RECORD_LEN + (32 << 10);
 
 /// Each round takes a sync of its own. This leaves most of them to the clients.
 const LINGER_MS: u32 = 25;
@@ -76,7 +76,7 @@ pub enum Role {
 struct Worker {
     name: String,
     folder: Folder,
-    jobs: mpsc::Receiver<Job>,
+    jobs: queue::Receiver,
     plans: watch::Receiver<Plan>,
     state: watch::Sender<State>,
     metrics: Arc<AllMetrics>,
@@ -99,7 +99,7 @@ type Failure = OutboxError<io::Error>;
 
 /// Starts the worker of a topic. It ends after [`Role::Stopping`], and then drops the sender of the topic's state.
 pub fn spawn(name: &str, folder: Folder, plans: watch::Receiver<Plan>, metrics: Arc<AllMetrics>) -> io::Result<Topic> {
-    let ((sender, jobs), (state, receiver)) = (mpsc::channel(QUEUE_LEN), watch::channel(State::default()));
+    let ((sender, jobs), (state, receiver)) = (queue::channel(), watch::channel(State::default()));
     let (name, intake) = (name.to_owned(), Intake::new(name.into()));
     let (has_append_time, needed_len, resize_at) = (false, 0, Instant::now());
     let worker = Worker { name, folder, jobs, plans, state, metrics, intake, has_append_time, needed_len, resize_at };
@@ -158,7 +158,7 @@ impl Worker {
                 Ok(()) = self.plans.changed() => return,
                 () = &mut pause => return,
                 Some(job) = self.jobs.recv() => {
-                    let _ = job.reply.send(self.intake.answer(intake::stamp(&job.bytes, job.partition), Err(Refusal::STORAGE)));
+                    let _ = job.reply.send(self.intake.answer(job.stamp, Err(Refusal::STORAGE)));
                 }
             }
         }
@@ -211,20 +211,23 @@ impl Worker {
     }
 
     async fn serve(&mut self, outbox: &mut Outbox<'_>, opened_with: &Plan) -> Result<Closed, Failure> {
-        let (metrics, mut before) = (self.metrics.spools().of(self.folder.dir(), &self.name), outbox.status());
-        if before.records > 0 || matches!(self.state.borrow().readiness, Readiness::Failed(_)) {
-            info!(topic = self.name, records = before.records, "the spool is open");
+        let (metrics, mut status) = (self.metrics.spools().of(self.folder.dir(), &self.name), outbox.status());
+        if status.records > 0 || matches!(self.state.borrow().readiness, Readiness::Failed(_)) {
+            info!(topic = self.name, records = status.records, "the spool is open");
         }
+        let mut reporter = Reporter::new(self.name.clone(), metrics, status);
         let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
+        self.announce(outbox, plan.role);
         loop {
+            // A sync does not notice a file that has been moved away.
             if !self.folder.has_outbox() {
-                error!(topic = self.name, records = before.records, "the spool's file is gone, with its backlog");
+                error!(topic = self.name, records = status.records, "the spool's file is gone, with its backlog");
                 return Ok(Closed::ToReopen);
             }
             let facts = self.learn(outbox, &plan).await?;
-            let status = outbox.status();
-            self.report(&metrics, &plan, &facts, &before, &status);
-            before = status;
+            status = outbox.status();
+            let is_taking = self.publish(&facts, &status);
+            reporter.report(&plan, status, is_taking);
 
             let is_outdated = plan.forwarding != opened_with.forwarding
                 || !plan.upstream.has_same_access(&opened_with.upstream)
@@ -256,7 +259,12 @@ impl Worker {
             has_forwarded = true;
             tokio::select! {
                 biased;
-                Ok(()) = self.plans.changed() => plan = self.plans.borrow_and_update().clone(),
+                Ok(()) = self.plans.changed() => {
+                    let old = std::mem::replace(&mut plan, self.plans.borrow_and_update().clone());
+                    if plan.role != old.role {
+                        self.announce(outbox, plan.role);
+                    }
+                }
                 Some(job) = self.jobs.recv() => {
                     self.store(outbox, &facts, job).await?;
                     // However busy the clients are, forwarding gets its turn.
@@ -311,9 +319,9 @@ impl Worker {
                     Err(Refusal::STORAGE)
                 }
             };
-            answers.push((intake::stamp(&job.bytes, job.partition), verdict, job.reply));
-            if result.is_ok() && answers.len() < QUEUE_LEN {
-                next = self.jobs.try_recv().ok();
+            answers.push((job.stamp, verdict, job.reply));
+            if result.is_ok() && answers.len() < GROUP_LEN {
+                next = self.jobs.try_recv();
             }
         }
         if result.is_ok() {
@@ -336,9 +344,7 @@ impl Worker {
     /// Moves the backlog to a file of the configured size, once it fits. Returns whether it has.
     async fn resize(&mut self, outbox: &mut Outbox<'_>, status: &Status, size: u64) -> Result<bool, Failure> {
         let size = size - size % FileStorage::SECTOR_LEN;
-        // The first and the last sector of the backlog count whole, and two stay free.
-        let fits = status.bytes + 4 * FileStorage::SECTOR_LEN <= size || size > outbox.machine().storage().size();
-        if size == outbox.machine().storage().size() || !fits || Instant::now() < self.resize_at {
+        if size == outbox.machine().storage().size() || !fits(outbox, size) || Instant::now() < self.resize_at {
             return Ok(false);
         }
         let copied = match self.folder.open_draft(size) {
@@ -360,9 +366,20 @@ impl Worker {
         Ok(true)
     }
 
-    /// Updates the state and the metrics, and logs what has changed since the status `before`.
-    fn report(&mut self, metrics: &SpoolMetrics, plan: &Plan, facts: &TopicFacts, before: &Status, status: &Status) {
-        let topic = &self.name;
+    /// Logs what a new role has to wait for.
+    fn announce(&self, outbox: &mut Outbox<'_>, role: Role) {
+        let (topic, records) = (&self.name, outbox.status().records);
+        match role {
+            Role::Configured(SpoolTopic { size, .. }) if !fits(outbox, size) => {
+                info!(topic, records, size, "the spool keeps its old size until its backlog fits");
+            }
+            Role::Retired if records > 0 => info!(topic, records, "no listener has this topic: its backlog drains"),
+            _ => {}
+        }
+    }
+
+    /// Updates the state that connections and `/health` see. Returns whether the topic takes records.
+    fn publish(&mut self, facts: &TopicFacts, status: &Status) -> bool {
         if status.free_bytes >= self.needed_len || status.records == 0 {
             self.needed_len = 0;
         }
@@ -371,42 +388,17 @@ impl Worker {
         let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), readiness };
         self.state.send_if_modified(|old| {
             if is_full && old.readiness != Readiness::Full {
-                warn!(topic, "the spool is full, and clients have to wait");
+                warn!(topic = self.name, "the spool is full, and clients have to wait");
             }
             std::mem::replace(old, state.clone()) != state
         });
-        let is_link_up = match status.obstacle {
-            Some(Obstacle::Outage(_)) => false,
-            _ => status.records > 0 && status.obstacle.is_none() || !plan.upstream.is_down(None),
-        };
-        metrics.set(status, is_link_up, !is_full);
-
-        match status.obstacle {
-            obstacle if obstacle == before.obstacle => {}
-            Some(Obstacle::OtherCluster) => {
-                let cluster_id = plan.found_cluster.as_deref();
-                error!(
-                    topic,
-                    cluster_id,
-                    "the spool holds its records, because this is another cluster: set spool.cluster_id to accept it"
-                )
-            }
-            Some(Obstacle::Outage(error)) => warn!(topic, "the spool cannot forward its records: {error}"),
-            Some(obstacle @ Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
-                let partitions = plan.facts.map(|facts| facts.partitions);
-                error!(
-                    topic,
-                    partitions, "the spool holds its records: {obstacle}: create the topic, or add partitions"
-                );
-            }
-            Some(obstacle) => error!(topic, "the spool holds its records: {obstacle}"),
-            None => info!(topic, records = status.records, "the spool forwards again"),
-        }
-        if let records @ 1.. = status.possible_duplicates.saturating_sub(before.possible_duplicates) {
-            warn!(topic, records, "the cluster may get records twice");
-        }
-        if let records @ 1.. = status.damaged.saturating_sub(before.damaged) {
-            error!(topic, records, "damaged records are skipped: check the disk");
-        }
+        !is_full
     }
+}
+
+/// Whether the backlog fits into a file of this size.
+fn fits(outbox: &mut Outbox<'_>, size: u64) -> bool {
+    // The first and the last sector of the backlog count whole, and two stay free.
+    let needed = (outbox.status().bytes + 4 * FileStorage::SECTOR_LEN).next_multiple_of(FileStorage::SECTOR_LEN);
+    size >= needed.min(outbox.machine().storage().size())
 }

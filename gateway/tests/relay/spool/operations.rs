@@ -20,7 +20,8 @@ fn health_and_metrics_follow_the_backlog_and_the_link() {
     let free = metric("free_bytes");
 
     assert_eq!(site.send("readings", PLAIN, &vec![large("a", 1000); 100]), NONE);
-    site.expect("readings", &[("accepted_records_total", 100), ("backlog_records", 100), ("link_up", 0), ("held", 0)]);
+    site.expect("readings", &[("accepted_records_total", 100), ("backlog_records", 100), ("held", 0)]);
+    assert_eq!(metric("link_up"), 0);
     // The age counts from the arrival, not from the timestamp.
     eventually(|| (1..100).contains(&metric("backlog_age_seconds")));
     // The manual has about 35 bytes besides topic, key and value.

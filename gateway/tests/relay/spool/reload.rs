@@ -41,6 +41,7 @@ fn a_removed_topic_drains_also_after_a_restart() {
         }
         assert_eq!(site.send("events", PLAIN, &records("late")), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
         site.expect("events", &[("backlog_records", 2)]);
+        assert!(site.gateway.line_with("its backlog drains").contains("events"));
 
         site.cluster.state().is_up = true;
         assert!(site.gateway.line_with("its backlog has drained").contains("events"));
@@ -84,6 +85,7 @@ fn a_new_size_takes_effect_once_the_backlog_fits() {
     }
 
     site.reload(READINGS);
+    site.gateway.wait_for("keeps its old size until its backlog fits");
     site.gateway.restart();
     site.store("readings", "d");
     assert_eq!(mebibytes(&site), 24);
