@@ -141,14 +141,15 @@ impl Courier<'_> {
         let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
         let (config, partitions) = (self.config(), &mut self.partitions);
         let (sequencer, pool) = (&partitions.sequencers[slot], &mut partitions.pool);
-        let (max_batches, limit) = match fit {
-            Fit::New(max_batches) => (max_batches, sequencer.max_len().min(config.batch_size)),
-            Fit::AsBefore => (usize::MAX, usize::MAX),
+        let (max_batches, limit, compresses) = match fit {
+            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_size), config.compression.is_some()),
+            // If its copy does not fit, it is sent uncompressed.
+            Fit::AsBefore => (usize::MAX, usize::MAX, false),
         };
         let block = match sequencer.queue.first() {
             Some(block) => {
                 // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
-                let max_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
+                let max_len = if compresses { pool.batch_len() } else { pool.max_len() };
                 let (batch, len) = (&pool[block].batch, pool[block].batch.memory_len_with(&head));
                 if !pool[block].is_open() || len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
                     return Err(Error::Full);

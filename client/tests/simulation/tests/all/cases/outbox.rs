@@ -12,6 +12,7 @@ use kafka_view::records::crc32c;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::adapters::block_on;
 use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig, OutboxError, WhenFull};
+use kafka_view_client::producer::Compression;
 use kafka_view_client::{AuthError, Error, Sasl};
 
 const CONFIG: OutboxConfig = {
@@ -94,6 +95,18 @@ fn send_unanswered(app: &mut OutboxApp<'_, '_>) {
 fn run_into(app: &mut OutboxApp<'_, '_>, obstacle: Obstacle) {
     app.run_for(60_000);
     assert_eq!(app.site.status.obstacle, Some(obstacle));
+}
+
+#[test]
+fn a_round_is_also_recognized_if_the_start_turns_compression_on() {
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 5, 16_384, 1));
+    rig.boot(|app| {
+        app.store(0, 200);
+        send_unanswered(app);
+    });
+    assert!(rig.world.cluster.partitions[0].produced[0].0.view().size() > 2 * ROOMY.buffer_len);
+    rig.config.producer.compression = Some(Compression::LZ4);
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (200, 0));
 }
 
 #[test]
