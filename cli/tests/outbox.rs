@@ -166,6 +166,18 @@ fn the_table_shows_the_status_the_records_and_the_gaps() {
 }
 
 #[test]
+fn the_status_has_the_records_that_a_start_would_discard() {
+    let mut image = readings(Geometry::new(Medium::Disk, 6, 2048, 1), 5);
+    // The mark follows the last value and its number of headers.
+    let mark = position(&image, b"reading 0004") + 13;
+    image[mark..mark + 14].fill(0);
+    damage(&mut image, 2);
+    let output = records(&["--json"], &image);
+    assert_eq!((numbers(&output), &all(&output, "outbox")[0]["discarded"]), (vec![0, 1], &json!(3)));
+    assert!(records(&[], &image).text().contains("end:   discarded 3: "));
+}
+
+#[test]
 fn json_is_lossless() {
     let output = records(&["--json"], &varied());
     assert_eq!((output.status, &*output.stderr), (0, ""));

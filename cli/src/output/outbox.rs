@@ -120,6 +120,7 @@ impl Printer<'_, '_> {
                 "unit_len": geometry.unit_len, "missing_bytes": missing, "records": records, "in_flight": in_flight,
                 "bytes": bytes, "free_bytes": free_bytes, "accepted": accepted,
                 "possible_duplicates": possible_duplicates, "refused": refused, "dropped": dropped, "damaged": damaged,
+                "discarded": status.discarded,
             });
             return self.json("outbox", json);
         }
@@ -136,6 +137,9 @@ impl Printer<'_, '_> {
             "ever:  accepted {accepted}, possible duplicates {possible_duplicates}, refused {refused}, dropped {dropped}, \
              damaged {damaged}"
         )?;
+        if let count @ 1.. = status.discarded {
+            writeln!(self.text.out, "end:   discarded {count}: their sync did not end, or the disk is damaged")?;
+        }
         if records == 0 {
             return Ok(());
         }

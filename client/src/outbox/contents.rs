@@ -32,16 +32,18 @@ impl<'m, S: Storage> Contents<'m, S> {
             return Err(Error::from(Invalid::Geometry).into());
         }
         let (mut log, mut checkpoint) = (Log::new(Buffer::new(storage, buffer)), Checkpoint::NEW);
-        let place = Self::locate(&mut log, &mut checkpoint).await.map_err(|fault| log.buffer.explain(fault))?;
-        let (status, number) = (Status::of(&log, &checkpoint, place), checkpoint.cursor);
+        let (place, status) =
+            Self::locate(&mut log, &mut checkpoint).await.map_err(|fault| log.buffer.explain(fault))?;
+        let number = checkpoint.cursor;
         Ok(Contents { log, status, round: number..checkpoint.round.end.max(number), place, number })
     }
 
-    async fn locate(log: &mut Log<'m, S>, checkpoint: &mut Checkpoint) -> Result<Place, LogError> {
-        recover(log, checkpoint).await?;
+    async fn locate(log: &mut Log<'m, S>, checkpoint: &mut Checkpoint) -> Result<(Place, Status), LogError> {
+        let discarded = recover(log, checkpoint).await?;
         let place = log.find(Place::default(), checkpoint.cursor).await?.as_ref().map(Found::place);
         log.release(place);
-        Ok(place.unwrap_or_default())
+        let place = place.unwrap_or_default();
+        Ok((place, Status::of(log, checkpoint, place, discarded)))
     }
 
     /// The status when the storage was opened. It has no age and no obstacle.

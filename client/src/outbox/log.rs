@@ -28,7 +28,7 @@ pub(super) struct Log<'m, S: Storage> {
 #[derive(Clone, Copy, PartialEq)]
 enum Pending {
     Nothing,
-    /// They are synced.
+    /// They are synced, and their mark is still to be written.
     Mark,
     Sync,
     /// On a disk, the mark tells damage from a torn tail. After a checkpoint, it shows if that gets damaged.
@@ -193,7 +193,7 @@ impl<'m, S: Storage> Log<'m, S> {
 
     /// Moves the head to another sector. That counts after a start only once it has a checkpoint.
     pub async fn open_sector(&mut self, salt: u64) -> Result<(), LogError> {
-        // Only the head can then have holes.
+        // Only the head can then have gaps.
         self.buffer.sync().await?;
         let (geometry, old) = (self.geometry(), &self.head.header);
         let (generation, index) = match self.free_sectors() {

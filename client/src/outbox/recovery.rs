@@ -1,11 +1,11 @@
 //! Finds the end of the log and the latest checkpoint, after a start or a failure. It writes nothing.
 //!
-//! It reads all headers and the newest sector. A *hole* there is a run of bytes that are not an entry:
+//! It reads all headers and the newest sector. A *gap* there is a run of bytes that are not an entry:
 //!
-//! | the hole is followed by | on flash | on a disk |
+//! | the gap is followed by | on flash | on a disk |
 //! |---|---|---|
 //! | nothing | a torn write; the sector is closed | stale bytes, which are overwritten |
-//! | entries | damage | writes that overtook others; the log ends at the hole, and the sector is closed |
+//! | entries | damage | writes that overtook others; the log ends at the gap, and the sector is closed |
 //! | an entry that was written after a sync | damage | damage |
 
 use super::buffer::Buffer;
@@ -36,6 +36,8 @@ struct Survey {
     checkpoint: Option<u32>,
     /// If a later one is damaged: the number of records before it, at most.
     before_damage: Option<u16>,
+    /// The records after that point, if it is a gap.
+    discarded: u16,
 }
 
 impl Survey {
@@ -52,15 +54,15 @@ impl Survey {
     }
 }
 
-/// Sets up the log and the checkpoint from the storage.
-pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<(), LogError> {
+/// Sets up the log and the checkpoint from the storage. Returns the number of records that it discards after a gap.
+pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<u16, LogError> {
     let buffer = &mut log.buffer;
     let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
     // What a crashed process has left in a cache must not be taken for durable.
     buffer.sync().await?;
     let (mut head, mut last_serial, mut below) = (None::<Head>, 0, u64::MAX);
     // The records before this number may have been sent under a checkpoint that is damaged.
-    let (mut unaccounted, mut lacks_mark) = (0, false);
+    let (mut unaccounted, mut lacks_mark, mut discarded) = (0, false, 0);
     checkpoint.clear();
     while let Some(header) = newest_below(buffer, below).await? {
         (last_serial, below) = (last_serial.max(header.serial), header.serial);
@@ -72,6 +74,7 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
             // A torn entry in a later sector could become readable, and make that the head.
             let is_open = is_clean && header.serial == last_serial && !(is_flash && is_torn);
             head = Some(Head { header, tally: survey.tally, is_open, last_serial });
+            discarded = survey.discarded;
             lacks_mark = is_open && !is_flash && !survey.is_marked;
             unaccounted = survey.before_damage.map_or(0, |records| header.first + u64::from(records));
         }
@@ -94,7 +97,10 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
     }
     log.resume(head.unwrap_or(Head { last_serial, ..Head::default() }), lacks_mark);
     checkpoint.reconcile(log.end(), unaccounted);
-    Ok(())
+    if discarded > 0 {
+        warn!("the outbox discards its last {} records: their sync did not end, or the disk is damaged", discarded);
+    }
+    Ok(discarded)
 }
 
 /// Passes the head's notes and records to a handler, which its summary brings up to date.
@@ -132,23 +138,18 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
     let geometry = buffer.geometry();
     let (is_flash, entries) = (geometry.medium == Medium::Flash, geometry.entries());
     let mut all = Survey { tally: Tally { end: entries.start, ..Tally::default() }, ..Survey::default() };
-    let (mut counted, mut has_hole) = (all, false);
+    let (mut counted, mut has_gap) = (all, false);
     loop {
         let mut scan = Scan::at(all.tally.end);
         let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
-            if let records @ 1.. = all.tally.records - counted.tally.records {
-                warn!(
-                    "the outbox drops {} records from a gap on: their sync did not end, or the disk is damaged",
-                    records
-                );
-            }
-            return Ok((counted, if is_flash { !scan.has_garbage } else { !has_hole }));
+            counted.discarded = all.tally.records - counted.tally.records;
+            return Ok((counted, if is_flash { !scan.has_garbage } else { !has_gap }));
         };
         // The padding itself may be missing, if a write has failed after its last entry.
-        let follows_hole = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
+        let follows_gap = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
         all.add(&entry);
-        has_hole = (has_hole || follows_hole) && !is_flash && !entry.follows_sync;
-        if !has_hole {
+        has_gap = (has_gap || follows_gap) && !is_flash && !entry.follows_sync;
+        if !has_gap {
             counted = all;
         }
     }

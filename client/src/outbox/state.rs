@@ -40,6 +40,8 @@ pub struct Outbox<'m, S: Storage, H = ()> {
     oldest: i64,
     /// The records that were not synced at a failure, and that no `sync` has reported.
     unconfirmed: u64,
+    /// The records that the latest recovery has found after a gap.
+    discarded: u16,
     /// The records that were refused since the last report, and the latest reason.
     refusals: Option<(u64, Error)>,
     log: Log<'m, S>,
@@ -92,6 +94,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
             after_round: Place::default(),
             oldest: -1,
             unconfirmed: 0,
+            discarded: 0,
             refusals: None,
             log,
             forwarder: Forwarder::new(courier, limits),
@@ -102,7 +105,8 @@ impl<'m, S: Storage> Outbox<'m, S> {
     /// Passes refused records to a handler. Add one that keeps notes before the first `send`, at every start.
     #[inline]
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
-        let Outbox { when_full, place, after_round, oldest, unconfirmed, refusals, log, forwarder, .. } = self;
+        let Outbox { when_full, place, after_round, oldest, unconfirmed, discarded, refusals, log, forwarder, .. } =
+            self;
         let (mut health, mut max_len) = (self.health, self.max_len);
         if H::KEEPS_NOTES {
             max_len = max_len.saturating_sub(max_summary_len(log.geometry()));
@@ -116,6 +120,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
             after_round,
             oldest,
             unconfirmed,
+            discarded,
             refusals,
             log,
             forwarder,
@@ -238,7 +243,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// The backlog and the counters. They are zero until the storage has been read.
     #[must_use]
     pub fn status(&self, now: Time) -> Status {
-        let status = Status::of(&self.log, &self.forwarder.checkpoint, self.place);
+        let status = Status::of(&self.log, &self.forwarder.checkpoint, self.place, self.discarded);
         let age_ms =
             now.unix_ms.filter(|_| self.oldest >= 0 && status.records > 0).map(|now| now.saturating_sub(self.oldest));
         Status { age_ms: age_ms.map(|age| age.max(0) as u64), obstacle: self.forwarder.obstacle(), ..status }
@@ -313,7 +318,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         }
         let mut target = Log::new(Buffer::new(target, buffer));
         let result = match recover(&mut target, &mut { Checkpoint::NEW }).await {
-            Ok(()) if target.head().last_serial == 0 => self.log.copy_to(&mut target.buffer).await,
+            Ok(_) if target.head().last_serial == 0 => self.log.copy_to(&mut target.buffer).await,
             result => result.and(Err(LogError::Foreign)),
         };
         result.map_err(|fault| {
@@ -441,7 +446,7 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
             self.unconfirmed += self.log.unsynced();
         }
         self.forwarder.restart();
-        recover(&mut self.log, &mut self.forwarder.checkpoint).await?;
+        self.discarded = recover(&mut self.log, &mut self.forwarder.checkpoint).await?;
         if H::KEEPS_NOTES {
             recall(&mut self.log, &mut self.handler).await?;
         }

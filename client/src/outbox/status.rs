@@ -35,11 +35,14 @@ pub struct Status {
     pub dropped: u64,
     /// The records that could not be read when their turn came.
     pub damaged: u64,
+    /// The records at the end of a disk's log that the latest start has discarded, because an entry before them was torn.
+    /// They were not confirmed, unless the disk is damaged there. This number is not stored.
+    pub discarded: u64,
 }
 
 impl Status {
     /// The status of a log whose oldest waiting record is at `place`.
-    pub(super) fn of(log: &Log<'_, impl Storage>, checkpoint: &Checkpoint, place: Place) -> Self {
+    pub(super) fn of(log: &Log<'_, impl Storage>, checkpoint: &Checkpoint, place: Place, discarded: u16) -> Self {
         let records = log.end().saturating_sub(checkpoint.cursor);
         Status {
             records,
@@ -52,6 +55,7 @@ impl Status {
             refused: checkpoint.refused,
             dropped: checkpoint.dropped,
             damaged: checkpoint.damaged.wrapping_add(checkpoint.round.missing),
+            discarded: discarded.into(),
         }
     }
 }

@@ -8,6 +8,8 @@ use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{Obstacle, OutboxError};
 
+const MARK_LEN: usize = 14;
+
 #[test]
 fn a_full_outbox_starts_and_drains_however_often_its_rounds_fail() {
     on_both_media(|rig| {
@@ -56,23 +58,36 @@ fn a_damaged_byte_takes_at_most_its_record_wherever_it_is() {
 
 #[test]
 fn damage_before_the_last_sync_spares_its_records_though_a_power_cut_takes_its_mark() {
-    const MARK_LEN: usize = 14;
-    let end = |image: &[u8]| image[1024..1900].iter().rposition(|byte| *byte != 0).unwrap() + 1024 + 3;
     for (len, lost) in [(1, 0), (MARK_LEN, 0), (MARK_LEN + 1, 1)] {
-        let mut rig = Rig::new(DISK);
-        let between = rig.site.boot(&mut rig.world, &CONFIG, Some(ROOMY), |app| {
-            app.store(0, 3);
-            let between = end(&app.site.drive.chip().bytes);
-            app.store(0, 9);
-            between
-        });
-        assert_eq!(rig.site.damage(between - len..between), lost);
-        let mut image = rig.image();
-        let last = end(&image);
-        image[last - MARK_LEN..last].fill(0);
-        rig.load(DISK, image);
-        assert_eq!((rig.finish(), rig.site.status.damaged), (12 - lost, lost as u64));
+        let (mut rig, second) = two_syncs_without_the_last_mark();
+        assert_eq!(rig.site.damage(second - len..second), lost);
+        assert_eq!((rig.finish(), rig.site.status.damaged, rig.site.status.discarded), (12 - lost, lost as u64, 0));
     }
+}
+
+#[test]
+fn the_records_after_a_gap_in_a_sync_without_its_mark_are_discarded_and_reported() {
+    let (mut rig, second) = two_syncs_without_the_last_mark();
+    assert_eq!(rig.site.damage(second..second + 1), 9);
+    assert_eq!((rig.finish(), rig.site.status.accepted, rig.site.status.discarded), (3, 3, 9));
+}
+
+/// A disk with syncs of three and nine records, and the place where the second starts.
+fn two_syncs_without_the_last_mark() -> (Rig, usize) {
+    // The log is in sector 1, and a mark ends in two zeros.
+    let end = |image: &[u8]| image[1024..1900].iter().rposition(|byte| *byte != 0).unwrap() + 1024 + 3;
+    let mut rig = Rig::new(DISK);
+    let second = rig.site.boot(&mut rig.world, &CONFIG, Some(ROOMY), |app| {
+        app.store(0, 3);
+        let second = end(&app.site.drive.chip().bytes);
+        app.store(0, 9);
+        second
+    });
+    let mut image = rig.image();
+    let last = end(&image);
+    image[last - MARK_LEN..last].fill(0);
+    rig.load(DISK, image);
+    (rig, second)
 }
 
 #[test]
