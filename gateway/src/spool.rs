@@ -15,6 +15,7 @@ mod broker;
 mod folder;
 mod intake;
 mod ledger;
+mod plan;
 mod produce;
 mod queue;
 mod refused;

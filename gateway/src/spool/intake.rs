@@ -188,11 +188,11 @@ pub fn stamp(batch: &[u8], partition: i32) -> Option<Stamp> {
 
 /// The one batch of a job, if its header and its checksum are valid.
 fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
-    if job.is_oversized {
+    let Some(held) = &job.batch else {
         return Err(Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's limits.buffer."));
-    }
+    };
     let corrupt = |error| Refusal::with(ErrorCode::CORRUPT_MESSAGE, format!("The batch is damaged: {error}"));
-    let mut batches = Batches::new(&job.bytes);
+    let mut batches = Batches::new(&held.bytes);
     let batch = batches.next().ok_or_else(|| invalid("The partition has no batch.".into()))?.map_err(corrupt)?;
     let count = batch.records_count().unwrap_or(0);
     let rules = [

@@ -3,7 +3,7 @@
 use super::intake::stamp;
 use super::queue::Job;
 use super::registry::Topics;
-use super::requests::{Held, Requests};
+use super::requests::Requests;
 use super::topic::{Refusal, Topic, Verdict};
 use crate::failure::{Failure, RefusalError, Violation};
 use kafka_view::events::{ChunkedEvents, Next};
@@ -106,10 +106,10 @@ async fn submit_batch(
         Ok(topic) => {
             // The header of an oversized batch still says which one must not be passed.
             let kept_len = if len > requests.limits.buffer { HEADER_LEN } else { len };
-            let Held { bytes, share } = requests.take(kept_len).await?;
+            let kept = requests.take(kept_len).await?;
             requests.skip(len - kept_len).await?;
-            let (stamp, is_oversized) = (stamp(&bytes, partition), kept_len < len);
-            topic.jobs.send(Job { partition, stamp, bytes, is_oversized, _share: share, reply }).await;
+            let (stamp, batch) = (stamp(&kept.bytes, partition), (kept_len == len).then_some(kept));
+            topic.jobs.send(Job { partition, stamp, batch, reply }).await;
         }
         Err(refusal) => {
             requests.skip(len).await?;

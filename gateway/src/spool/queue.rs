@@ -1,8 +1,8 @@
 //! The batches that wait for a topic's worker. The rest of a client's requests waits in its socket.
 
+use super::requests::Held;
 use super::sequences::Stamp;
 use super::topic::Verdict;
-use crate::transport::memory::Share;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
@@ -16,11 +16,8 @@ const JOB_LEN: u32 = 256;
 pub struct Job {
     pub partition: i32,
     pub stamp: Option<Stamp>,
-    /// The records field, or only its start if it is `is_oversized`.
-    pub bytes: Vec<u8>,
-    pub is_oversized: bool,
-    /// The memory for the bytes, if they are many.
-    pub _share: Option<Share>,
+    /// The records field, unless it exceeds `limits.buffer`.
+    pub batch: Option<Held>,
     pub reply: oneshot::Sender<Verdict>,
 }
 
@@ -41,7 +38,8 @@ pub fn channel() -> (Sender, Receiver) {
 impl Sender {
     /// Waits for room, in turn with other connections. If the worker has ended, it drops the job, and so its reply.
     pub async fn send(&self, job: Job) {
-        let len = u32::try_from(job.bytes.len()).unwrap_or(u32::MAX).saturating_add(JOB_LEN);
+        let len = job.batch.as_ref().map_or(0, |batch| batch.bytes.len());
+        let len = u32::try_from(len).unwrap_or(u32::MAX).saturating_add(JOB_LEN);
         if let Ok(room) = self.room.clone().acquire_many_owned(len.min(QUEUE_LEN)).await {
             let _ = self.jobs.send((job, room));
         }
@@ -69,8 +67,8 @@ mod tests {
     use tokio::time::timeout;
 
     async fn takes(sender: &Sender, len: usize) -> bool {
-        let (bytes, reply) = (vec![0; len], oneshot::channel().0);
-        let job = Job { partition: 0, stamp: None, bytes, is_oversized: false, _share: None, reply };
+        let (batch, reply) = (Some(Held { bytes: vec![0; len], _share: None }), oneshot::channel().0);
+        let job = Job { partition: 0, stamp: None, batch, reply };
         timeout(Duration::from_secs(1), sender.send(job)).await.is_ok()
     }
 

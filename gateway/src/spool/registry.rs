@@ -1,8 +1,9 @@
 //! The topics of all spools. They outlive configurations: one that is removed goes on until its backlog has drained.
 
 use super::folder::Folder;
+use super::plan::{Forwarding, Plan, Role};
 use super::topic::{Readiness, Topic};
-use super::worker::{self, Forwarding, Plan, Role};
+use super::worker;
 use crate::config::Config;
 use crate::sync::lock;
 use crate::telemetry::metrics::AllMetrics;

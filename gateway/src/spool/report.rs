@@ -1,6 +1,6 @@
 //! What an open outbox tells the operator, in its metrics and in the log.
 
-use super::worker::Plan;
+use super::plan::Plan;
 use crate::telemetry::spool::SpoolMetrics;
 use kafka_view::ErrorCode;
 use kafka_view_client::Error;
@@ -18,6 +18,12 @@ pub struct Reporter {
 
 impl Reporter {
     pub fn new(topic: String, metrics: SpoolMetrics, status: Status) -> Self {
+        if let records @ 1.. = status.discarded {
+            warn!(
+                topic,
+                records, "the spool discards its last records: their sync did not end, or the disk is damaged"
+            );
+        }
         Reporter { topic, metrics, before: status, is_draining: false }
     }
 

@@ -25,7 +25,7 @@ pub struct Requests<'w> {
 /// Bytes of a request, with their memory if they are many.
 pub struct Held {
     pub bytes: Vec<u8>,
-    pub share: Option<Share>,
+    pub _share: Option<Share>,
 }
 
 impl<'w> Requests<'w> {
@@ -93,7 +93,7 @@ impl<'w> Requests<'w> {
                 return Err(Failure::Cut(Side::Client));
             }
         }
-        Ok(Held { bytes, share })
+        Ok(Held { bytes, _share: share })
     }
 
     /// Drops the next `len` bytes.

@@ -51,7 +51,7 @@ impl Stragglers {
                 self.delays.remove(&stamp.key());
                 Ok(())
             }
-            Err(refusal) if refusal == Refusal::FULL || refusal == Refusal::STORAGE => {
+            Err(refusal) if refusal.is_delay() => {
                 let _ = self.check_unknown(stamp);
                 make_room(&mut self.delays, stamp.key());
                 self.delays.insert(stamp.key(), (refusal.clone(), now));
@@ -100,6 +100,8 @@ mod tests {
             (32, 1, Err(GAP), Err(Refusal::STORAGE)),
             (33, 1, Ok(()), Ok(())),
             (34, 1, Err(GAP), Err(GAP)),
+            (35, 1, Err(Refusal::MEMORY), Err(Refusal::MEMORY)),
+            (36, 1, Err(GAP), Err(Refusal::MEMORY)),
         ];
         for (seconds, producer_id, verdict, expected) in steps {
             let now = start + Duration::from_secs(seconds);

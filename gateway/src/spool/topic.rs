@@ -62,6 +62,11 @@ impl Refusal {
     pub fn with(code: ErrorCode, reason: String) -> Self {
         Refusal { code, reason: Cow::Owned(reason) }
     }
+
+    /// Whether the same batch will be taken later.
+    pub fn is_delay(&self) -> bool {
+        [Self::MEMORY, Self::FULL, Self::STORAGE].contains(self)
+    }
 }
 
 impl Topic {

@@ -3,6 +3,7 @@
 use super::folder::Folder;
 use super::intake::{self, Intake, NotTaken, Outbox};
 use super::ledger::{Ledger, facts_note};
+use super::plan::{Plan, Role};
 use super::queue::{self, Job};
 use super::refused::RefusedFile;
 use super::report::Reporter;
@@ -25,7 +26,7 @@ use tracing::{error, info, warn};
 /// The most batches that share a sync.
 const GROUP_LEN: usize = 64;
 
-/// The memory for the batches of a round, which is what one round trip can forward. It just takes the largest record.
+/// The memory for the batches of a round, which is what one round trip can forward. It is just large enough for the largest record.
 const ROUND_LEN: usize = intake::MAX_RECORD_LEN + (32 << 10);
 
 /// Each round takes a sync of its own. This leaves most of them to the clients.
@@ -44,34 +45,6 @@ const RESIZE_PAUSE: Duration = Duration::from_secs(60);
 const MIN_FREE_LEN: u64 = 32 << 10;
 
 const DAY_MS: i64 = 86_400_000;
-
-/// What the configuration and the cluster say about a topic.
-#[derive(Clone)]
-pub struct Plan {
-    pub upstream: Upstream,
-    pub forwarding: Forwarding,
-    pub role: Role,
-    pub facts: Option<TopicFacts>,
-    /// The ID of the cluster that has last answered.
-    pub found_cluster: Option<String>,
-}
-
-/// The settings that an outbox is opened with.
-#[derive(Clone, PartialEq)]
-pub struct Forwarding {
-    pub compress: Option<Compression>,
-    pub cluster_id: Option<String>,
-    pub producer_expiry_seconds: Option<u64>,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-pub enum Role {
-    Configured(SpoolTopic),
-    /// No listener has the topic any more, and its backlog drains.
-    Retired,
-    /// The gateway ends.
-    Stopping,
-}
 
 struct Worker {
     name: String,
@@ -196,7 +169,9 @@ impl Worker {
             Compression::Zstd => producer::Compression::ZSTD,
         });
         let network = Upstream::network(move || plans.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
-        let mut memory = Memory::on_heap(config.buffer_len + ROUND_LEN);
+        // The largest record may be within the topic's limit only as a compressed copy, which needs room beside it.
+        let round_len = if plan.forwarding.compress.is_some() { 2 * ROUND_LEN } else { ROUND_LEN };
+        let mut memory = Memory::on_heap(config.buffer_len + round_len);
         let ledger = Ledger::new(RefusedFile::new(self.folder.refused(), refused_size));
         let mut outbox = adapters::Outbox::new(storage, network, &config, &mut memory)?.with_handler(ledger);
         outbox.sync().await?;

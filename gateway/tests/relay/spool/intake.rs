@@ -13,6 +13,7 @@ use kafka_view::messages::produce::*;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ErrorCode, Uuid};
 use std::time::SystemTime;
+use test_support::rng::Rng;
 
 const TOO_LARGE: ErrorCode = ErrorCode::MESSAGE_TOO_LARGE;
 
@@ -76,6 +77,17 @@ fn records_and_batches_have_limits_of_size() {
         assert_eq!(site.produce("readings", 0, &batch(&vec![large(word, len); count], PLAIN, codec)), error, "{word}");
     }
     assert_eq!(words(&site.forward("readings", 6)), "record buffer buffer plain plain plain");
+}
+
+#[test]
+fn a_record_that_fits_the_topic_only_when_compressed_is_forwarded_compressed() {
+    let site = Site::online(&format!("{READINGS}\ncompress = 'zstd'"), &[]);
+    // It shrinks to three quarters.
+    let value = Rng::new(1).bytes(1_100_000).iter().map(|byte| char::from(b'0' + byte % 64)).collect();
+    let sent = [Record { value: Some(value), ..record("") }];
+    assert_eq!(site.produce("readings", 0, &batch(&sent, PLAIN, Codec::Zstd)), NONE);
+    assert!(site.forward("readings", 1) == sent);
+    assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
 }
 
 #[test]
