@@ -80,6 +80,15 @@ fn position(sector: u32, offset: u32) -> u64 {
     u64::from(sector) * FileStorage::SECTOR_LEN + u64::from(offset)
 }
 
+fn is_deleted(file: &File) -> io::Result<bool> {
+    // Once its times have been asked for, Linux updates the inode at the next write, which slows a small sync by a third.
+    #[cfg(target_os = "linux")]
+    if let Ok(found) = rustix::fs::statx(file, "", rustix::fs::AtFlags::EMPTY_PATH, rustix::fs::StatxFlags::NLINK) {
+        return Ok(found.stx_nlink == 0);
+    }
+    Ok(file.metadata()?.nlink() == 0)
+}
+
 /// Opens or creates a file, and takes its lock.
 fn lock(path: &Path) -> io::Result<File> {
     loop {
@@ -158,7 +167,7 @@ impl Storage for FileStorage {
 
     async fn sync(&mut self) -> io::Result<()> {
         self.note(self.file.sync_data())?;
-        if self.file.metadata()?.nlink() == 0 {
+        if is_deleted(&self.file)? {
             return Err(io::Error::new(ErrorKind::NotFound, "the outbox's file has been deleted"));
         }
         // Linux marks the pages of a failed sync as clean and keeps them, so the next sync succeeds without writing them.

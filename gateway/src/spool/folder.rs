@@ -63,6 +63,11 @@ impl Folder {
         self.outbox().metadata().is_ok_and(|file| file.len() > 0)
     }
 
+    /// Whether the outbox has been deleted or moved. Unlike a `stat`, this does not slow its next write.
+    pub fn has_lost_outbox(&self) -> bool {
+        access(self.outbox(), Access::EXISTS).is_err()
+    }
+
     /// Whether the backlog is that of another topic, as in `readings.bak`. Forwarding it would repeat those records.
     pub fn is_copy_of_another(&self, topic: &str) -> bool {
         let Ok(storage) = FileStorage::open(self.outbox(), SpoolTopic::MIN_SIZE) else { return false };

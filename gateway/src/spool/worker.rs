@@ -195,7 +195,7 @@ impl Worker {
         self.announce(outbox, plan.role);
         loop {
             // A sync does not notice a file that has been moved away.
-            if !self.folder.has_outbox() {
+            if self.folder.has_lost_outbox() {
                 error!(topic = self.name, records = status.records, "the spool's file is gone, with its backlog");
                 return Ok(Closed::ToReopen);
             }
