@@ -25,6 +25,7 @@ mod requests;
 mod sequences;
 mod stragglers;
 mod topic;
+mod verdict;
 mod worker;
 
 pub use broker::LocalBroker;

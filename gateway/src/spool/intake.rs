@@ -5,7 +5,7 @@ use super::queue::Job;
 use super::refused::new_record;
 use super::sequences::{Stamp, Turn};
 use super::stragglers::Stragglers;
-use super::topic::{Refusal, Verdict};
+use super::verdict::{Refusal, Verdict};
 use crate::upstream::{Network, TopicFacts};
 use kafka_view::ErrorCode;
 use kafka_view::compression::{Codec, DecompressErrorKind};

@@ -2,7 +2,7 @@
 
 use super::requests::Held;
 use super::sequences::Stamp;
-use super::topic::Verdict;
+use super::verdict::Verdict;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 

@@ -1,6 +1,6 @@
 //! Recognizes the retries of idempotent producers, and gaps in their sequences, by the rules of Kafka's `ProducerAppendInfo`.
 
-use super::topic::Refusal;
+use super::verdict::Refusal;
 use kafka_view::ErrorCode;
 use std::collections::HashMap;
 use zerocopy::little_endian::{I16, I32, I64, U64};

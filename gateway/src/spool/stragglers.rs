@@ -1,7 +1,7 @@
 //! The batches that were refused and will come again. Later ones must neither pass them, nor upset their producer.
 
 use super::sequences::{CAPACITY, FENCED, GAP, Key, Stamp};
-use super::topic::{Refusal, Verdict};
+use super::verdict::{Refusal, Verdict};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use zerocopy::little_endian::I32;
