@@ -63,9 +63,16 @@ impl Folder {
         self.outbox().metadata().is_ok_and(|file| file.len() > 0)
     }
 
-    /// Whether the outbox has been deleted or moved. Unlike a `stat`, this does not slow its next write.
+    /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow its next write.
     pub fn has_lost_outbox(&self) -> bool {
-        access(self.outbox(), Access::EXISTS).is_err()
+        #[cfg(target_os = "linux")]
+        {
+            use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+            if let Ok(file) = statx(CWD, self.outbox(), AtFlags::empty(), StatxFlags::SIZE) {
+                return file.stx_size == 0;
+            }
+        }
+        !self.has_outbox()
     }
 
     /// Whether the backlog is that of another topic, as in `readings.bak`. Forwarding it would repeat those records.

@@ -113,3 +113,14 @@ fn a_second_gateway_waits_for_the_files_of_the_first() {
     assert_eq!(site.send("readings", (1, 0, 1), &records("b")), NONE);
     assert_eq!(words(&site.forward("readings", 2)), "a b");
 }
+
+#[test]
+fn an_outbox_that_is_emptied_is_created_again() {
+    let mut site = Site::offline(READINGS);
+    site.store("readings", "a");
+    std::fs::write(site.path("readings/outbox"), "").unwrap();
+    site.gateway.wait_for("the spool's file is gone");
+    site.store("readings", "b");
+    site.gateway.restart();
+    assert_eq!(words(&site.forward("readings", 1)), "b");
+}
