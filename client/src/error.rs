@@ -37,6 +37,8 @@ pub enum Error {
     Full,
     /// The group has taken partitions from a member before their commit, so their records are delivered again.
     PartitionsLost,
+    /// A job has outlasted the session of a group's member twice in a row, so its record cannot be committed and comes again.
+    JobTooLong,
 }
 
 impl Error {
@@ -80,6 +82,10 @@ impl fmt::Display for Error {
             Error::Invalid(error) => error.fmt(f),
             Error::Full => f.write_str("the client has no room yet"),
             Error::PartitionsLost => f.write_str("the member has lost partitions, whose records will be delivered again"),
+            Error::JobTooLong => f.write_str(
+                "a job has outlasted the group's session twice in a row, so its record keeps coming back; call run_for \
+                 during long jobs, or raise both session_timeout_ms and the group's consumer.session.timeout.ms",
+            ),
         }
     }
 }
