@@ -18,7 +18,7 @@ use kafka_view::compression::Decompressor;
 /// [`on_acknowledged`](Self::on_acknowledged).
 pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
     pub(crate) machine: share::ShareConsumer<'m>,
-    network: N,
+    pub(crate) network: N,
     handler: H,
     failures: Failures,
 }
