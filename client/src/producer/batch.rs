@@ -47,6 +47,11 @@ impl Numbers {
     pub const NONE: Self = Numbers { producer_id: -1, epoch: -1, sequence: -1 };
 }
 
+/// The sequence number that follows `count` records. It wraps from `i32::MAX` to 0.
+pub(super) fn sequence_after(first: i32, count: usize) -> i32 {
+    first.wrapping_add(i32::try_from(count).unwrap_or(i32::MAX)) & i32::MAX
+}
+
 #[derive(Clone, Copy)]
 pub(super) struct Batch {
     /// The records that are sent and get an outcome together. That is all of them, unless the batch is too large.
@@ -90,11 +95,7 @@ pub(super) struct Sieve {
 
 impl Sieve {
     pub fn new(batch: &Batch) -> Self {
-        Sieve {
-            kept: Batch::new(batch.base_timestamp),
-            at: HEADER_LEN,
-            indices: 0..batch.front.count + batch.held_back,
-        }
+        Sieve { kept: Batch::new(batch.base_timestamp), at: HEADER_LEN, indices: 0..batch.record_count() }
     }
 
     #[inline(never)]
@@ -130,6 +131,11 @@ impl Batch {
     pub fn finished(batch: &RecordBatch<'_>, count: usize) -> Self {
         let front = Extent { len: batch.size(), count, max_timestamp: batch.max_timestamp() };
         Batch { front, held_back: 0, finished: Some(batch.codec()), base_timestamp: batch.base_timestamp() }
+    }
+
+    /// The number of records, including those that are held back.
+    pub fn record_count(&self) -> usize {
+        self.front.count + self.held_back
     }
 
     /// The bytes that its records and their IDs take, while none is held back.
@@ -178,15 +184,21 @@ impl Batch {
         if self.front.len <= limit || !self.can_split() {
             return;
         }
-        let count = core::mem::replace(&mut self.front, Extent::EMPTY).count;
-        while self.front.count < count {
+        self.held_back += self.front.count;
+        self.front = Extent::EMPTY;
+        self.extend_front(memory, limit);
+    }
+
+    /// Moves held-back records to the front while it stays within `limit`. An empty front always gets one.
+    pub fn extend_front(&mut self, memory: &[u8], limit: usize) {
+        while self.held_back > 0 {
             let (timestamp, content) = self.read(memory, self.front.len);
             if self.front.count > 0 && content.end > limit {
                 break;
             }
             self.front.add(content.end, timestamp);
+            self.held_back -= 1;
         }
-        self.held_back += count - self.front.count;
     }
 
     /// Drops the front, and puts the records that were held back into its place.

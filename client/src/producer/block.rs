@@ -1,6 +1,6 @@
 //! A batch on its way from the application to its outcome.
 
-use super::batch::{Batch, Numbers};
+use super::batch::{Batch, Numbers, sequence_after};
 use super::outcome::Outcome;
 use crate::cluster::Ticket;
 use crate::error::Error;
@@ -14,18 +14,28 @@ pub(super) struct Block {
     /// The batch after this one in its queue. Only the pool changes it.
     pub next: Option<BlockSlot>,
     partition: Option<Unsigned>,
-    /// The first sequence number in the partition's current epoch.
+    /// The first sequence number in the partition's current epoch. Held-back records have the numbers after the front's.
     sequence: Option<Unsigned>,
-    /// Whether an attempt may have stored the batch.
-    is_in_doubt: bool,
+    doubt: Doubt,
     /// Whether it has just been queued again, so that a pause has to come first.
     needs_pause: bool,
     /// Whether its delivery timeout was restarted because the application was away.
     had_grace: bool,
     /// The uptime from which lingering and the delivery timeout count.
     since: u64,
-    /// The time by which a broker that stores the numbered batch expires the producer. See `Clock`.
-    stamp: i64,
+    /// The uptime of the first attempt if brokers set the timestamps, and otherwise `CREATE_TIME`.
+    append_time: i64,
+}
+
+const CREATE_TIME: i64 = i64::MIN;
+
+/// The records that an earlier attempt may have stored.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Doubt {
+    None,
+    Front,
+    /// The batch was split while it was in doubt, so held-back records may be stored too.
+    All,
 }
 
 /// An `i32` that is not negative. An `Option` of it takes half as much, which saves a device eight bytes per batch.
@@ -62,11 +72,11 @@ impl Block {
             next: None,
             partition: None,
             sequence: None,
-            is_in_doubt: false,
+            doubt: Doubt::None,
             needs_pause: false,
             had_grace: false,
             since,
-            stamp: 0,
+            append_time: CREATE_TIME,
         }
     }
 
@@ -140,14 +150,16 @@ impl Block {
         self.sequence.map(Unsigned::get)
     }
 
-    /// The time by which a broker that stores the batch expires the producer, once the batch has numbers.
+    /// The time by which a broker that stores the front expires the producer, once the batch has numbers. See `Clock`.
     pub fn stamp(&self) -> Option<i64> {
-        self.sequence.map(|_| self.stamp)
+        let stamp = if self.append_time == CREATE_TIME { self.batch.front.max_timestamp } else { self.append_time };
+        self.sequence.map(|_| stamp)
     }
 
-    pub fn number(&mut self, sequence: i32, stamp: i64) {
-        debug_assert!(self.sequence.is_none() && !self.is_in_doubt, "renumbering could duplicate the batch");
-        (self.sequence, self.stamp) = (Some(Unsigned::new(sequence)), stamp);
+    pub fn number(&mut self, sequence: i32, append_time: Option<i64>) {
+        debug_assert!(self.sequence.is_none() && !self.is_in_doubt(), "renumbering could duplicate the batch");
+        self.sequence = Some(Unsigned::new(sequence));
+        self.append_time = append_time.unwrap_or(CREATE_TIME);
     }
 
     pub fn forget_sequence(&mut self) {
@@ -156,13 +168,27 @@ impl Block {
 
     /// Whether an attempt may have stored the batch.
     pub fn is_in_doubt(&self) -> bool {
-        self.is_in_doubt
+        self.doubt != Doubt::None
     }
 
     /// Notes that the numbered batch may have been stored before a restart.
     pub fn doubt(&mut self) {
         debug_assert!(self.sequence.is_some());
-        self.is_in_doubt = true;
+        self.doubt = self.doubt.max(Doubt::Front);
+    }
+
+    /// Notes that no attempt has stored the batch, and that none can store it later.
+    pub fn clear_doubt(&mut self) {
+        self.doubt = Doubt::None;
+    }
+
+    /// Holds back the records beyond `limit`. Every record keeps its sequence number.
+    pub fn split(&mut self, memory: &[u8], limit: usize) {
+        debug_assert!(matches!(self.state, State::Closed));
+        self.batch.shorten(memory, limit);
+        if self.is_in_doubt() {
+            self.doubt = Doubt::All;
+        }
     }
 
     // In flight
@@ -184,7 +210,10 @@ impl Block {
     /// Queues the batch again after an attempt.
     pub fn failed(&mut self, may_be_stored: bool) {
         debug_assert!(self.ticket().is_some());
-        (self.state, self.is_in_doubt) = (State::Closed, self.is_in_doubt || may_be_stored);
+        self.state = State::Closed;
+        if may_be_stored {
+            self.doubt = self.doubt.max(Doubt::Front);
+        }
     }
 
     // Done
@@ -192,8 +221,13 @@ impl Block {
     /// Ends the batch as refused, or as unknown if it is in flight or in doubt.
     pub fn give_up(&mut self, memory: &mut [u8], error: Error) {
         debug_assert!(self.outcome().is_none(), "a batch has one outcome");
-        self.is_in_doubt |= self.ticket().is_some();
-        self.state = State::Done(if self.is_in_doubt { Outcome::Unknown(error) } else { Outcome::Refused(error) });
+        if self.ticket().is_some() {
+            self.failed(true);
+        }
+        if self.doubt == Doubt::All {
+            self.batch.extend_front(memory, usize::MAX);
+        }
+        self.state = State::Done(if self.is_in_doubt() { Outcome::Unknown(error) } else { Outcome::Refused(error) });
         self.batch.seal(memory, &Numbers::NONE);
     }
 
@@ -208,7 +242,21 @@ impl Block {
 
     /// Queues the batch as one that was never sent.
     pub fn requeue(&mut self) {
-        (self.state, self.sequence, self.is_in_doubt) = (State::Closed, None, false);
+        self.state = State::Closed;
+        self.sequence = None;
+        self.doubt = Doubt::None;
+    }
+
+    /// Drops the front, which has its outcome, and queues the held-back records.
+    ///
+    /// After a stored front, they keep their sequence numbers and are no longer in doubt. The broker would have refused the
+    /// front if it had stored a longer attempt, and it refuses such an attempt from now on.
+    pub fn queue_held_back(&mut self, memory: &mut [u8]) {
+        let is_stored = matches!(self.outcome(), Some(Outcome::Stored { .. }));
+        let next = self.sequence().filter(|_| is_stored).map(|first| sequence_after(first, self.batch.front.count));
+        self.requeue();
+        self.sequence = next.map(Unsigned::new);
+        self.batch.drop_front(memory);
     }
 
     /// Queues the batch again after its outcome, with the numbers and the doubt that it had.
@@ -232,7 +280,7 @@ mod tests {
     fn outcome(attempts: &[Option<bool>]) -> Option<Outcome> {
         let mut block = Block::new(Batch::new(0), 0);
         block.close();
-        block.number(0, 0);
+        block.number(0, None);
         for may_be_stored in attempts {
             block.send(Ticket::new(SocketSlot::FIRST, 0));
             may_be_stored.iter().for_each(|may_be_stored| block.failed(*may_be_stored));

@@ -214,7 +214,7 @@ impl Courier<'_> {
             let Some(block) = sequencers[slot].queue.first() else { continue };
             pool.close(block);
             let block = &mut pool[block];
-            block.number(0, clock.earlier_stamp(block, age_ms));
+            block.number(0, clock.earlier_append_time(age_ms));
             if is_in_doubt {
                 block.doubt();
             }
@@ -254,7 +254,7 @@ impl Courier<'_> {
     fn remove(&mut self, slot: PartitionSlot, block: BlockSlot) -> Failure {
         let (found, pool) = (&self.cluster.brokers.topics[slot], &mut self.partitions.pool);
         let (count, is_in_doubt) =
-            (pool[block].batch.front.count, pool[block].is_in_doubt() || pool[block].ticket().is_some());
+            (pool[block].batch.record_count(), pool[block].is_in_doubt() || pool[block].ticket().is_some());
         if is_in_doubt {
             self.numbering.repeat();
         }
@@ -295,7 +295,8 @@ impl Courier<'_> {
                     continue;
                 }
                 Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
-                // A producer would now split or renumber it.
+                // A producer would now send the batch's first part, or renumber the batch.
+                None if self.partitions.pool[block].batch.held_back > 0 => sequencer.error(),
                 None => sequencer.error().filter(|_| sequencer.needs_renewal()),
             };
             match error.map(remedy) {

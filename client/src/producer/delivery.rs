@@ -82,11 +82,11 @@ impl<'a, 'm> Delivery<'a, 'm> {
 impl Drop for Delivery<'_, '_> {
     fn drop(&mut self) {
         let (block, memory) = self.pool.with_memory(self.block);
-        block.requeue();
         if self.is_sent_again {
+            block.requeue();
             block.restart(self.now);
         } else if block.batch.held_back > 0 {
-            block.batch.drop_front(memory);
+            block.queue_held_back(memory);
         } else {
             self.pool.pop(self.queue);
             self.pool.free(self.block);

@@ -1,6 +1,6 @@
 //! The producer ID, epoch and sequence numbers of one partition.
 
-use super::batch::Numbers;
+use super::batch::{Numbers, sequence_after};
 use super::identity::Identity;
 
 #[derive(Clone, Copy)]
@@ -68,7 +68,7 @@ impl Numbering {
     /// Takes the sequence numbers for `count` records, and returns the first.
     pub fn take(&mut self, count: usize) -> i32 {
         debug_assert!(!self.needs_renewal(), "sequence numbers are never reused");
-        let next = self.sequence.wrapping_add(i32::try_from(count).unwrap_or(i32::MAX)) & i32::MAX;
+        let next = sequence_after(self.sequence, count);
         core::mem::replace(&mut self.sequence, next)
     }
 

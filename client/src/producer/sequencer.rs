@@ -4,12 +4,15 @@
 //! timestamp is older than `producer.id.expiration.ms`, and accepts any sequence from a producer that it does not know.
 //! The rules follow from that:
 //!
-//! 1. A batch in doubt keeps its records and numbers. It is repeated only while the broker must remember it.
+//! 1. The records of a batch in doubt keep their numbers. They are repeated only while the broker must remember them.
 //! 2. Batches are pipelined only while the broker must know the producer, so that it refuses one that overtakes another.
 //! 3. After a failure, the oldest unsettled batch, the head, is sent alone. Only the head is given up or split.
-//! 4. Sequence numbers are never reused. After a gap, the batches in doubt are settled, and then a new epoch starts.
+//! 4. A sequence number belongs to one record. After a gap, the batches in doubt are settled, and then a new epoch starts.
 //! 5. The first attempt of a repeated batch may still be on its way. Old timestamps would make the broker forget that
 //!    batch, so they are sent with a new producer ID.
+//! 6. A batch is split within its epoch, even in doubt. The broker takes the first part only if it has not stored the
+//!    original, and then refuses the original. Otherwise it answers `OUT_OF_ORDER_SEQUENCE_NUMBER`. That confirms nothing,
+//!    because the leader answers from its own log before replication, so the whole batch ends as unknown.
 
 use super::batch::Numbers;
 use super::block::Block;
@@ -58,12 +61,9 @@ impl Clock {
         block.stamp().is_some_and(|stamp| stamp <= self.horizon)
     }
 
-    /// The stamp of a batch that was first sent `age_ms` ago, if that is known.
-    pub fn earlier_stamp(&self, block: &Block, age_ms: Option<i64>) -> i64 {
-        match self.append_time {
-            Some(now) => age_ms.map_or(i64::MIN + 1, |age_ms| now - age_ms),
-            None => block.batch.front.max_timestamp.max(i64::MIN + 1),
-        }
+    /// The append time of a batch that was first sent `age_ms` ago, or long ago if its age is unknown.
+    pub fn earlier_append_time(&self, age_ms: Option<i64>) -> Option<i64> {
+        self.append_time.map(|now| age_ms.map_or(i64::MIN + 1, |age_ms| now - age_ms))
     }
 
     fn stamp(&self, block: &Block) -> i64 {
@@ -150,7 +150,7 @@ impl Sequencer {
         if pool[head].is_in_doubt() {
             return;
         }
-        if self.numbering.has_repeated() {
+        if self.numbering.has_repeated() || find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
             let mut batch = pool[head].batch;
             batch.shorten(pool.memory(head), self.max_len);
             if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
@@ -159,11 +159,23 @@ impl Sequencer {
                 self.confirmed = UNCONFIRMED;
             }
         }
-        let mut next = self.numbering.renew(identity).then_some(head);
-        for _ in 0..MAX_IN_FLIGHT {
-            let Some(slot) = next else { break };
-            pool[slot].forget_sequence();
-            next = pool.next(slot);
+        if self.numbering.needs_renewal() {
+            self.clear_doubts_after_gap(pool, head);
+        }
+        if self.numbering.renew(identity) {
+            for_each_sent(pool, head, &Block::forget_sequence);
+        }
+    }
+
+    /// Clears the doubts about later batches if the head leaves a gap for certain. A broker refuses every batch after a gap.
+    fn clear_doubts_after_gap(&mut self, pool: &mut Pool<'_>, head: BlockSlot) {
+        let block = &pool[head];
+        let is_gap = block.sequence().is_some() && block.is_queued() && !block.is_in_doubt();
+        // Only a broker that forgot the producer too early has let a later batch pass.
+        let is_passed = find_sent(pool, Some(head), &Block::is_stored).is_some();
+        if is_gap && !is_passed && find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
+            self.numbering.repeat();
+            for_each_sent(pool, head, &Block::clear_doubt);
         }
     }
 
@@ -197,19 +209,21 @@ impl Sequencer {
         let is_passed = |block: &Block| block.is_stored() || block.ticket().is_some() && block.batch.held_back == 0;
         let (slot, block) = pool.iter(Some(head)).take(max_in_flight).find(|(_, block)| !is_passed(block))?;
         // Splitting may leave older timestamps in front, and a batch in doubt from an earlier epoch cannot be repeated.
-        let is_regular = block.sequence().is_some() || !block.is_in_doubt() && block.batch.front.len <= self.max_len;
+        let is_regular =
+            if block.is_in_doubt() { block.sequence().is_some() } else { block.batch.front.len <= self.max_len };
         (block.is_queued() && is_regular && clock.stamp(block) > clock.horizon).then_some(slot)
     }
 
-    /// Numbers a closed batch, unless it has numbers.
+    /// Numbers a closed batch, unless it has numbers. It is split to the size limit, unless it is in doubt.
     pub fn number(&mut self, block: &mut Block, memory: &[u8], clock: &Clock) -> Numbers {
         if block.is_in_doubt() {
             self.numbering.repeat();
+        } else {
+            block.split(memory, self.max_len);
         }
         let sequence = block.sequence().unwrap_or_else(|| {
-            block.batch.shorten(memory, self.max_len);
-            let sequence = self.numbering.take(block.batch.front.count);
-            block.number(sequence, clock.stamp(block));
+            let sequence = self.numbering.take(block.batch.record_count());
+            block.number(sequence, clock.append_time);
             sequence
         });
         self.numbering.numbers(sequence)
@@ -228,7 +242,7 @@ impl Sequencer {
     /// Takes the refusal of an attempt, or the reason why its response is lost.
     pub fn failed(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, answer: Result<Refusal, Error>, acks: Acks) {
         let is_head = self.head(pool) == Some(slot);
-        let block = &mut pool[slot];
+        let (block, memory) = pool.with_memory(slot);
         block.failed(!answer.is_ok_and(|refusal| precedes_append(refusal.code, acks)));
         self.confirmed = UNCONFIRMED;
         if !is_head {
@@ -237,9 +251,10 @@ impl Sequencer {
         let error = *self.error.insert(answer.map_or_else(|cause| cause, Refusal::error));
         if let Some(refusal) = answer.ok().filter(|refusal| !refusal.is_transient()) {
             match refusal.action {
-                ErrorAction::SplitBatch if !block.is_in_doubt() && block.batch.can_split() => {
+                ErrorAction::SplitBatch if block.batch.can_split() => {
+                    debug!("splitting a batch of {} bytes, because it is too large", block.batch.front.len);
                     self.max_len = block.batch.front.len / 2;
-                    return self.numbering.require(Renewal::Epoch, "a batch is split");
+                    return block.split(memory, self.max_len);
                 }
                 ErrorAction::RenewProducerId if !block.is_in_doubt() => {
                     self.numbering.require(Renewal::Epoch, "the broker expects other numbers");
@@ -257,6 +272,7 @@ impl Sequencer {
         if pool[head].sequence().is_some() {
             self.numbering.require(Renewal::Epoch, "a batch that was given up leaves a gap");
         }
+        self.clear_doubts_after_gap(pool, head);
         self.confirmed = UNCONFIRMED;
         pool.give_up(head, error);
     }
@@ -266,6 +282,16 @@ impl Sequencer {
 #[cfg_attr(not(target_os = "none"), inline(always))]
 fn find_sent<'p>(pool: &'p Pool<'_>, head: Option<BlockSlot>, matches: &dyn Fn(&Block) -> bool) -> Option<&'p Block> {
     pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, block)| block).find(|block| matches(block))
+}
+
+/// Changes the batches from a head on that can have been sent.
+fn for_each_sent(pool: &mut Pool<'_>, head: BlockSlot, change: &dyn Fn(&mut Block)) {
+    let mut next = Some(head);
+    for _ in 0..MAX_IN_FLIGHT {
+        let Some(slot) = next else { break };
+        change(&mut pool[slot]);
+        next = pool.next(slot);
+    }
 }
 
 /// Whether a broker returns this error only before it appends.

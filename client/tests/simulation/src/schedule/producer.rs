@@ -6,10 +6,14 @@ use crate::choose::Choose;
 use crate::incident::Incident;
 use crate::model::{DAY, Entry, HOUR, Partition, Topic};
 use crate::world::{BOOTSTRAP, World};
-use crate::writer::random_entry;
+use crate::writer::{MAX_RECORD_LEN, random_entry};
 use kafka_view::IS_MICROCONTROLLER;
+use kafka_view::records::HEADER_LEN;
 use kafka_view_client::Error;
 use kafka_view_client::producer::ProducerConfig;
+
+/// A `max.message.bytes` that has room for any one random record.
+const LOW_LIMIT: usize = HEADER_LEN + MAX_RECORD_LEN;
 
 pub fn run(world: &mut World) {
     let is_stormy = setting::is_stormy(world);
@@ -35,6 +39,13 @@ pub fn run(world: &mut World) {
         && world.rng.one_in(2);
     world.cluster.faults.only_retriable = is_patient;
 
+    // Every single record fits this limit, so it is no excuse either.
+    let has_low_limit = is_patient && world.rng.one_in(2);
+    if has_low_limit {
+        event!("low limit", "");
+        world.cluster.partitions.iter_mut().for_each(|partition| partition.topic.max_message_bytes = LOW_LIMIT);
+    }
+
     // The tables of `on_heap` grow, and its producer keeps an agenda. A microcontroller has neither.
     let heap_len =
         (!IS_MICROCONTROLLER && world.rng.one_in(3)).then(|| world.rng.choose(&[8000, 8000, 20_000, 160_000]));
@@ -55,12 +66,14 @@ pub fn run(world: &mut World) {
             match app.world.rng.below(24) {
                 0 | 1 if is_stormy => setting::disturb(app.world),
                 2 if is_stormy && !is_patient && app.world.rng.one_in(3) => {
-                    app.world.cause(Incident::Limit { partition, bytes: 140 })
+                    let bytes = app.world.rng.choose(&[140, 140, LOW_LIMIT, 1 << 20]);
+                    app.world.cause(Incident::Limit { partition, bytes })
                 }
                 3 => app.world.cause(Incident::SweepProducers),
                 4 => app.producer.flush(),
                 5 => offer(app, |app| app.try_send_batch(partition, 3)),
                 6..13 => (0..app.world.rng.choose(&[1, 1, 3, 7])).for_each(|_| send(app, partition, backdates)),
+                13 if has_low_limit => (0..20).for_each(|_| send(app, partition, backdates)),
                 13 if app.blocks.1 >= 8 && app.world.rng.one_in(3) => send_large(app, partition),
                 14 if is_wide => send_burst(app),
                 _ => setting::pass_time(app),

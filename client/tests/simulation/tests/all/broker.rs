@@ -86,6 +86,21 @@ cases! {
         assert_eq!(broker.send((0, 2, 1)), Ok(2));
     }
 
+    a_part_of_a_stored_batch_is_out_of_order(broker, PLAIN) {
+        assert_eq!([(0, 0, 10), (0, 0, 5), (0, 5, 5)].map(|it| broker.send(it)), [Ok(0), OUT_OF_ORDER, OUT_OF_ORDER]);
+    }
+
+    a_stored_part_shuts_out_the_whole_batch_and_the_next(broker, PLAIN) {
+        assert_eq!([(0, 0, 5), (0, 0, 10), (0, 10, 1)].map(|it| broker.send(it)), [Ok(0), OUT_OF_ORDER, OUT_OF_ORDER]);
+        assert_eq!([(0, 5, 5), (0, 0, 10), (0, 10, 1)].map(|it| broker.send(it)), [Ok(5), OUT_OF_ORDER, Ok(10)]);
+    }
+
+    a_part_is_stored_again_once_the_producer_is_forgotten(broker, PLAIN) {
+        assert_eq!(broker.produce(&batch(1, (0, 0, 10), 1000, b"old")), Ok(0));
+        broker.sweep();
+        assert_eq!(broker.produce(&batch(1, (0, 0, 5), 1000, b"old")), Ok(10));
+    }
+
     an_unknown_producer_starts_at_any_sequence(broker, PLAIN) {
         assert_eq!(broker.send((0, 7, 1)), Ok(0));
     }

@@ -11,6 +11,7 @@ mod producer;
 mod routing;
 mod scale;
 mod share;
+mod split;
 mod streaming;
 
 use client_simulation::World;

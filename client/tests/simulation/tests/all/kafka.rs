@@ -9,5 +9,6 @@ mod security;
 mod service;
 mod setup;
 mod share;
+mod split;
 
 pub use setup::{create, leader};

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 const CONFIG: ProducerConfig = ProducerConfig::new(BOOTSTRAP);
 
 /// Runs a case after record 0 is stored in partition 0, so that several batches may be in flight.
-fn established(faults: &[Fault], case: impl FnOnce(&mut ProducerApp<'_, '_>)) {
+pub fn established(faults: &[Fault], case: impl FnOnce(&mut ProducerApp<'_, '_>)) {
     ProducerApp::with(&mut world(2), &CONFIG, ROOMY, |app| {
         send(app, 0, 1);
         app.settle();
@@ -42,7 +42,7 @@ pub fn outcomes(app: &mut ProducerApp<'_, '_>) -> String {
 }
 
 /// The epoch, sequence and count of each batch that reached the broker. Epochs count from the partition's first.
-fn wire(app: &ProducerApp<'_, '_>, partition: usize) -> Vec<(usize, i32, usize)> {
+pub fn wire(app: &ProducerApp<'_, '_>, partition: usize) -> Vec<(usize, i32, usize)> {
     let mut epochs = Vec::new();
     let batches = app.world.cluster.partitions[partition].produced.iter();
     Vec::from_iter(batches.map(|(batch, _)| {
@@ -119,15 +119,6 @@ fn a_retry_has_the_same_records_and_boundaries() {
         send(app, 0, 2);
         assert_eq!(outcomes(app), "SSSSSS");
         assert_eq!(wire(app, 0)[1..], [(0, 1, 3), (0, 1, 3), (0, 4, 2)]);
-    });
-}
-
-#[test]
-fn a_batch_in_doubt_is_not_split() {
-    established(&[Fault::LoseResponse, Fault::Error(ErrorCode::MESSAGE_TOO_LARGE)], |app| {
-        send(app, 0, 4);
-        assert_eq!(outcomes(app), "SUUUU");
-        assert_eq!(wire(app, 0)[1..], [(0, 1, 4); 2]);
     });
 }
 

@@ -7,8 +7,18 @@ use test_support::java::cluster;
 #[test]
 #[ignore = "needs Kafka: tests/kafka/run client"]
 fn records_arrive_once_and_in_order_while_a_leader_crashes() {
-    let topic = create(Topic::new("restart", 3));
-    let mut producer = producer(tcp(), config(Plain), |config| config.batch_size = 200);
+    crash_a_leader(Topic::new("restart", 3), 200);
+}
+
+#[test]
+#[ignore = "needs Kafka: tests/kafka/run client"]
+fn batches_are_split_while_a_leader_crashes() {
+    crash_a_leader(Topic { max_message_bytes: 400, ..Topic::new("restart-split", 3) }, 5000);
+}
+
+fn crash_a_leader(topic: Topic, batch_size: usize) {
+    let topic = create(topic);
+    let mut producer = producer(tcp(), config(Plain), |config| config.batch_size = batch_size);
     let mut consumer = consumer(tcp(), config(Plain), topic);
     send(&mut producer, topic, 0..1000);
     producer.flush().unwrap();
