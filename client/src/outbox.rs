@@ -7,7 +7,8 @@
 //! and each partition gets its records in order. [`Status::possible_duplicates`] counts those that it may get twice.
 
 // The format: `header` starts a sector, `entry` frames its contents, and `record` and `checkpoint` are the contents.
-// The log: `buffer` talks to the `storage`, `log` keeps the ring, and `recovery` finds its end after a start.
+// The log: `buffer` talks to the `storage`, `reader` finds what is valid, `log` keeps the ring, and `recovery` finds its
+// end after a start.
 // Forwarding: `round` has the rules, `forwarder` applies them, and `state` is the facade.
 mod buffer;
 mod checkpoint;
@@ -20,6 +21,7 @@ mod handler;
 mod header;
 mod log;
 mod obstacle;
+mod reader;
 mod record;
 mod recovery;
 mod round;

@@ -4,6 +4,7 @@ use super::entry::PADDING;
 use super::error::{LogError, OutboxError};
 use super::storage::{Geometry, Storage};
 use crate::error::{Error, Resource};
+use core::num::NonZeroU32;
 
 /// The most bytes in one read or write, unless an entry is longer. The rest of a large buffer then stays untouched.
 const CHUNK_LEN: u32 = 128 << 10;
@@ -23,6 +24,10 @@ pub(super) struct Buffer<'m, S: Storage> {
     is_dirty: bool,
     /// Whether a write has failed or was canceled.
     is_torn: bool,
+    /// Whether flash may still be working on a write or an erase that has failed or was canceled.
+    may_be_busy: bool,
+    /// The unit that the headers name, once one has been read.
+    stored_unit_len: Option<NonZeroU32>,
     /// The details of the latest `LogError`.
     error: Option<S::Error>,
     needed: u32,
@@ -50,6 +55,8 @@ impl<'m, S: Storage> Buffer<'m, S> {
             mode: Mode::Reading,
             is_dirty: false,
             is_torn: false,
+            may_be_busy: false,
+            stored_unit_len: None,
             error: None,
             needed: 0,
         }
@@ -62,6 +69,20 @@ impl<'m, S: Storage> Buffer<'m, S> {
     /// It is not kept here, so that the compiler sees what is constant for a kind of storage.
     pub fn geometry(&self) -> Geometry {
         self.storage.geometry()
+    }
+
+    /// The geometry in the headers. They keep the unit of the driver that created the outbox.
+    pub fn stored_geometry(&self) -> Geometry {
+        let geometry = self.geometry();
+        Geometry { unit_len: self.stored_unit_len.map_or(geometry.unit_len, NonZeroU32::get), ..geometry }
+    }
+
+    /// Returns whether the geometry in a header suits the storage, and agrees with the earlier headers.
+    pub fn accept_geometry(&mut self, stored: Geometry) -> bool {
+        if self.stored_unit_len.is_none() && self.geometry().can_open(stored) {
+            self.stored_unit_len = NonZeroU32::new(stored.unit_len);
+        }
+        stored == self.stored_geometry()
     }
 
     #[allow(clippy::cast_possible_truncation, reason = "it is no longer than a sector")]
@@ -96,6 +117,7 @@ impl<'m, S: Storage> Buffer<'m, S> {
             (LogError::Foreign, _) => OutboxError::Foreign,
             (LogError::NewerFormat, _) => OutboxError::NewerFormat,
             (LogError::OtherGeometry, _) => OutboxError::OtherGeometry,
+            (LogError::RolledBack, _) => OutboxError::RolledBack,
             (LogError::Buffer | LogError::Storage, None) => {
                 debug_assert_eq!(fault, LogError::Buffer, "the storage's error should have been kept");
                 self.needs(self.needed).into()
@@ -106,7 +128,13 @@ impl<'m, S: Storage> Buffer<'m, S> {
     /// Forgets the contents, and makes the next sync reach the storage. Returns whether the last write may be torn.
     pub fn reset(&mut self) -> bool {
         (self.len, self.mode, self.is_dirty) = (0, Mode::Reading, true);
+        self.stored_unit_len = None;
         self.is_torn
+    }
+
+    /// Notes that a read has returned stored bytes, which busy flash does not do.
+    pub fn set_idle(&mut self) {
+        self.may_be_busy = false;
     }
 
     fn check(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
@@ -120,6 +148,17 @@ impl<'m, S: Storage> Buffer<'m, S> {
     pub fn loaded(&self, sector: u32, offset: u32) -> &[u8] {
         let start = offset.checked_sub(self.offset).filter(|_| sector == self.sector && self.mode == Mode::Reading);
         start.and_then(|start| self.bytes.get(start as usize..self.len as usize)).unwrap_or_default()
+    }
+
+    /// Forgets the loaded bytes, so that they are read again.
+    pub fn unload(&mut self) {
+        debug_assert!(self.mode == Mode::Reading);
+        self.len = 0;
+    }
+
+    /// Whether the buffer is long enough for `len` bytes at an offset.
+    pub fn can_load(&self, offset: u32, len: u32) -> bool {
+        offset + len - self.geometry().round_down(offset) <= self.capacity()
     }
 
     /// Loads `len` bytes, and more as far as `limit`. There must be no unwritten bytes.
@@ -177,8 +216,10 @@ impl<'m, S: Storage> Buffer<'m, S> {
             let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
             bytes.iter_mut().skip(len).for_each(|byte| *byte = PADDING);
             (self.is_dirty, self.is_torn) = (true, true);
+            self.may_be_busy = true;
             let result = self.storage.write(self.sector, self.offset, bytes).await;
             self.is_torn = result.is_err();
+            self.may_be_busy = result.is_err();
             self.check(result)?;
         }
         if syncs && core::mem::take(&mut self.is_dirty) {
@@ -191,7 +232,15 @@ impl<'m, S: Storage> Buffer<'m, S> {
     pub async fn erase(&mut self, sector: u32) -> Result<(), LogError> {
         debug_assert!(self.mode == Mode::Reading);
         self.len = 0;
-        let result = self.storage.erase(sector).await;
-        self.check(result)
+        loop {
+            // Busy flash ignores an erase. Its driver then waits until it is idle, and reports success.
+            let may_be_ignored = core::mem::replace(&mut self.may_be_busy, true);
+            let result = self.storage.erase(sector).await;
+            self.check(result)?;
+            self.may_be_busy = false;
+            if !may_be_ignored {
+                return Ok(());
+            }
+        }
     }
 }

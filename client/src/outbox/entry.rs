@@ -10,6 +10,9 @@ use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 /// The bytes before an entry's body.
 pub(super) const FRAME_LEN: u32 = 14;
 
+/// The bytes at the start of a frame that its checksum does not cover.
+const CRC_LEN: u32 = 4;
+
 /// What fills a unit after the last entry of a write. It is also what erased flash reads as.
 pub(super) const PADDING: u8 = 0xff;
 
@@ -69,12 +72,25 @@ pub(super) struct Scan {
     pub offset: u32,
     /// Whether it has passed bytes that are neither an entry nor padding.
     pub has_garbage: bool,
+    /// The offset after the last byte that it has skipped, not counting zeros.
+    nonzero_end: u32,
+}
+
+/// A plausible frame whose checksum is still to be verified.
+pub(super) struct Candidate {
+    pub entry: Entry,
+    expected_crc: u32,
+    /// The CRC of its bytes before `checked_end`.
+    crc: u32,
+    checked_end: u32,
 }
 
 pub(super) enum Step {
     Found(Entry),
-    /// The scan needs this many bytes at its offset.
-    Needs(u32),
+    /// The scan needs the frame at its offset.
+    NeedsFrame,
+    /// The scan needs all of the candidate at its offset, or else a call of [`Scan::pass`].
+    NeedsBody(Candidate),
     End,
 }
 
@@ -111,32 +127,80 @@ impl Entry {
 
 impl Scan {
     pub fn at(offset: u32) -> Self {
-        Scan { offset, has_garbage: false }
+        Scan { offset, has_garbage: false, nonzero_end: 0 }
     }
 
-    /// Moves past the next entry that ends by `limit`. `bytes` are those from the scan's offset on, as far as they are loaded.
-    pub fn step(&mut self, sector: &Header, limit: u32, mut bytes: &[u8]) -> Step {
-        while self.offset + FRAME_LEN <= limit {
-            let Ok((frame, _)) = Frame::ref_from_prefix(bytes) else { return Step::Needs(FRAME_LEN) };
+    /// Whether the skipped bytes look erased: all `0xff`, or all zeros from an offset on.
+    pub fn is_blank_from(&self, offset: u32) -> bool {
+        !self.has_garbage || self.nonzero_end <= offset
+    }
+
+    /// Moves past the next entry that starts by `last_start` and ends by `limit`. `bytes` are those from the scan's offset
+    /// on, as far as they are loaded.
+    pub fn step(&mut self, sector: &Header, last_start: u32, limit: u32, mut bytes: &[u8]) -> Step {
+        while self.offset <= last_start && self.offset + FRAME_LEN <= limit {
+            let Ok((frame, _)) = Frame::ref_from_prefix(bytes) else { return Step::NeedsFrame };
             let ((tag, key), len) = (checks(sector, self.offset), frame.kind_and_len.get() >> 8);
             let fits = (FRAME_LEN..=sector.max_entry_len.min(limit - self.offset)).contains(&len);
             let [kind_byte, ..] = frame.kind_and_len.to_bytes();
             if let Some(kind) = kind(kind_byte & !FOLLOWS_SYNC).filter(|_| frame.tag.get() == tag && fits) {
-                let Some(whole) = bytes.get(..len as usize) else { return Step::Needs(len) };
-                if checksum(whole) ^ key == frame.crc.get() {
-                    let (index, checkpoints) = (frame.index.get(), frame.checkpoints.get());
-                    let follows_sync = kind_byte & FOLLOWS_SYNC != 0;
-                    let entry = Entry { kind, follows_sync, index, checkpoints, offset: self.offset, len };
+                let (index, checkpoints) = (frame.index.get(), frame.checkpoints.get());
+                let follows_sync = kind_byte & FOLLOWS_SYNC != 0;
+                let entry = Entry { kind, follows_sync, index, checkpoints, offset: self.offset, len };
+                let expected_crc = frame.crc.get() ^ key;
+                let Some(whole) = bytes.get(..len as usize) else {
+                    let checked_end = self.offset + CRC_LEN;
+                    return Step::NeedsBody(Candidate { entry, expected_crc, crc: 0, checked_end });
+                };
+                if checksum(whole) == expected_crc {
                     self.offset += len;
                     return Step::Found(entry);
                 }
             }
-            self.has_garbage |= frame.crc.to_bytes()[0] != PADDING;
+            let [byte, ..] = frame.crc.to_bytes();
+            self.has_garbage |= byte != PADDING;
+            if byte != 0 {
+                self.nonzero_end = self.offset + 1;
+            }
             // No entry has the kind 0, and the unused part of a file is all zeros.
             let step: u8 = if IS_HOST && bytes.starts_with(&[0; 256]) { 240 } else { 1 };
             (self.offset, bytes) = (self.offset + u32::from(step), bytes.get(step.into()..).unwrap_or_default());
         }
         Step::End
+    }
+
+    /// Moves on from a candidate that has been checked to its end. Returns whether it is an entry.
+    pub fn pass(&mut self, candidate: &Candidate) -> bool {
+        if candidate.crc == candidate.expected_crc {
+            self.offset = candidate.entry.end();
+            return true;
+        }
+        self.offset += 1;
+        self.has_garbage = true;
+        self.nonzero_end = candidate.entry.offset + FRAME_LEN;
+        false
+    }
+}
+
+/// An entry that was written with a larger buffer is verified in pieces.
+impl Candidate {
+    /// The offset of the next piece, if there is one.
+    pub fn next_offset(&self) -> Option<u32> {
+        (self.checked_end < self.entry.end()).then_some(self.checked_end)
+    }
+
+    /// Adds the next piece to the CRC, bit by bit, because `crc32c` cannot resume. Bytes after the entry are ignored.
+    pub fn check(&mut self, piece: &[u8]) {
+        const POLYNOMIAL: u32 = 0x82f6_3b78;
+        let mut state = !self.crc;
+        for byte in piece.iter().take((self.entry.end() - self.checked_end) as usize) {
+            state ^= u32::from(*byte);
+            for _ in 0..u8::BITS {
+                state = (state >> 1) ^ ((state & 1) * POLYNOMIAL);
+            }
+            self.checked_end += 1;
+        }
+        self.crc = !state;
     }
 }
 
@@ -159,7 +223,7 @@ fn checks(sector: &Header, offset: u32) -> (u16, u32) {
 }
 
 fn checksum(entry: &[u8]) -> u32 {
-    crc32c(entry.get(size_of::<U32>()..).unwrap_or_default())
+    crc32c(entry.get(CRC_LEN as usize..).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -182,7 +246,7 @@ mod tests {
 
     fn first(salt: u64, bytes: &[u8]) -> (Option<Entry>, bool) {
         let mut scan = Scan::at(0);
-        let found = if let Step::Found(entry) = scan.step(&sector(salt), 200, bytes) { Some(entry) } else { None };
+        let found = if let Step::Found(entry) = scan.step(&sector(salt), 200, 200, bytes) { Some(entry) } else { None };
         (found, scan.has_garbage)
     }
 
@@ -192,6 +256,21 @@ mod tests {
         assert_eq!(first(7, &bytes), (Some(ENTRY), false));
         bytes[50] = 0;
         assert_eq!(first(7, &bytes), (Some(ENTRY), true));
+    }
+
+    #[test]
+    fn an_entry_is_verified_in_pieces() {
+        for (damage, is_valid) in [(0, true), (1, false)] {
+            let mut bytes = sealed();
+            bytes[119] ^= damage;
+            let mut scan = Scan::at(100);
+            let Step::NeedsBody(mut candidate) = scan.step(&sector(7), 200, 200, &bytes[100..115]) else { panic!() };
+            while let Some(offset) = candidate.next_offset() {
+                candidate.check(&bytes[offset as usize..][..7]);
+            }
+            assert_eq!(scan.pass(&candidate), is_valid);
+            assert_eq!(scan.offset, if is_valid { 120 } else { 101 });
+        }
     }
 
     #[test]

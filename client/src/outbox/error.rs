@@ -37,6 +37,9 @@ pub enum OutboxError<E> {
         /// The reason for the last of them.
         cause: Error,
     },
+    /// The storage lacks entries that were synced while this outbox was open. It does not answer, or is damaged at the end
+    /// of its log. Nothing is written, and the next call reads it again. A new outbox accepts the storage as it is.
+    RolledBack,
 }
 
 impl<E> From<Error> for OutboxError<E> {
@@ -57,6 +60,7 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
             OutboxError::Unconfirmed { records } => write!(f, "{records} records may not have reached the storage"),
             OutboxError::Held(obstacle) => write!(f, "the outbox holds its records: {obstacle}"),
             OutboxError::Refused { records, cause } => write!(f, "the cluster refused {records} records: {cause}"),
+            OutboxError::RolledBack => f.write_str("the storage lacks entries that were synced to it"),
         }
     }
 }
@@ -70,6 +74,7 @@ pub(super) enum LogError {
     Foreign,
     NewerFormat,
     OtherGeometry,
+    RolledBack,
     /// An entry was written with a larger buffer.
     Buffer,
 }

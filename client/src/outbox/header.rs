@@ -122,6 +122,15 @@ impl Geometry {
         }
     }
 
+    /// Whether a storage of this geometry can continue an outbox that was made for `stored`.
+    ///
+    /// On flash, the unit depends on the driver. Readers skip any padding, so it matters only if it moves the headers.
+    pub(super) fn can_open(&self, stored: Geometry) -> bool {
+        let unit_may_differ = self.medium == Medium::Flash && self.unit_len.max(stored.unit_len) <= HEADER_LEN;
+        let unit_len = if unit_may_differ && stored.is_valid() { self.unit_len } else { stored.unit_len };
+        *self == Geometry { unit_len, ..stored }
+    }
+
     /// The part of a sector between its headers.
     pub(super) fn entries(&self) -> Range<u32> {
         let len = self.round_up(HEADER_LEN);

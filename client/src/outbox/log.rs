@@ -4,13 +4,18 @@
 //! them. So a checkpoint can always be written, and a full outbox can always start and drain.
 
 use super::buffer::Buffer;
-use super::entry::{Entry, FRAME_LEN, Kind, Scan, Step, Tally};
+use super::entry::{Entry, FRAME_LEN, Kind, Scan, Tally};
 use super::error::LogError;
 use super::header::{HEADER_LEN, Header};
+use super::reader::{body, next_entry, read_header, require_body};
 use super::storage::{Geometry, Medium, Storage};
+use kafka_view::records::crc32c;
 
 /// The free sectors that take no records.
 const RESERVE: u32 = 2;
+
+/// How often a copy reads the same bytes at most. A torn unit may never read the same twice.
+const MAX_COPY_READS: u32 = 8;
 
 pub(super) struct Log<'m, S: Storage> {
     pub buffer: Buffer<'m, S>,
@@ -21,7 +26,16 @@ pub(super) struct Log<'m, S: Storage> {
     visited: Option<(Header, u64)>,
     /// The number of records that have been synced.
     synced: u64,
+    /// How far the log is known to be durable.
+    durable: Extent,
     pending: Pending,
+}
+
+/// How far a log has been written. It only grows, also when the head steps back.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) struct Extent {
+    serial: u64,
+    end: u32,
 }
 
 /// What the latest entries call for.
@@ -70,6 +84,16 @@ pub(super) enum Room {
     None,
 }
 
+impl Extent {
+    pub const EMPTY: Self = Extent { serial: 0, end: 0 };
+}
+
+impl Head {
+    pub fn extent(&self) -> Extent {
+        Extent { serial: self.header.serial, end: self.tally.end }
+    }
+}
+
 impl Found {
     pub fn place(&self) -> Place {
         Place { generation: self.generation, offset: self.entry.offset }
@@ -82,7 +106,15 @@ impl Found {
 
 impl<'m, S: Storage> Log<'m, S> {
     pub fn new(buffer: Buffer<'m, S>) -> Self {
-        Log { buffer, head: Head::default(), tail: 0, visited: None, synced: 0, pending: Pending::Nothing }
+        Log {
+            buffer,
+            head: Head::default(),
+            tail: 0,
+            visited: None,
+            synced: 0,
+            durable: Extent::EMPTY,
+            pending: Pending::Nothing,
+        }
     }
 
     /// Continues at a head that `recovery` has found. Without one, the first sector to be opened is generation 1.
@@ -93,7 +125,16 @@ impl<'m, S: Storage> Log<'m, S> {
         self.tail = head.header.generation.saturating_sub(head.header.backlog.min(most).into()).max(1);
         (self.head, self.visited) = (head, None);
         self.pending = if lacks_mark { Pending::Mark } else { Pending::Nothing };
+        self.set_synced();
+    }
+
+    fn set_synced(&mut self) {
         self.synced = self.end();
+        self.durable = self.head.extent();
+    }
+
+    pub fn durable(&self) -> Extent {
+        self.durable
     }
 
     pub fn geometry(&self) -> Geometry {
@@ -180,7 +221,7 @@ impl<'m, S: Storage> Log<'m, S> {
     pub async fn sync(&mut self) -> Result<(), LogError> {
         if matches!(self.pending, Pending::Sync | Pending::SyncAndMark) {
             self.buffer.sync().await?;
-            self.synced = self.end();
+            self.set_synced();
             self.pending = if self.pending == Pending::Sync { Pending::Nothing } else { Pending::Mark };
         }
         if self.pending == Pending::Mark {
@@ -246,6 +287,7 @@ impl<'m, S: Storage> Log<'m, S> {
                         break;
                     }
                     if entry.kind == Kind::Record && found >= number {
+                        require_body(&mut self.buffer, &entry)?;
                         let Header { generation, index: sector, .. } = header;
                         return Ok(Some(Found { number: found, generation, sector, entry }));
                     }
@@ -300,6 +342,9 @@ impl<'m, S: Storage> Log<'m, S> {
 
     /// Copies the sectors in use to a blank storage into which they fit. Entries do not depend on their sector's index.
     pub async fn copy_to(&mut self, target: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
+        if !target.accept_geometry(Geometry { sectors: target.geometry().sectors, ..self.buffer.stored_geometry() }) {
+            return Err(LogError::OtherGeometry);
+        }
         for (generation, backlog) in (self.tail..=self.head.header.generation).zip(0..) {
             let Some((header, _)) = self.visit(generation).await? else { continue };
             let entries = self.geometry().entries();
@@ -307,7 +352,7 @@ impl<'m, S: Storage> Log<'m, S> {
             write_headers(target, &Header { index: backlog, backlog, ..header }).await?;
             let mut offset = entries.start;
             while offset < end {
-                self.buffer.load(header.index, offset, 1, end).await?;
+                self.load_repeatably(header.index, offset, end.min(offset + target.capacity())).await?;
                 let bytes = self.buffer.loaded(header.index, offset);
                 let len = u32::try_from(bytes.len()).unwrap_or(u32::MAX).min(target.capacity());
                 crate::bytes::copy(target.push(backlog, offset, len), bytes);
@@ -317,26 +362,41 @@ impl<'m, S: Storage> Log<'m, S> {
         }
         target.sync().await
     }
-}
 
-/// Makes a storage blank.
-pub(super) async fn wipe(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
-    let geometry = buffer.geometry();
-    buffer.reset();
-    for sector in 0..geometry.sectors {
-        if geometry.medium == Medium::Flash {
-            buffer.erase(sector).await?;
-            continue;
+    /// Loads bytes until two reads in a row agree. A wrong read would otherwise become damage in the copy.
+    async fn load_repeatably(&mut self, sector: u32, offset: u32, limit: u32) -> Result<(), LogError> {
+        let mut previous = None;
+        for _ in 0..MAX_COPY_READS {
+            self.buffer.load(sector, offset, 1, limit).await?;
+            let crc = crc32c(self.buffer.loaded(sector, offset));
+            if previous.replace(crc) == Some(crc) {
+                break;
+            }
         }
-        let mut offset = 0;
-        while offset < geometry.sector_len {
-            let len = buffer.capacity().min(geometry.sector_len - offset);
-            buffer.push(sector, offset, len).fill(0);
-            buffer.flush().await?;
-            offset += len;
-        }
+        Ok(())
     }
-    buffer.sync().await
+
+    /// Makes the storage blank.
+    pub async fn wipe(&mut self) -> Result<(), LogError> {
+        self.durable = Extent::EMPTY;
+        let buffer = &mut self.buffer;
+        let geometry = buffer.geometry();
+        buffer.reset();
+        for sector in 0..geometry.sectors {
+            if geometry.medium == Medium::Flash {
+                buffer.erase(sector).await?;
+                continue;
+            }
+            let mut offset = 0;
+            while offset < geometry.sector_len {
+                let len = buffer.capacity().min(geometry.sector_len - offset);
+                buffer.push(sector, offset, len).fill(0);
+                buffer.flush().await?;
+                offset += len;
+            }
+        }
+        buffer.sync().await
+    }
 }
 
 async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(), LogError> {
@@ -345,46 +405,8 @@ async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -
         buffer.erase(header.index).await?;
     }
     for offset in [0, geometry.entries().end] {
-        header.encode(&geometry, buffer.push(header.index, offset, HEADER_LEN));
+        header.encode(&buffer.stored_geometry(), buffer.push(header.index, offset, HEADER_LEN));
         buffer.flush().await?;
     }
     Ok(())
-}
-
-/// The later of a sector's two headers. They differ only if its opening was cut off.
-pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u32) -> Result<Option<Header>, LogError> {
-    let mut latest: Option<Header> = None;
-    for offset in [0, buffer.geometry().entries().end] {
-        buffer.load(index, offset, HEADER_LEN, offset + HEADER_LEN).await?;
-        if let Some((header, geometry)) = Header::decode(buffer.loaded(index, offset))? {
-            if geometry != buffer.geometry() || header.index != index {
-                return Err(LogError::OtherGeometry);
-            }
-            if latest.is_none_or(|other| other.serial < header.serial) {
-                latest = Some(header);
-            }
-        }
-    }
-    Ok(latest)
-}
-
-/// Finds and loads the next entry of a scan.
-pub(super) async fn next_entry(
-    buffer: &mut Buffer<'_, impl Storage>,
-    sector: &Header,
-    limit: u32,
-    scan: &mut Scan,
-) -> Result<Option<Entry>, LogError> {
-    loop {
-        match scan.step(sector, limit, buffer.loaded(sector.index, scan.offset)) {
-            Step::Found(entry) => return Ok(Some(entry)),
-            Step::Needs(len) => buffer.load(sector.index, scan.offset, len, limit).await?,
-            Step::End => return Ok(None),
-        }
-    }
-}
-
-/// The body of the entry that was found last.
-pub(super) fn body<'b>(buffer: &'b Buffer<'_, impl Storage>, sector: u32, entry: &Entry) -> &'b [u8] {
-    buffer.loaded(sector, entry.offset).get(entry.body()).unwrap_or_default()
 }

@@ -10,11 +10,12 @@
 
 use super::buffer::Buffer;
 use super::checkpoint::Checkpoint;
-use super::entry::{Entry, Kind, PADDING, Scan, Tally};
+use super::entry::{Entry, Kind, Scan, Tally};
 use super::error::LogError;
 use super::handler::{Handler, Logged};
 use super::header::Header;
-use super::log::{Head, Log, body, next_entry, read_header};
+use super::log::{Extent, Head, Log};
+use super::reader::{body, is_blank, next_entry, read_header, require_body};
 use super::storage::{Medium, Storage};
 
 /// The sector that is opened first. Only it may hold the remains of a torn write in a storage without any header.
@@ -23,6 +24,9 @@ const FIRST_SECTOR: u32 = 1;
 
 /// A disk is too large to read whole. Beyond its first sector, this much of each has to be blank.
 const SAMPLE_LEN: u32 = 4096;
+
+/// How many sectors' headers are read while flash may be busy. That takes about 2 seconds on an SPI bus of 80 MHz.
+const BUSY_POLLS: u32 = 1 << 17;
 
 /// The entries of a sector, up to some point.
 #[derive(Clone, Copy, Default)]
@@ -56,10 +60,22 @@ impl Survey {
 
 /// Sets up the log and the checkpoint from the storage. Returns the number of records that it discards after a gap.
 pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<u16, LogError> {
+    let durable = log.durable();
     let buffer = &mut log.buffer;
     let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
     // What a crashed process has left in a cache must not be taken for durable.
     buffer.sync().await?;
+    // Busy flash reads as blank, until its canceled write or erase has ended. So all other reads wait for a header.
+    let is_known = durable != Extent::EMPTY;
+    if !has_header(buffer, if is_known && is_flash { BUSY_POLLS } else { 0 }).await? {
+        if is_known {
+            return Err(LogError::RolledBack);
+        }
+        // The flash may become idle in the middle of the check.
+        if !is_storage_blank(buffer).await? && !has_header(buffer, 0).await? {
+            return Err(LogError::Foreign);
+        }
+    }
     let (mut head, mut last_serial, mut below) = (None::<Head>, 0, u64::MAX);
     // The records before this number may have been sent under a checkpoint that is damaged.
     let (mut unaccounted, mut lacks_mark, mut discarded) = (0, false, 0);
@@ -80,22 +96,28 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
         }
         if let Some(offset) = survey.checkpoint {
             let entry = next_entry(buffer, &header, survey.tally.end, &mut Scan::at(offset)).await?;
-            if entry
-                .is_some_and(|entry| entry.offset == offset && checkpoint.decode(body(buffer, header.index, &entry)))
-            {
-                // It knows of no records after itself, such as those that will follow this start.
-                checkpoint.reconcile(header.first + entry.map_or(0, |entry| entry.index.into()), 0);
-                break;
+            if let Some(entry) = entry.filter(|entry| entry.offset == offset) {
+                require_body(buffer, &entry)?;
+                if checkpoint.decode(body(buffer, header.index, &entry)) {
+                    // It knows of no records after itself, such as those that will follow this start.
+                    checkpoint.reconcile(header.first + u64::from(entry.index), 0);
+                    break;
+                }
             }
             unaccounted = u64::MAX;
         }
         // The records before the oldest sector have been forwarded.
         checkpoint.cursor = header.first;
     }
-    if last_serial == 0 {
-        check_blank(buffer).await?;
+    let mut head = head.unwrap_or(Head { last_serial, ..Head::default() });
+    // Another driver has padded its last write to its own unit.
+    if buffer.stored_geometry().unit_len > buffer.geometry().unit_len {
+        head.tally.end = buffer.stored_geometry().round_up(head.tally.end);
     }
-    log.resume(head.unwrap_or(Head { last_serial, ..Head::default() }), lacks_mark);
+    if head.extent() < durable {
+        return Err(LogError::RolledBack);
+    }
+    log.resume(head, lacks_mark);
     checkpoint.reconcile(log.end(), unaccounted);
     if discarded > 0 {
         warn!("the outbox discards its last {} records: their sync did not end, or the disk is damaged", discarded);
@@ -115,10 +137,24 @@ pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl H
             records += 1;
         }
         if matches!(entry.kind, Kind::Note | Kind::Summary) {
+            require_body(&mut log.buffer, &entry)?;
             handler.apply(Logged::Note(body(&log.buffer, header.index, &entry)));
         }
     }
     Ok(())
+}
+
+/// Whether a sector has a header. It goes around the ring once, or further to try `polls` sectors.
+async fn has_header(buffer: &mut Buffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
+    let sectors = buffer.geometry().sectors;
+    for poll in 0..polls.max(sectors) {
+        let index = poll.checked_rem(sectors).unwrap_or(0);
+        if read_header(buffer, index).await?.is_some_and(|header| header.serial > 0) {
+            buffer.set_idle();
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Result<Option<Header>, LogError> {
@@ -143,7 +179,8 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
         let mut scan = Scan::at(all.tally.end);
         let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
             counted.discarded = all.tally.records - counted.tally.records;
-            return Ok((counted, if is_flash { !scan.has_garbage } else { !has_gap }));
+            let is_clean = if is_flash { scan.is_blank_from(geometry.round_up(all.tally.end)) } else { !has_gap };
+            return Ok((counted, is_clean));
         };
         // The padding itself may be missing, if a write has failed after its last entry.
         let follows_gap = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
@@ -155,19 +192,24 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
     }
 }
 
-async fn check_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
+async fn is_storage_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<bool, LogError> {
     let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
         let is_sampled = geometry.medium == Medium::Disk && sector > 0;
         let (mut offset, end) = (0, geometry.sector_len.min(if is_sampled { SAMPLE_LEN } else { u32::MAX }));
+        let mut is_second_read = false;
         while offset < end {
             buffer.load(sector, offset, 1, end).await?;
             let bytes = buffer.loaded(sector, offset);
-            if bytes.iter().any(|byte| !matches!(*byte, 0 | PADDING)) {
-                return Err(LogError::Foreign);
+            if is_blank(bytes) {
+                offset += u32::try_from(bytes.len()).unwrap_or(end);
+                is_second_read = false;
+            } else if is_second_read {
+                return Ok(false);
+            } else {
+                is_second_read = true;
             }
-            offset += u32::try_from(bytes.len()).unwrap_or(end);
         }
     }
-    Ok(())
+    Ok(true)
 }

@@ -7,7 +7,7 @@ use super::entry::{FRAME_LEN, Kind};
 use super::error::{LogError, OutboxError};
 use super::forwarder::{Forwarder, Pause};
 use super::handler::{Handler, Logged};
-use super::log::{self, Log, Place, Room};
+use super::log::{Log, Place, Room};
 use super::record::{self, Body};
 use super::recovery::{recall, recover};
 use super::round::Limits;
@@ -290,7 +290,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     pub async fn format(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.forwarder.restart();
         (self.health, self.unconfirmed) = (Health::Unread, 0);
-        log::wipe(&mut self.log.buffer).await.map_err(|fault| self.log.buffer.explain(fault))?;
+        self.log.wipe().await.map_err(|fault| self.log.buffer.explain(fault))?;
         self.run(Task::Sync).await
     }
 
@@ -316,11 +316,16 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         if !self.log.fits_into(geometry.sectors) {
             return Err(OutboxError::Full);
         }
+        // The target may be on the same chip, which a canceled write leaves busy.
+        self.health = Health::Busy;
         let mut target = Log::new(Buffer::new(target, buffer));
         let result = match recover(&mut target, &mut { Checkpoint::NEW }).await {
             Ok(_) if target.head().last_serial == 0 => self.log.copy_to(&mut target.buffer).await,
             result => result.and(Err(LogError::Foreign)),
         };
+        if result.is_ok() {
+            self.health = Health::Sound;
+        }
         result.map_err(|fault| {
             if self.log.buffer.has_error() { self.log.buffer.explain(fault) } else { target.buffer.explain(fault) }
         })

@@ -6,6 +6,9 @@
 /// Offsets and lengths are multiples of [`Geometry::unit_len`] within one sector, and buffers are aligned to 4 bytes. A
 /// power cut may leave anything in the units that were written since the last sync, or in the sector that was being
 /// erased, but must not change others.
+///
+/// After a canceled or failed write or erase, flash may stay busy for a while. It may then read as all `0xff` or all zeros,
+/// and ignore one erase, which must not return before the flash is idle.
 #[allow(async_fn_in_trait, reason = "embedded futures are not Send; those of a concrete storage can be")]
 pub trait Storage {
     /// Why an operation failed.
@@ -66,7 +69,8 @@ pub struct Geometry {
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum Medium {
-    /// A sector has to be erased before it is written. Each write is complete before the next one starts.
+    /// A sector has to be erased before it is written, and then reads as all `0xff` or all zeros. Each write is
+    /// complete before the next one starts.
     Flash = 1,
     /// Bytes can be overwritten. Until a sync, writes reach the medium in any order.
     Disk = 2,
@@ -79,7 +83,7 @@ impl Geometry {
         Geometry { medium, sectors, sector_len, unit_len }
     }
 
-    pub(super) fn is_valid(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         (4..1 << 24).contains(&self.sectors)
             && (1 << 10..=1 << 24).contains(&self.sector_len)
             && self.unit_len.is_power_of_two()

@@ -17,13 +17,21 @@ pub struct Drive(Rc<RefCell<Chip>>);
 
 pub struct Chip {
     pub geometry: Geometry,
-    /// What a read returns.
+    /// What a read returns, or its complement if the flash erases to zero.
     pub bytes: Vec<u8>,
     pub has_power: bool,
     /// What happens to the operation after this many others.
     pub plan: Option<(usize, Mishap)>,
     /// Whether a torn write on flash affects all of its units, as in a page program, and may leave some of them weak.
     pub tears_badly: bool,
+    /// Whether erased flash reads as zeros, as on an STM32L0.
+    pub erases_to_zero: bool,
+    /// For how many reads flash stays busy after a write or an erase that has failed or was canceled.
+    pub stays_busy_for: usize,
+    /// For how many more reads it is busy. Like an SPI chip, it then reads as `0xff`, and ignores a write or an erase.
+    pub busy_for: usize,
+    /// What is wrong with the read after this many others.
+    pub misread: Option<(usize, Misread)>,
     /// How often each sector has been erased.
     pub erases: Vec<usize>,
     pub bytes_read: usize,
@@ -50,6 +58,15 @@ pub enum Mishap {
     Hang,
 }
 
+/// A read that succeeds with wrong bytes, and leaves the medium unchanged.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Misread {
+    /// One bit is wrong, in the byte at this index modulo the read's length.
+    Bit(usize),
+    /// All bytes have this value.
+    Fill(u8),
+}
+
 #[derive(Clone, Copy, PartialEq)]
 enum Cell {
     Erased,
@@ -71,6 +88,10 @@ impl Drive {
             has_power: true,
             plan: None,
             tears_badly: false,
+            erases_to_zero: false,
+            stays_busy_for: 0,
+            busy_for: 0,
+            misread: None,
             erases: vec![0; geometry.sectors as usize],
             bytes_read: 0,
             bytes_written: 0,
@@ -92,7 +113,9 @@ impl Drive {
     /// Another medium with the bytes that this one reads now.
     pub fn copy(&self) -> Self {
         let chip = self.chip();
-        Self::with_image(chip.geometry, chip.bytes.clone(), 0)
+        let copy = Self::with_image(chip.geometry, chip.bytes.clone(), 0);
+        copy.chip().erases_to_zero = chip.erases_to_zero;
+        copy
     }
 
     /// Performs an operation, which gets to know whether it ends early.
@@ -137,6 +160,7 @@ impl Chip {
     /// Restores the power. A weak byte may read differently from now on.
     pub fn power_on(&mut self) {
         self.has_power = true;
+        self.busy_for = 0;
         for (at, other) in self.weak.iter_mut().filter(|_| self.rng.one_in(2)) {
             std::mem::swap(&mut self.bytes[*at], other);
         }
@@ -152,6 +176,13 @@ impl Chip {
         }
     }
 
+    /// Changes the medium's bytes behind the outbox's back.
+    pub fn replace(&mut self, image: &[u8]) {
+        self.unsynced.clear();
+        self.bytes.copy_from_slice(image);
+        self.durable.copy_from_slice(image);
+    }
+
     /// Ends the wait of the unsynced writes. Unless `is_complete`, each block is written, lost or torn.
     fn write_back(&mut self, is_complete: bool) {
         let odds = self.rng.choose(&[1, 2, 2, 8]);
@@ -165,6 +196,46 @@ impl Chip {
                 }
             }
         }
+    }
+
+    /// Converts between `bytes` and what the driver sees.
+    fn convert(&self, bytes: &mut [u8]) {
+        if self.erases_to_zero {
+            for byte in bytes {
+                *byte = !*byte;
+            }
+        }
+    }
+
+    fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) {
+        self.bytes_read += bytes.len();
+        bytes.copy_from_slice(&self.bytes[self.range(sector, offset, bytes)]);
+        self.convert(bytes);
+        if self.busy_for > 0 {
+            event!("read while busy", "");
+            self.busy_for -= 1;
+            bytes.fill(0xff);
+            return;
+        }
+        match &mut self.misread {
+            Some((0, misread)) => {
+                event!("misread", "{misread:?} in {} bytes at {sector}:{offset}", bytes.len());
+                match *misread {
+                    Misread::Bit(index) => bytes[index % bytes.len()] ^= 1 << self.rng.below(8),
+                    Misread::Fill(byte) => bytes.fill(byte),
+                }
+                self.misread = None;
+            }
+            Some((left, _)) => *left -= 1,
+            None => {}
+        }
+    }
+
+    /// Returns whether a write or an erase is carried out. If not, the driver has waited until the flash is idle.
+    fn take_command(&mut self, ends_early: bool) -> bool {
+        let is_idle = self.busy_for == 0;
+        self.busy_for = if ends_early && self.is_flash() { self.stays_busy_for } else { 0 };
+        is_idle
     }
 
     fn range(&self, sector: u32, offset: u32, bytes: &[u8]) -> Range<usize> {
@@ -248,8 +319,7 @@ impl Storage for Drive {
 
     async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> Result<(), Mishap> {
         let read = |chip: &mut Chip, ends_early| {
-            chip.bytes_read += bytes.len();
-            bytes.copy_from_slice(&chip.bytes[chip.range(sector, offset, bytes)]);
+            chip.read(sector, offset, bytes);
             if ends_early {
                 bytes.fill(0x55);
             }
@@ -262,12 +332,17 @@ impl Storage for Drive {
         let write = |chip: &mut Chip, ends_early| {
             trace!("  write {} bytes at {sector}:{offset}", bytes.len());
             let start = chip.range(sector, offset, bytes).start;
+            if !chip.take_command(ends_early) {
+                return;
+            }
             chip.bytes_written += bytes.len();
             if offset == 0 && std::mem::replace(&mut chip.opened, sector) == (sector + 1) % chip.geometry.sectors {
                 event!("stepped back", "to sector {sector}");
             }
             if chip.is_flash() {
-                has_passed = chip.program(start, bytes, ends_early);
+                let mut cells = bytes.to_vec();
+                chip.convert(&mut cells);
+                has_passed = chip.program(start, &cells, ends_early);
             } else {
                 let bytes = &bytes[..if ends_early { chip.rng.below(bytes.len() + 1) } else { bytes.len() }];
                 chip.bytes[start..start + bytes.len()].copy_from_slice(bytes);
@@ -279,7 +354,12 @@ impl Storage for Drive {
     }
 
     async fn erase(&mut self, sector: u32) -> Result<(), Mishap> {
-        self.operate("cut in an erase", |chip, ends_early| chip.erase(sector, ends_early)).await
+        let erase = |chip: &mut Chip, ends_early| {
+            if chip.take_command(ends_early) {
+                chip.erase(sector, ends_early);
+            }
+        };
+        self.operate("cut in an erase", erase).await
     }
 
     /// As on Linux, a failed sync drops writes, and the cache goes on showing them. The next one drops the cache.

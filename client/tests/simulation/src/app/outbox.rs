@@ -218,6 +218,7 @@ impl OutboxApp<'_, '_> {
     pub fn send(&mut self, sent: &Sent) -> Result<(), OutboxError<Mishap>> {
         let headers = writer::headers(&sent.entry);
         let result = call(self.outbox.send(&sent.record(&headers, self.world), self.world.time()));
+        let result = self.restart_if_rolled_back(result);
         let dropped = self.site.status.dropped;
         self.observe();
         if self.site.status.dropped != dropped {
@@ -233,6 +234,7 @@ impl OutboxApp<'_, '_> {
 
     pub fn sync(&mut self) -> Result<(), OutboxError<Mishap>> {
         let result = call(self.outbox.sync());
+        let result = self.restart_if_rolled_back(result);
         self.observe();
         trace!("sync: {result:?}");
         match result {
@@ -256,6 +258,16 @@ impl OutboxApp<'_, '_> {
     #[track_caller]
     pub fn drain(&mut self) {
         self.run_until("the outbox is empty", |app| app.outbox.is_empty());
+    }
+
+    /// Only a start accepts a log whose end is damaged.
+    fn restart_if_rolled_back(&mut self, result: Result<(), OutboxError<Mishap>>) -> Result<(), OutboxError<Mishap>> {
+        if result != Err(OutboxError::RolledBack) {
+            return result;
+        }
+        assert!(self.site.is_damaged, "an intact storage counts as rolled back");
+        self.site.drive.chip().cut();
+        Err(OutboxError::Storage(Mishap::PowerCut))
     }
 
     fn observe(&mut self) {
@@ -297,6 +309,7 @@ impl App for OutboxApp<'_, '_> {
         }
         self.outbox.handler_mut().declines = self.site.declines;
         let result = call(self.outbox.work(self.world.time()));
+        let result = self.restart_if_rolled_back(result);
         assert!(matches!(result, Ok(()) | Err(OutboxError::Storage(_))), "{result:?}");
         self.site.declines = self.outbox.handler().declines;
         if result.is_err() {

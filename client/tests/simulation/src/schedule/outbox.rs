@@ -5,7 +5,7 @@ use crate::app::{App, OutboxApp, Site, Size};
 use crate::choose::Choose;
 use crate::incident::Incident;
 use crate::model::{DAY, Entry, HOUR};
-use crate::storage::{Drive, Mishap};
+use crate::storage::{Drive, Mishap, Misread};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
 use kafka_view::IS_MICROCONTROLLER;
@@ -47,6 +47,7 @@ pub fn run(world: &mut World) {
     let geometry = Geometry::new(medium, rng.choose(&[4, 4, 5, 9]), rng.choose(&[1024, 1024, 2048]), unit_len);
     let mut site = Site::new(Drive::new(geometry, rng.below(1 << 30) as u64));
     site.drive.chip().tears_badly = !is_patient && rng.one_in(2);
+    site.drive.chip().erases_to_zero = medium == Medium::Flash && rng.one_in(4);
     let mut size = (IS_MICROCONTROLLER || !rng.one_in(8)).then(|| setting::size(rng));
     if size.is_none() {
         config.producer.client.request_buffer_len = OutboxConfig::new("").producer.client.request_buffer_len;
@@ -138,6 +139,11 @@ fn plan_mishap(app: &mut OutboxApp<'_, '_>) {
         let mishap = rng.choose(&[Mishap::PowerCut, Mishap::PowerCut, Mishap::PowerCut, Mishap::Failure, Mishap::Hang]);
         let operations = rng.choose(&[30, 100, 100, 300]);
         chip.plan = Some((rng.below(operations), mishap));
+        chip.stays_busy_for = rng.duration(200) as usize;
+    }
+    if chip.misread.is_none() && rng.one_in(2) {
+        let misread = if rng.one_in(4) { Misread::Fill(0x55) } else { Misread::Bit(rng.below(2048)) };
+        chip.misread = Some((rng.below(40), misread));
     }
 }
 

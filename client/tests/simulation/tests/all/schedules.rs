@@ -57,7 +57,8 @@ fn outbox() {
     let cuts = ["cut in a write", "cut in an erase", "cut in a sync", "cut during recovery", "crash", "weak unit"];
     let failures = ["storage failed", "call canceled", "damage", "unconfirmed", "full", "dropped", "stepped back"];
     let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient"];
-    run(Client::Outbox, &[&cuts[..], &failures, &forwarding].concat());
+    let reads = ["read while busy", "misread"];
+    run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding].concat());
 }
 
 /// Runs the fuzz target on random input.

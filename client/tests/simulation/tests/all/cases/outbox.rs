@@ -2,6 +2,8 @@
 
 mod golden;
 mod losses;
+mod medium;
+mod updates;
 
 use super::{ROOMY, world};
 use client_simulation::app::{OutboxApp, Sent, Site};

@@ -1,0 +1,106 @@
+//! Reads headers and entries. A checksum vouches for those that are valid. Other bytes are read again before they count
+//! as damage, because a single read can be wrong.
+
+use super::buffer::Buffer;
+use super::entry::{Candidate, Entry, FRAME_LEN, PADDING, Scan, Step};
+use super::error::LogError;
+use super::header::{HEADER_LEN, Header};
+use super::storage::{Medium, Storage};
+
+/// One wrong read in the second search takes two more to agree.
+const MAX_SEARCHES: u32 = 4;
+
+/// The last entry of a disk's sector is followed by stale bytes. Only this many of them are read again.
+const STALE_RECHECK_LEN: u32 = 4096;
+
+/// Whether bytes look erased or unused.
+pub(super) fn is_blank(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| matches!(*byte, 0 | PADDING))
+}
+
+/// The later of a sector's two headers. They differ only if its opening was cut off.
+pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u32) -> Result<Option<Header>, LogError> {
+    let mut latest: Option<Header> = None;
+    for offset in [0, buffer.geometry().entries().end] {
+        for _ in 0..2 {
+            buffer.load(index, offset, HEADER_LEN, offset + HEADER_LEN).await?;
+            let bytes = buffer.loaded(index, offset);
+            let Some((header, geometry)) = Header::decode(bytes)? else {
+                if is_blank(bytes) {
+                    break;
+                }
+                continue;
+            };
+            if header.index != index || !buffer.accept_geometry(geometry) {
+                return Err(LogError::OtherGeometry);
+            }
+            if latest.is_none_or(|other| other.serial < header.serial) {
+                latest = Some(header);
+            }
+            break;
+        }
+    }
+    Ok(latest)
+}
+
+/// Finds the next entry of a scan, and loads it if it fits into the buffer.
+///
+/// A search that skips more than padding is repeated with new reads, until two in a row agree.
+pub(super) async fn next_entry(
+    buffer: &mut Buffer<'_, impl Storage>,
+    sector: &Header,
+    limit: u32,
+    scan: &mut Scan,
+) -> Result<Option<Entry>, LogError> {
+    let start = scan.offset;
+    let next_unit = buffer.geometry().round_up(start);
+    let mut last_start = limit;
+    let mut previous_offset = u32::MAX;
+    let mut searches = 0;
+    loop {
+        *scan = Scan::at(start);
+        let found = loop {
+            match scan.step(sector, last_start, limit, buffer.loaded(sector.index, scan.offset)) {
+                Step::Found(entry) => break Some(entry),
+                Step::End => break None,
+                Step::NeedsFrame => buffer.load(sector.index, scan.offset, FRAME_LEN, limit).await?,
+                Step::NeedsBody(Candidate { entry, .. }) if buffer.can_load(entry.offset, entry.len) => {
+                    buffer.load(sector.index, entry.offset, entry.len, limit).await?;
+                }
+                Step::NeedsBody(mut candidate) => {
+                    while let Some(offset) = candidate.next_offset() {
+                        buffer.load(sector.index, offset, 1, limit).await?;
+                        candidate.check(buffer.loaded(sector.index, offset));
+                    }
+                    if scan.pass(&candidate) {
+                        break Some(candidate.entry);
+                    }
+                }
+            }
+        };
+        let offset = found.map_or(limit, |entry| entry.offset);
+        let skipped_nothing = offset < start + FRAME_LEN || offset <= next_unit && !scan.has_garbage;
+        searches += 1;
+        if skipped_nothing || offset == previous_offset || searches == MAX_SEARCHES {
+            return Ok(found);
+        }
+        // Each start searches the unused rest of the head, so reading all of that twice would double its cost.
+        last_start = match found {
+            None if scan.is_blank_from(next_unit) => next_unit,
+            None if buffer.geometry().medium == Medium::Disk => next_unit + STALE_RECHECK_LEN,
+            _ => limit,
+        };
+        previous_offset = offset;
+        buffer.unload();
+    }
+}
+
+/// Fails if the entry that was found last is too long for the buffer.
+pub(super) fn require_body(buffer: &mut Buffer<'_, impl Storage>, entry: &Entry) -> Result<(), LogError> {
+    if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.too_small(entry.len)) }
+}
+
+/// The body of the entry that was found last, after [`require_body`].
+pub(super) fn body<'b>(buffer: &'b Buffer<'_, impl Storage>, sector: u32, entry: &Entry) -> &'b [u8] {
+    buffer.loaded(sector, entry.offset).get(entry.body()).unwrap_or_default()
+}
