@@ -262,8 +262,18 @@ pub enum Invalid {
     JobLimit,
     /// The producer of an outbox is not idempotent, or has a delivery timeout.
     Outbox,
-    /// The [`Geometry`](crate::outbox::Geometry) of a storage does not suit an outbox.
+    /// The [`Geometry`](crate::outbox::Geometry) of a storage does not suit an outbox. For flash, `checked` gives the cause.
     Geometry,
+    /// The range of an outbox's flash does not start at an erase block.
+    FlashStart,
+    /// The range of an outbox's flash ends within a sector.
+    FlashEnd,
+    /// The range of an outbox's flash exceeds the driver's capacity.
+    FlashCapacity,
+    /// The range of an outbox's flash has fewer than four sectors.
+    FlashTooShort,
+    /// The `READ_SIZE` of a flash driver does not divide 32.
+    FlashReadSize,
 }
 
 impl fmt::Display for Invalid {
@@ -291,6 +301,11 @@ impl fmt::Display for Invalid {
             Invalid::Geometry => {
                 "an outbox needs at least 4 whole sectors of 1 KiB to 16 MiB, each with at least 8 units of a power of two"
             }
+            Invalid::FlashStart => "the flash range must start at a multiple of the driver's ERASE_SIZE",
+            Invalid::FlashEnd => "the length of the flash range must be a multiple of the sector length",
+            Invalid::FlashCapacity => "the flash range ends beyond the driver's capacity; it takes offsets, not memory addresses",
+            Invalid::FlashTooShort => "the flash range must have at least 4 sectors",
+            Invalid::FlashReadSize => "the flash driver's READ_SIZE must divide 32",
             Invalid::TokenSource => "an owned client needs its token source in an Arc",
             Invalid::SessionTimeout => "session_timeout_ms must be more than twice max_wait_ms",
             Invalid::Request(api) => return write!(f, "the {api} request cannot be encoded"),

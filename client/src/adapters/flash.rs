@@ -1,6 +1,7 @@
 //! NOR flash as the storage of an outbox, through `embedded-storage`.
 
 use super::network::Blocking;
+use crate::error::{Error, Invalid};
 use crate::outbox::{Geometry, Medium, Storage};
 use core::fmt;
 use core::ops::Range;
@@ -10,8 +11,8 @@ use embedded_storage_async::nor_flash as asynchronous;
 /// Smaller pages are grouped into sectors of at least this length.
 const MIN_SECTOR_LEN: u32 = 1024;
 
-/// Each write is read back in pieces of this length.
-const VERIFY_LEN: usize = 32;
+/// Each write is read back in pieces of this length. Unaligned reads also use them.
+const PIECE_LEN: usize = 32;
 
 /// Why an operation on flash failed. `E` is the driver's error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,21 +40,29 @@ impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
 #[derive(Clone, Copy, Debug)]
 struct Region {
     start: u32,
-    sectors: u32,
+    /// Their number, or what is wrong with the range.
+    sectors: Result<u32, Invalid>,
     sector_len: u32,
 }
 
 impl Region {
-    /// A range that does not consist of whole sectors within the flash has none, which the outbox refuses.
     fn new(range: Range<u32>, capacity: usize, [read_len, write_len, page_len]: [usize; 3], min_len: u32) -> Self {
-        let (unit_len, page_len) = (unit_len(read_len, write_len), u32::try_from(page_len).unwrap_or(0));
-        let sector_len = min_len.max(unit_len.saturating_mul(8)).checked_next_multiple_of(page_len).unwrap_or(0);
+        let page_len = u32::try_from(page_len).unwrap_or(0);
+        let min_len = min_len.max(unit_len(write_len).saturating_mul(8));
+        let sector_len = min_len.checked_next_multiple_of(page_len).unwrap_or(0);
         let len = range.end.saturating_sub(range.start);
-        let is_valid = range.start.checked_rem(page_len) == Some(0)
-            && len.checked_rem(sector_len) == Some(0)
-            && range.end as usize <= capacity
-            && VERIFY_LEN.checked_rem(read_len) == Some(0);
-        let sectors = len.checked_div(sector_len).filter(|_| is_valid).unwrap_or(0);
+        let sectors = match len.checked_div(sector_len) {
+            None => Err(Invalid::Geometry),
+            Some(_) if PIECE_LEN.checked_rem(read_len) != Some(0) => Err(Invalid::FlashReadSize),
+            Some(_) if range.end as usize > capacity => Err(Invalid::FlashCapacity),
+            Some(_) if range.start.checked_rem(page_len) != Some(0) => Err(Invalid::FlashStart),
+            Some(..4) => Err(Invalid::FlashTooShort),
+            Some(sectors) if sectors * sector_len != len => Err(Invalid::FlashEnd),
+            Some(sectors) => Ok(sectors),
+        };
+        if let Err(mistake) = sectors {
+            warn!("the flash does not suit an outbox: {}", mistake);
+        }
         Region { start: range.start, sectors, sector_len }
     }
 
@@ -62,15 +71,14 @@ impl Region {
     }
 }
 
-/// The bytes of the smallest read or write. The outbox refuses 0.
+/// The outbox's unit is the driver's smallest write, which the chip decides. The outbox refuses 0.
 #[allow(clippy::cast_possible_truncation, reason = "it is checked")]
-const fn unit_len(read_len: usize, write_len: usize) -> u32 {
-    let len = if read_len > write_len { read_len } else { write_len };
-    if len as u64 > u32::MAX as u64 { 0 } else { len as u32 }
+const fn unit_len(write_len: usize) -> u32 {
+    if write_len as u64 > u32::MAX as u64 { 0 } else { write_len as u32 }
 }
 
 #[repr(align(4))]
-struct Aligned([u8; VERIFY_LEN]);
+struct Aligned([u8; PIECE_LEN]);
 
 macro_rules! flash {
     ($(#[$doc:meta])* $name:ident, $traits:ident $(, $await:ident)?) => {
@@ -96,29 +104,73 @@ macro_rules! flash {
                 let region = Region::new(range, flash.capacity(), [F::READ_SIZE, F::WRITE_SIZE, F::ERASE_SIZE], min_len);
                 $name { flash, region }
             }
+
+            /// Checks the range. Without this, the outbox refuses any mistake in it as [`Invalid::Geometry`].
+            ///
+            /// # Errors
+            ///
+            /// An [`Invalid`] that names the mistake, such as [`Invalid::FlashStart`].
+            pub fn checked(self) -> Result<Self, Error> {
+                self.region.sectors?;
+                if self.geometry().is_valid() { Ok(self) } else { Err(Invalid::Geometry.into()) }
+            }
+
+            /// Reads up to `len` bytes at any address, also if the driver reads only whole words.
+            async fn read_piece<'p>(
+                &mut self,
+                address: u32,
+                len: usize,
+                piece: &'p mut Aligned,
+            ) -> Result<&'p [u8], FlashError<F::Error>> {
+                let mask = const { unit_len(F::READ_SIZE).saturating_sub(1) };
+                let start = (address & mask) as usize;
+                let end = PIECE_LEN.min(start + len);
+                let words = piece.0.get_mut(..(end + mask as usize) & !(mask as usize)).unwrap_or_default();
+                self.flash.read(address & !mask, words)$(.$await)?.map_err(FlashError::Driver)?;
+                Ok(piece.0.get(start..end).unwrap_or_default())
+            }
         }
 
+        #[allow(clippy::cast_possible_truncation, reason = "a read or write is no longer than a sector")]
         impl<F: $traits::NorFlash> Storage for $name<F> {
             type Error = FlashError<F::Error>;
 
             fn geometry(&self) -> Geometry {
                 // What is constant here costs no code in the outbox.
-                let unit_len = const { unit_len(F::READ_SIZE, F::WRITE_SIZE) };
-                Geometry::new(Medium::Flash, self.region.sectors, self.region.sector_len, unit_len)
+                let unit_len = const { unit_len(F::WRITE_SIZE) };
+                Geometry::new(Medium::Flash, self.region.sectors.unwrap_or(0), self.region.sector_len, unit_len)
             }
 
-            async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
-                self.flash.read(self.region.address(sector, offset), bytes)$(.$await)?.map_err(FlashError::Driver)
+            async fn read(&mut self, sector: u32, offset: u32, mut bytes: &mut [u8]) -> Result<(), Self::Error> {
+                let mut address = self.region.address(sector, offset);
+                if F::READ_SIZE <= F::WRITE_SIZE || (address as usize | bytes.len()) & (F::READ_SIZE - 1) == 0 {
+                    return self.flash.read(address, bytes)$(.$await)?.map_err(FlashError::Driver);
+                }
+                let mut piece = Aligned([0; PIECE_LEN]);
+                while !bytes.is_empty() {
+                    let read = self.read_piece(address, bytes.len(), &mut piece).await?;
+                    crate::bytes::copy(bytes, read);
+                    address += read.len() as u32;
+                    bytes = bytes.get_mut(read.len()..).unwrap_or_default();
+                }
+                Ok(())
             }
 
-            async fn write(&mut self, sector: u32, offset: u32, bytes: &[u8]) -> Result<(), Self::Error> {
-                let (start, mut copy) = (self.region.address(sector, offset), Aligned([0; VERIFY_LEN]));
-                self.flash.write(start, bytes)$(.$await)?.map_err(FlashError::Driver)?;
-                for (written, address) in bytes.chunks(VERIFY_LEN).zip((start..=u32::MAX).step_by(VERIFY_LEN)) {
-                    let copy = copy.0.get_mut(..written.len()).unwrap_or_default();
-                    self.flash.read(address, copy)$(.$await)?.map_err(FlashError::Driver)?;
-                    if copy != written {
-                        return Err(FlashError::Mismatch(address));
+            async fn write(&mut self, sector: u32, offset: u32, mut bytes: &[u8]) -> Result<(), Self::Error> {
+                let mut address = self.region.address(sector, offset);
+                self.flash.write(address, bytes)$(.$await)?.map_err(FlashError::Driver)?;
+                let mut piece = Aligned([0; PIECE_LEN]);
+                let mut is_second_read = false;
+                while !bytes.is_empty() {
+                    let read = self.read_piece(address, bytes.len(), &mut piece).await?;
+                    match bytes.strip_prefix(read) {
+                        Some(rest) => {
+                            address += read.len() as u32;
+                            bytes = rest;
+                            is_second_read = false;
+                        }
+                        None if is_second_read => return Err(FlashError::Mismatch(address)),
+                        None => is_second_read = true,
                     }
                 }
                 Ok(())
@@ -138,6 +190,9 @@ macro_rules! flash {
 
 flash! {
     /// A range of NOR flash with an async driver, as the storage of an outbox.
+    ///
+    /// Canceling a call of the outbox drops the driver's future, which some drivers cannot survive. Do not cancel calls
+    /// with that of `nrf-softdevice`, which panics, or the async one of `embassy-stm32`.
     Flash, asynchronous, await
 }
 
@@ -152,25 +207,27 @@ impl<F> Blocking for BlockingFlash<F> {}
 mod tests {
     use super::*;
     use crate::adapters::block_on;
+    use crate::outbox::Contents;
     use blocking::{ErrorType, NorFlashErrorKind};
 
-    /// Its byte at `WORN` stays erased.
-    struct Chip([u8; 8192]);
+    /// Its byte at `WORN` stays erased. The second field makes its next read wrong.
+    struct Chip<const READ: usize = 1, const WRITE: usize = 8>([u8; 8192], bool);
 
     const WORN: usize = 5000;
 
-    impl ErrorType for Chip {
+    impl<const READ: usize, const WRITE: usize> ErrorType for Chip<READ, WRITE> {
         type Error = NorFlashErrorKind;
     }
 
     macro_rules! driver {
         ($traits:ident $(, $async:ident)?) => {
-            impl $traits::ReadNorFlash for Chip {
-                const READ_SIZE: usize = 1;
+            impl<const READ: usize, const WRITE: usize> $traits::ReadNorFlash for Chip<READ, WRITE> {
+                const READ_SIZE: usize = READ;
 
                 $($async)? fn read(&mut self, at: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
                     blocking::check_read(self, at, bytes.len())?;
                     bytes.copy_from_slice(&self.0[at as usize..][..bytes.len()]);
+                    bytes[0] ^= u8::from(core::mem::take(&mut self.1));
                     Ok(())
                 }
 
@@ -179,8 +236,8 @@ mod tests {
                 }
             }
 
-            impl $traits::NorFlash for Chip {
-                const WRITE_SIZE: usize = 8;
+            impl<const READ: usize, const WRITE: usize> $traits::NorFlash for Chip<READ, WRITE> {
+                const WRITE_SIZE: usize = WRITE;
                 const ERASE_SIZE: usize = 512;
 
                 $($async)? fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
@@ -214,26 +271,63 @@ mod tests {
 
     #[test]
     fn both_kinds_of_driver_stay_in_their_sector_and_notice_a_worn_cell() {
-        let mut first = Flash::new(Chip([0; 8192]), 2048..6144);
-        let mut second = BlockingFlash::new(Chip([0; 8192]), 2048..6144);
+        let mut first = Flash::new(Chip::<1, 8>([0; 8192], false), 2048..6144);
+        let mut second = BlockingFlash::new(Chip::<1, 8>([0; 8192], false), 2048..6144);
         block_on(write_twice(&mut first));
         block_on(write_twice(&mut second));
         assert_eq!(first.flash.0, second.flash.0);
         assert!((0..8192).all(|at| (first.flash.0[at] != 0) == (4096..5120).contains(&at)));
     }
 
-    fn sectors(range: Range<u32>, sizes: [usize; 3]) -> (u32, u32, u32) {
-        let Region { sectors, sector_len, .. } = Region::new(range, 1 << 20, sizes, MIN_SECTOR_LEN);
-        (sectors, sector_len, unit_len(sizes[0], sizes[1]))
+    #[test]
+    fn one_wrong_read_does_not_fail_a_write() {
+        let mut flash = Flash::new(Chip::<1, 8>([0xff; 8192], true), 0..4096);
+        assert_eq!(block_on(flash.write(0, 0, &[7; 80])), Ok(()));
     }
 
     #[test]
-    fn pages_are_grouped_and_a_crooked_range_has_no_sectors() {
-        assert_eq!(sectors(4096..65_536, [1, 4, 4096]), (15, 4096, 4));
-        assert_eq!(sectors(128..8320, [4, 1, 128]), (8, 1024, 4));
-        assert_eq!(sectors(0..16_384, [1, 256, 256]), (8, 2048, 256));
-        for range in [1..16_385, 0..16_385, 0..2 << 20] {
-            assert_eq!(sectors(range, [1, 4, 4096]).0, 0);
+    fn the_read_size_of_a_driver_shows_neither_in_the_geometry_nor_in_the_bytes() {
+        let mut words = Flash::new(Chip::<4, 1>([0xff; 8192], false), 0..4096);
+        assert_eq!(words.geometry(), Flash::new(Chip::<1, 1>([0xff; 8192], false), 0..4096).geometry());
+        let written: [u8; 101] = core::array::from_fn(|index| u8::try_from(index).unwrap());
+        block_on(words.write(3, 923, &written)).unwrap();
+        for start in 0..written.len() {
+            for end in start + 1..=written.len() {
+                let bytes = &mut [0; 101][start..end];
+                block_on(words.read(3, 923 + u32::try_from(start).unwrap(), bytes)).unwrap();
+                assert_eq!(bytes, &written[start..end]);
+            }
         }
+    }
+
+    fn sectors(range: Range<u32>, sizes: [usize; 3]) -> Result<(u32, u32), Invalid> {
+        let Region { sectors, sector_len, .. } = Region::new(range, 1 << 20, sizes, MIN_SECTOR_LEN);
+        Ok((sectors?, sector_len))
+    }
+
+    #[test]
+    fn pages_are_grouped_into_sectors() {
+        assert_eq!(sectors(4096..65_536, [1, 4, 4096]), Ok((15, 4096)));
+        assert_eq!(sectors(128..8320, [4, 1, 128]), Ok((8, 1024)));
+        assert_eq!(sectors(0..16_384, [1, 256, 256]), Ok((8, 2048)));
+        assert_eq!(sectors(0..16_384, [64, 4, 4096]), Err(Invalid::FlashReadSize));
+    }
+
+    #[test]
+    fn each_mistake_in_a_range_has_its_own_error_and_unchecked_the_released_one() {
+        for (range, mistake) in [
+            (1..4097, Invalid::FlashStart),
+            (0..4608, Invalid::FlashEnd),
+            (4096..9216, Invalid::FlashCapacity),
+            (0..3072, Invalid::FlashTooShort),
+        ] {
+            let flash = || BlockingFlash::new(Chip::<1, 8>([0xff; 8192], false), range.clone());
+            assert_eq!(flash().checked().err(), Some(mistake.into()));
+            let unchecked = block_on(Contents::open(flash(), &mut [0; 1028])).err();
+            assert_eq!(unchecked, Some(Error::from(Invalid::Geometry).into()));
+        }
+        let with_sectors_of = |len| Flash::with_sector_len(Chip::<1, 8>([0xff; 8192], false), 0..4096, len).checked();
+        assert_eq!(with_sectors_of(512).err(), Some(Invalid::Geometry.into()));
+        assert!(with_sectors_of(1024).is_ok());
     }
 }
