@@ -6,11 +6,14 @@ use rustix::fs::{FlockOperation, flock};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{format, vec};
 
 /// It takes the largest record that a broker takes by default.
 const SECTOR_LEN: u32 = 2 << 20;
+
+/// The bytes of each write that fills a new file.
+const FILL_LEN: usize = 64 << 10;
 
 /// A locked file of fixed size, as the storage of an outbox. Its calls block, also in an async outbox.
 ///
@@ -38,9 +41,11 @@ impl FileStorage {
     pub const MIN_LEN: u64 = 4 * Self::SECTOR_LEN;
 
     /// Opens and locks a file. If it is missing or empty, this creates it with `len` bytes, rounded down to whole sectors.
-    /// An existing one keeps its size.
+    /// An existing one keeps its size. An empty one is filled in place, so it keeps its owner, mode and links.
     ///
-    /// Creating writes all bytes once, so that a full disk cannot stop the outbox later, and a sync writes no metadata.
+    /// Creating writes all bytes once. On a file system that overwrites in place, such as ext4, the outbox then needs no
+    /// more room, and a sync writes no metadata. On a copy-on-write one, such as btrfs or ZFS, a full disk can still fail
+    /// any write.
     ///
     /// # Errors
     ///
@@ -49,9 +54,15 @@ impl FileStorage {
     pub fn open(path: impl AsRef<Path>, len: u64) -> io::Result<Self> {
         let path = path.as_ref();
         let open = || {
-            let mut file = lock(path)?;
-            if file.metadata()?.len() == 0 {
-                file = create(path, len).inspect_err(|_| _ = fs::remove_file(path))?;
+            let is_new = !path.try_exists()?;
+            let file = lock(path)?;
+            if is_unfinished(&file)? {
+                // The path may be a symbolic link.
+                let target = fs::canonicalize(path)?;
+                if let Err(error) = create(&file, &target, len) {
+                    let _ = if is_new { fs::remove_file(target) } else { file.set_len(0) };
+                    return Err(error);
+                }
             }
             let len = file.metadata()?.len();
             match u32::try_from(len / Self::SECTOR_LEN) {
@@ -62,6 +73,13 @@ impl FileStorage {
             }
         };
         open().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    }
+
+    /// Whether a file of `len` bytes is still to be created: it is empty, or has the one spare byte that marks a creation
+    /// in progress. [`open`](Self::open) starts over with such a file, unless it holds anything but zeros.
+    #[must_use]
+    pub const fn is_unfinished_len(len: u64) -> bool {
+        len == 0 || len > Self::MIN_LEN && len % Self::SECTOR_LEN == 1
     }
 
     /// The bytes of the file.
@@ -110,27 +128,42 @@ fn lock(path: &Path) -> io::Result<File> {
     }
 }
 
-/// Replaces an empty file with one of zeros. A crash cannot leave a shorter one in its place.
-fn create(path: &Path, len: u64) -> io::Result<File> {
+/// Whether a file is empty, or a crash has interrupted its creation.
+fn is_unfinished(file: &File) -> io::Result<bool> {
+    if !FileStorage::is_unfinished_len(file.metadata()?.len()) {
+        return Ok(false);
+    }
+    let mut chunk = vec![0; FILL_LEN];
+    let mut position = 0;
+    loop {
+        let len = file.read_at(&mut chunk, position)?;
+        if len == 0 {
+            return Ok(true);
+        }
+        if chunk.iter().take(len).any(|byte| *byte != 0) {
+            return Ok(false);
+        }
+        position += len as u64;
+    }
+}
+
+/// Fills a file with zeros. It is one byte too long until they are durable, so a crash cannot leave an outbox with holes.
+fn create(file: &File, path: &Path, len: u64) -> io::Result<()> {
     if len < FileStorage::MIN_LEN {
         let message = format!("an outbox needs at least {} bytes, not {len}", FileStorage::MIN_LEN);
         return Err(io::Error::new(ErrorKind::InvalidInput, message));
     }
-    let path = fs::canonicalize(path)?;
-    let mut draft = path.clone().into_os_string();
-    draft.push(".creating");
-    let (draft, zeros) = (PathBuf::from(draft), vec![0; 64 << 10]);
-    let file = lock(&draft)?;
-    let fill = || {
-        file.set_len(0)?;
-        (0..len - len % FileStorage::SECTOR_LEN)
-            .step_by(zeros.len())
-            .try_for_each(|at| file.write_all_at(&zeros, at))?;
-        file.sync_all()?;
-        fs::rename(&draft, &path)?;
-        File::open(path.parent().unwrap_or(&path))?.sync_all()
-    };
-    fill().inspect_err(|_| _ = fs::remove_file(&draft)).map(|()| file)
+    let len = len - len % FileStorage::SECTOR_LEN;
+    file.set_len(len + 1)?;
+    file.sync_all()?;
+    File::open(path.parent().unwrap_or(path))?.sync_all()?;
+    let zeros = vec![0; FILL_LEN];
+    for position in (0..len).step_by(FILL_LEN) {
+        file.write_all_at(&zeros, position)?;
+    }
+    file.sync_all()?;
+    file.set_len(len)?;
+    file.sync_all()
 }
 
 impl Storage for FileStorage {
@@ -186,6 +219,8 @@ impl Blocking for FileStorage {}
 mod tests {
     use super::*;
     use crate::adapters::block_on;
+    use std::os::unix::fs::{PermissionsExt, chown, symlink};
+    use std::path::PathBuf;
     use std::string::ToString;
 
     fn folder(name: &str) -> PathBuf {
@@ -198,8 +233,8 @@ mod tests {
     fn a_file_has_one_user_and_keeps_its_size_and_bytes_until_it_is_deleted() {
         let folder = folder("file");
         let (path, mut bytes) = (folder.join("outbox"), [0; 4]);
-        // A crash during the creation leaves these two.
-        fs::write(&path, "").and_then(|()| fs::write(folder.join("outbox.creating"), "stale")).unwrap();
+        // A crash during the creation of a larger file leaves this.
+        File::create(&path).unwrap().set_len(2 * FileStorage::MIN_LEN + 1).unwrap();
         let mut storage = FileStorage::open(&path, FileStorage::MIN_LEN + 1).unwrap();
         block_on(storage.write(3, 1, b"abc")).and_then(|()| block_on(storage.sync())).unwrap();
         assert_eq!(FileStorage::open(&path, FileStorage::MIN_LEN).unwrap_err().kind(), ErrorKind::WouldBlock);
@@ -210,6 +245,37 @@ mod tests {
         assert!(fs::read(&path).unwrap().starts_with(&[0; 5]) && fs::read_dir(&folder).unwrap().count() == 1);
         fs::remove_dir_all(folder).unwrap();
         assert_eq!(block_on(storage.sync()).unwrap_err().kind(), ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn a_prepared_file_and_its_link_outlast_a_failed_and_a_successful_creation() {
+        let folder = folder("prepared-file");
+        let (link, target) = (folder.join("link"), folder.join("target"));
+        symlink("target", &link).unwrap();
+        FileStorage::open(&link, 1).unwrap_err();
+        assert!(link.is_symlink() && !target.exists());
+
+        File::create(&target).unwrap().set_permissions(PermissionsExt::from_mode(0o664)).unwrap();
+        // Only root can give a file away.
+        let _ = chown(&target, Some(1234), Some(5678));
+        let identity = || link.metadata().map(|file| (file.ino(), file.uid(), file.gid(), file.mode())).unwrap();
+        let prepared = identity();
+        FileStorage::open(&link, 1).unwrap_err();
+        FileStorage::open(&target, 1).unwrap_err();
+        assert_eq!(identity(), prepared);
+        assert_eq!(FileStorage::open(&link, FileStorage::MIN_LEN).unwrap().size(), FileStorage::MIN_LEN);
+        assert!(link.is_symlink() && identity() == prepared);
+        fs::remove_dir_all(folder).unwrap();
+    }
+
+    #[test]
+    fn other_content_with_the_size_of_an_unfinished_file_is_kept() {
+        let folder = folder("unfinished-file");
+        let path = folder.join("outbox");
+        File::create(&path).unwrap().write_all_at(b"!", FileStorage::MIN_LEN).unwrap();
+        assert_eq!(FileStorage::open(&path, FileStorage::MIN_LEN).unwrap_err().kind(), ErrorKind::InvalidData);
+        assert!(fs::read(&path).unwrap().ends_with(b"\0!"));
+        fs::remove_dir_all(folder).unwrap();
     }
 
     #[test]

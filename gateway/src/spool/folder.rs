@@ -6,9 +6,9 @@ use kafka_view_client::adapters::{FileStorage, block_on};
 use kafka_view_client::outbox::Contents;
 use rustix::fs::{Access, access, statvfs};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// The folder of a topic. Its name is the topic's in the cluster.
@@ -55,12 +55,19 @@ impl Folder {
         self.0.join("outbox")
     }
 
+    /// The outbox's file, which is elsewhere if the operator has made `outbox` a symbolic link.
+    fn target(&self) -> PathBuf {
+        fs::canonicalize(self.outbox()).unwrap_or_else(|_| self.outbox())
+    }
+
     fn draft(&self) -> PathBuf {
-        self.0.join("outbox.resized")
+        let mut path = self.target().into_os_string();
+        path.push(".resized");
+        path.into()
     }
 
     pub fn has_outbox(&self) -> bool {
-        self.outbox().metadata().is_ok_and(|file| file.len() > 0)
+        self.outbox().metadata().is_ok_and(|file| !FileStorage::is_unfinished_len(file.len()))
     }
 
     /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow its next write.
@@ -85,7 +92,7 @@ impl Folder {
 
     /// The bytes that a crash during the outbox's creation has left. The next attempt uses them again.
     fn leftover_len(&self) -> u64 {
-        self.outbox().with_extension("creating").metadata().map_or(0, |file| file.len())
+        self.outbox().metadata().map_or(0, |file| file.blocks() * 512)
     }
 
     /// Opens the outbox. If there is none, it creates one of `size` bytes.
@@ -95,33 +102,52 @@ impl Folder {
         FileStorage::open(self.outbox(), size)
     }
 
-    /// Creates a blank file that is to replace the outbox. The caller has the outbox's lock.
+    /// Creates a blank file that is to replace the outbox, with the same owner and mode. The caller has the outbox's lock.
     pub fn open_draft(&self, size: u64) -> io::Result<FileStorage> {
         self.remove_draft()?;
-        let free = free_bytes(&self.0)?;
+        let free = free_bytes(&self.target())?;
         if free < size {
             let message = format!("the copy needs {}, and {} are free", ByteSize(size), ByteSize(free));
             return Err(io::Error::new(ErrorKind::StorageFull, message));
         }
+        create_like(&self.draft(), &self.outbox().metadata()?)?;
         FileStorage::open(self.draft(), size)
     }
 
     pub fn remove_draft(&self) -> io::Result<()> {
-        [self.draft(), self.draft().with_extension("resized.creating")].into_iter().try_for_each(|path| {
+        // A crash of an earlier release can leave the other two.
+        let leftovers = ["outbox.creating", "outbox.resized.creating"].map(|name| self.0.join(name));
+        [self.draft()].into_iter().chain(leftovers).try_for_each(|path| {
             fs::remove_file(path).or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
         })
     }
 
     /// Puts the draft in the outbox's place.
     pub fn adopt_draft(&self) -> io::Result<()> {
-        fs::rename(self.draft(), self.outbox())?;
+        fs::rename(self.draft(), self.target())?;
         self.sync()
     }
 
-    /// Makes the names in the folder durable.
+    /// Makes the name of the outbox's file durable.
     pub fn sync(&self) -> io::Result<()> {
-        File::open(&self.0)?.sync_all()
+        File::open(self.target().parent().unwrap_or(&self.0))?.sync_all()
     }
+}
+
+/// Creates an empty file with the owner and mode of another.
+fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
+    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    let own = file.metadata()?;
+    if (own.uid(), own.gid()) != (other.uid(), other.gid()) {
+        fchown(&file, Some(other.uid()), Some(other.gid())).map_err(|error| {
+            io::Error::new(error.kind(), format!("the copy cannot get the outbox's owner: {error}"))
+        })?;
+    }
+    // A file system without modes, such as FAT, refuses to change them.
+    if own.mode() != other.mode() {
+        file.set_permissions(other.permissions())?;
+    }
+    Ok(())
 }
 
 /// Creates a folder and those above it. A power cut must not take a folder with confirmed records.
@@ -145,7 +171,7 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
         let needed = needed_by_disk.entry(disk).or_default();
         for (name, &SpoolTopic { size, refused_size, .. }) in listener.spooled_topics() {
             let folder = Folder::new(&dir, &name);
-            // A backlog has to drain however full its disk is.
+            // A full disk is no reason to refuse the start that could drain a backlog.
             if !folder.has_outbox() && seen.insert(folder.clone()) {
                 *needed =
                     needed.saturating_add(size.saturating_sub(folder.leftover_len())).saturating_add(refused_size);
@@ -171,4 +197,35 @@ fn inspect(folder: &Path) -> io::Result<(u64, u64)> {
 fn free_bytes(folder: &Path) -> io::Result<u64> {
     let disk = statvfs(folder)?;
     Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::{PermissionsExt, chown, symlink};
+
+    #[test]
+    fn a_new_size_keeps_the_link_the_owner_and_the_mode() {
+        let dir = std::env::temp_dir().join(format!("kafka-view-linked-spool-{}", std::process::id()));
+        let (folder, target) = (Folder::new(&dir, "readings"), dir.join("elsewhere"));
+        fs::create_dir_all(folder.path()).unwrap();
+        symlink(&target, folder.outbox()).unwrap();
+        let file = File::create(&target).unwrap();
+        file.set_permissions(PermissionsExt::from_mode(0o640)).unwrap();
+        // Only root can give a file away.
+        let _ = chown(&target, Some(1234), Some(5678));
+        let access = || target.metadata().map(|file| (file.uid(), file.gid(), file.mode())).unwrap();
+        let prepared = access();
+        // A crash during the creation leaves this size.
+        file.set_len(FileStorage::MIN_LEN + 1).unwrap();
+        assert!(!folder.has_outbox());
+
+        let _old = folder.open(FileStorage::MIN_LEN).unwrap();
+        let new_size = FileStorage::MIN_LEN + FileStorage::SECTOR_LEN;
+        folder.open_draft(new_size).unwrap();
+        folder.adopt_draft().unwrap();
+        assert!(folder.outbox().is_symlink() && folder.has_outbox());
+        assert_eq!((target.metadata().unwrap().len(), access()), (new_size, prepared));
+        fs::remove_dir_all(dir).unwrap();
+    }
 }
