@@ -239,6 +239,19 @@ fn damage_loses_only_what_it_touches() {
 }
 
 #[test]
+fn a_damaged_first_header_is_not_taken_for_a_message() {
+    // With these sizes, the header's other fields pass for the lengths in a message of magic 0.
+    let image = readings(Geometry::new(Medium::Flash, 8, 2048, 8), 400);
+    assert!(image.starts_with(b"KVOB"));
+    let expected = numbers(&records(&["--json"], &image));
+    for len in [1, 4, 8] {
+        let mut image = image.clone();
+        image[..len].fill(0);
+        assert_eq!(numbers(&records(&["--json"], &image)), expected, "{len} bytes");
+    }
+}
+
+#[test]
 fn a_truncated_image_is_an_error_and_shows_what_is_left() {
     let image = readings(FLASH, 100);
     let cut = position(&image, b"reading 0010");

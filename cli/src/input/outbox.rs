@@ -149,10 +149,18 @@ impl Image {
 
     /// Whether there is a header that is not just part of a record in a segment.
     fn has_outbox(&self) -> io::Result<bool> {
-        if segment::is_front(&self.bytes(0, segment::FRONT)?) {
+        let front = self.bytes(0, segment::FRONT)?;
+        if segment::is_front(&front) {
             return Ok(false);
         }
-        let Some((first, _)) = self.first_header(0)? else { return Ok(false) };
+        let Some((first, header)) = self.first_header(0)? else { return Ok(false) };
+        if segment::may_be_front(&front) {
+            // An outbox within a message cannot start where the message does.
+            let starts_image = |header: Header| {
+                [0, header.distance()].into_iter().any(|offset| Location::of(header, first, offset).start == 0)
+            };
+            return Ok(header.is_ok_and(starts_image));
+        }
         // The front of a segment may be damaged or cut off.
         let batch = self.search(0..first, (segment::MAGIC, segment::MAGIC_AT), segment::HEAD, |position, bytes| {
             Ok(segment::batch_len(bytes).filter(|len| position + len > first))

@@ -13,8 +13,13 @@ pub(super) const MAGIC_AT: usize = 16;
 /// Whether these are the first bytes of a segment.
 pub(super) fn is_front(bytes: &[u8]) -> bool {
     batch_len(bytes).is_some()
-        || is_old_message(bytes) == Some(true)
+        || old_message(bytes) == Some(Lengths::AddUp)
         || Batches::new(bytes).next().is_some_and(|batch| batch.and_then(|batch| batch.verify_crc()).is_ok())
+}
+
+/// Whether the bytes may start a large message of magic 0 or 1. A damaged header of an outbox can look the same.
+pub(super) fn may_be_front(bytes: &[u8]) -> bool {
+    old_message(bytes).is_some()
 }
 
 /// The size of a batch of magic 2, if all fields of its header are plausible.
@@ -34,8 +39,16 @@ pub(super) fn batch_len(bytes: &[u8]) -> Option<u64> {
     is_plausible.then(|| length.unsigned_abs() + 12)
 }
 
-/// Whether the lengths of a message of magic 0 or 1 add up, as far as they are there.
-fn is_old_message(bytes: &[u8]) -> Option<bool> {
+/// What the lengths in a message of magic 0 or 1 show.
+#[derive(PartialEq)]
+enum Lengths {
+    AddUp,
+    /// The value's length lies beyond the bytes at hand.
+    Plausible,
+}
+
+/// Checks the lengths of a message of magic 0 or 1, as far as they are there.
+fn old_message(bytes: &[u8]) -> Option<Lengths> {
     let key_at: u8 = match bytes.get(MAGIC_AT..MAGIC_AT + 2)? {
         [0, 0..16] => 18,
         [1, 0..16] => 26,
@@ -43,11 +56,12 @@ fn is_old_message(bytes: &[u8]) -> Option<bool> {
     };
     let (end, key_len) = (int(bytes, 8)? + 12, Some(int(bytes, key_at.into())?).filter(|len| *len >= -1)?);
     let value_at = i64::from(key_at) + 4 + key_len.max(0);
-    let adds_up = match int(bytes, value_at.try_into().ok()?) {
-        Some(value_len) => value_len >= -1 && value_at + 4 + value_len.max(0) == end,
-        None => value_at < end && end < 16 << 20,
+    let lengths = match int(bytes, value_at.try_into().ok()?) {
+        Some(value_len) if value_len >= -1 && value_at + 4 + value_len.max(0) == end => Lengths::AddUp,
+        None if value_at < end && end < 16 << 20 => Lengths::Plausible,
+        _ => return None,
     };
-    Some(adds_up && has_offset(bytes))
+    has_offset(bytes).then_some(lengths)
 }
 
 /// The magic of an outbox is not an offset.
