@@ -12,7 +12,7 @@ use super::record::{self, Body};
 use super::recovery::{recall, recover};
 use super::round::Limits;
 use super::status::Status;
-use super::storage::{Geometry, Storage};
+use super::storage::{Geometry, Medium, Storage};
 use crate::bytes::{Writer, copy};
 use crate::cluster::hash_cluster_id;
 use crate::connection::LoginFailure;
@@ -316,14 +316,16 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         if !self.log.fits_into(geometry.sectors) {
             return Err(OutboxError::Full);
         }
-        // The target may be on the same chip, which a canceled write leaves busy.
-        self.health = Health::Busy;
+        // The target may be on the same chip, which a canceled or failed write leaves busy.
+        if geometry.medium == Medium::Flash {
+            self.health = Health::Busy;
+        }
         let mut target = Log::new(Buffer::new(target, buffer));
         let result = match recover(&mut target, &mut { Checkpoint::NEW }).await {
             Ok(_) if target.head().last_serial == 0 => self.log.copy_to(&mut target.buffer).await,
             result => result.and(Err(LogError::Foreign)),
         };
-        if result.is_ok() {
+        if result != Err(LogError::Storage) {
             self.health = Health::Sound;
         }
         result.map_err(|fault| {
