@@ -75,6 +75,26 @@ pub(super) fn find(name: &str) -> Option<Key> {
     [GENERAL, SASL, TLS].into_iter().flatten().copied().find(|key| key.contains(&name))
 }
 
+/// The keys whose values are names or paths of the user's choice.
+pub(super) const NAMES_AND_PATHS: [Key; 10] = [
+    CLIENT_ID,
+    GROUP,
+    TRANSACTIONAL_ID,
+    ASSIGNOR,
+    USERNAME,
+    CA_FILE,
+    TRUSTSTORE,
+    CERTIFICATE_FILE,
+    KEY_FILE,
+    KEYSTORE,
+];
+
+/// Whether `#` can be part of a key's value, and so starts no comment.
+pub(super) fn is_free_text(name: &str) -> bool {
+    let secrets_and_pem = [JAAS, PASSWORD, CA_PEM, CERTIFICATE_PEM, KEY_PEM];
+    name.ends_with(".password") || NAMES_AND_PATHS.iter().chain(&secrets_and_pem).any(|key| key.contains(&name))
+}
+
 /// Whether ignoring a pair could leave a connection less secure than its author thinks.
 pub(super) fn is_about_security(name: &str, value: &str) -> bool {
     const WORDS: [&str; 9] =

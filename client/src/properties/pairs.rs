@@ -29,8 +29,13 @@ impl Pairs {
         self.0.retain(|(other, _)| other != name && !key.contains(&other.as_str()));
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = Pair<'_>> {
+    /// The pairs with any comments after their values.
+    pub fn verbatim(&self) -> impl Iterator<Item = Pair<'_>> {
         self.0.iter().map(|(name, value)| Pair { name, value })
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = Pair<'_>> {
+        self.verbatim().map(Pair::without_comment)
     }
 
     pub fn all(&self, key: Key) -> impl Iterator<Item = Pair<'_>> {
@@ -58,6 +63,26 @@ impl Pairs {
 }
 
 impl Pair<'_> {
+    /// Java's format has no comments after a value, but people write them.
+    fn without_comment(self) -> Self {
+        match self.value.split_once('#') {
+            Some((value, _)) if !keys::is_free_text(self.name) => Pair { value: value.trim_end(), ..self },
+            _ => self,
+        }
+    }
+
+    /// What to tell the author of this verbatim pair, if its value seems to end in a comment.
+    pub fn comment_warning(self) -> Option<&'static str> {
+        let key = keys::find(self.name)?;
+        if self.without_comment().value != self.value {
+            Some("the comment after the value is ignored; other clients need it on a line of its own")
+        } else if keys::NAMES_AND_PATHS.contains(&key) && self.value.split_whitespace().any(|it| it.starts_with('#')) {
+            Some("the text from # on is part of the value; a comment needs a line of its own")
+        } else {
+            None
+        }
+    }
+
     pub fn error(self, problem: impl core::fmt::Display) -> PropertyError {
         PropertyError::new(self.name, problem)
     }

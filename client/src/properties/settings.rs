@@ -17,6 +17,7 @@ use crate::share::ShareConfig;
 use core::fmt;
 use std::format;
 use std::path::Path;
+use std::string::String;
 use std::sync::{Arc, OnceLock};
 use std::vec::Vec;
 
@@ -86,6 +87,8 @@ impl Properties {
 
     /// Reads Java's format for properties. In librdkafka's keys for credentials and paths, a backslash is no escape.
     ///
+    /// `#` after a value starts a comment, except in names, paths, credentials and PEM text.
+    ///
     /// # Errors
     ///
     /// A line is neither a property nor a comment.
@@ -117,7 +120,7 @@ impl Properties {
     /// The last value under exactly this name, for a key of your own.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.pairs.iter().filter(|pair| pair.name == key).last().map(|pair| pair.value)
+        self.pairs.verbatim().filter(|pair| pair.name == key).last().map(|pair| pair.value)
     }
 
     /// The keys that no client of this crate has. With the feature `log`, their first use also logs a warning.
@@ -125,11 +128,19 @@ impl Properties {
         self.pairs.iter().map(|pair| pair.name).filter(|name| keys::find(name).is_none())
     }
 
+    /// A message for each supported key whose value seems to end in a comment. With the feature `log`, the first use of
+    /// the properties also logs them.
+    pub fn warnings(&self) -> impl Iterator<Item = String> {
+        self.pairs.verbatim().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
+    }
+
     fn security(&self) -> Result<&Security, PropertyError> {
         let security = self.security.get_or_init(|| {
             let security = Security::new(&self.pairs)?;
             #[cfg(feature = "log")]
             self.unsupported().for_each(|name| log::warn!("the property {name:?} is not supported, and is ignored"));
+            #[cfg(feature = "log")]
+            self.warnings().for_each(|warning| log::warn!("{warning}"));
             Ok(security)
         });
         security.as_ref().map_err(Clone::clone)
@@ -265,9 +276,12 @@ impl Properties {
         config.consumer = consumer;
         pairs.read(keys::GROUP_PROTOCOL, &mut (), |pair| pair.one_of(&[("consumer", ())]))?;
         config.assignor = pairs.get(keys::ASSIGNOR).map(|pair| pair.value);
-        pairs.read(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| pair.positive().map(Some))?;
         if pairs.get(keys::AUTO_COMMIT).map(Pair::boolean).transpose()? == Some(false) {
+            pairs.get(keys::AUTO_COMMIT_INTERVAL).map(Pair::number).transpose()?;
             config.auto_commit_ms = None;
+        } else {
+            // An interval of 0 means always in Java, and never in librdkafka.
+            pairs.read(keys::AUTO_COMMIT_INTERVAL, &mut config.auto_commit_ms, |pair| pair.positive().map(Some))?;
         }
         Ok(config)
     }

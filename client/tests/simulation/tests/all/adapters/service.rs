@@ -2,4 +2,5 @@
 
 mod owned;
 mod properties;
+mod property_templates;
 mod tls;

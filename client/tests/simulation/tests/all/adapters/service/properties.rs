@@ -259,7 +259,7 @@ fn a_group_keeps_its_defaults_unless_they_are_given() {
 #[test]
 fn a_value_that_cannot_be_honored_is_an_error() {
     let lines =
-        ["acks=0", "linger.ms=-1", "linger.ms=5 # ms", "batch.size=1e6", "request.timeout.ms=0", "transactional.id=a"];
+        ["acks=0", "linger.ms=-1", "linger.ms=5 ms", "batch.size=1e6", "request.timeout.ms=0", "transactional.id=a"];
     for line in lines.into_iter().chain(["enable.idempotence=true\nacks=1", "compression.type=brotli"]) {
         assert_eq!(parse(line).producer().expect_err(line).key(), line.split('=').next());
     }
