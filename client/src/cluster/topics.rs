@@ -10,7 +10,7 @@ use core::hash::Hash;
 use heapless::{String, VecView};
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
-const MAX_NAME_LEN: usize = 249;
+pub(crate) const MAX_NAME_LEN: usize = 249;
 
 pub(crate) struct Topics<'m> {
     topics: List<'m, Topic>,

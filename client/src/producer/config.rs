@@ -1,10 +1,20 @@
 //! The settings of a producer.
 
+use crate::cluster::MAX_NAME_LEN;
 use crate::config::Config;
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
 use core::fmt;
 use kafka_view::compression::Codec;
+
+/// Upper bounds for the bytes of a request or response without client ID and topics, of each topic in it without its name,
+/// and of each partition.
+pub(super) const MESSAGE_OVERHEAD: usize = 32;
+pub(super) const TOPIC_OVERHEAD: usize = 8;
+pub(super) const PARTITION_OVERHEAD: usize = 40;
+
+/// Azure Event Hubs recommends this limit, and closes the connection above 1,046,528 bytes.
+const DEFAULT_MAX_REQUEST_SIZE: usize = 1_000_000;
 
 /// How to produce. Start with [`ProducerConfig::new`], and assign to the fields.
 #[derive(Clone, Copy, Debug)]
@@ -21,8 +31,11 @@ pub struct ProducerConfig<'a> {
     /// How long a batch waits for more records, unless a request to its leader leaves earlier. Default: 5 ms.
     pub linger_ms: u32,
     /// The most bytes in a batch of several records, before compression. A small [`Memory`](super::Memory) has a
-    /// tighter limit. Default: 1,000,000.
+    /// tighter limit, and so does a small `max_request_size`. Default: 1,000,000.
     pub batch_size: usize,
+    /// The most bytes in a Produce request of several records, with all framing and before compression. A larger record
+    /// or finished batch is sent alone. Default: `None`, which means 1,000,000.
+    pub max_request_size: Option<usize>,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,
     /// How to compress batches. Default: none.
@@ -47,6 +60,7 @@ impl<'a> ProducerConfig<'a> {
             acks: Acks::All,
             linger_ms: 5,
             batch_size: 1_000_000,
+            max_request_size: None,
             max_in_flight: MAX_IN_FLIGHT,
             compression: None,
             delivery_timeout_ms: Some(120_000),
@@ -64,6 +78,18 @@ impl<'a> ProducerConfig<'a> {
 
     pub(super) const fn blocks(&self, sockets: usize, batches: usize) -> usize {
         if self.compression.is_some() { batches.saturating_add(sockets) } else { batches }
+    }
+
+    /// The most bytes in a request of several records.
+    pub(super) fn request_limit(&self) -> usize {
+        self.max_request_size.unwrap_or(DEFAULT_MAX_REQUEST_SIZE)
+    }
+
+    /// The most bytes in a batch of several records. It leaves room for the rest of a request, with any topic name.
+    pub(super) fn batch_limit(&self) -> usize {
+        let framing =
+            MESSAGE_OVERHEAD + self.client.client_id.len() + TOPIC_OVERHEAD + MAX_NAME_LEN + PARTITION_OVERHEAD;
+        self.batch_size.min(self.request_limit().saturating_sub(framing))
     }
 
     pub(super) fn check(&self) -> Result<(), Error> {

@@ -1,7 +1,7 @@
 //! Builds and sends Produce requests.
 
 use super::batch::{Batch, Extent, ID_LEN, Numbers};
-use super::config::Compression;
+use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, TOPIC_OVERHEAD};
 use super::identity::Identity;
 use super::partitions::Partitions;
 use super::pool::Pool;
@@ -19,15 +19,6 @@ use kafka_view::records::HEADER_LEN;
 
 /// The most partitions in one request.
 pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
-
-/// Upper bounds for the bytes of a request or response without client ID and topics, of each topic in it without its name,
-/// and of each partition.
-const MESSAGE_OVERHEAD: usize = 32;
-const TOPIC_OVERHEAD: usize = 8;
-const PARTITION_OVERHEAD: usize = 40;
-
-/// The most bytes of records in a request with several batches, like `max.request.size` of the Java client.
-pub(super) const MAX_PAYLOAD_LEN: usize = 1 << 20;
 
 /// A broker works on one request of a connection at a time, so two in flight keep a near one busy. Its work is mostly per
 /// batch, so open batches below this size rather wait for more records.
@@ -211,7 +202,7 @@ impl<'m> Dispatcher<'m> {
         }
         draft.payload_len += pool[next].batch.front.len;
         let is_full = draft.message_len > config.client.request_buffer_len
-            || draft.payload_len > MAX_PAYLOAD_LEN
+            || draft.message_len + draft.payload_len > config.request_limit()
             || draft.previous_len > draft.scratch.len();
         if draft.batches.is_full() || is_full && !draft.batches.is_empty() {
             return ControlFlow::Break(());

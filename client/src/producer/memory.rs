@@ -24,6 +24,10 @@ const MIN_BLOCK_LEN: usize = 96;
 /// A batch takes at most this fraction of the memory, so that others can be filled while it is in flight.
 const BATCH_DIVISOR: usize = 4;
 
+/// On the heap, the most bytes for the compressed batches of one request.
+#[cfg(feature = "alloc")]
+const MAX_SCRATCH_LEN: usize = 1 << 20;
+
 /// The memory of one producer: bytes, and tables of these sizes.
 ///
 /// | parameter | counts |
@@ -159,7 +163,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             (Some(heap), None) => (&mut [][..], Some(&mut heap.agenda)),
             #[cfg(feature = "alloc")]
             (Some(heap), Some(_)) => {
-                batch_len = batch_len.min(super::dispatch::MAX_PAYLOAD_LEN);
+                batch_len = batch_len.min(MAX_SCRATCH_LEN);
                 let len = batch_len * S;
                 heap.scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
                 (&mut heap.scratch[..], Some(&mut heap.agenda))

@@ -117,12 +117,11 @@ impl<'m> Partitioner<'m> {
     /// The open batch that a record may join, and the limit of its size.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn joinable(&self, partitions: &Partitions<'_>, to: Destination) -> Option<(BlockSlot, usize)> {
-        let (pool, batch_size) = (&partitions.pool, partitions.config().batch_size);
-        let (block, limit) = match to.slot.map(|slot| &partitions.sequencers[slot]) {
-            Some(sequencer) => (sequencer.queue.last()?, sequencer.max_len().min(batch_size)),
-            None => (self.joinable_unassigned(pool, to)?, batch_size),
+        let block = match to.slot {
+            Some(slot) => partitions.sequencers[slot].queue.last()?,
+            None => self.joinable_unassigned(&partitions.pool, to)?,
         };
-        pool[block].is_open().then_some((block, limit))
+        partitions.pool[block].is_open().then_some((block, partitions.batch_limit(to.slot)))
     }
 
     /// A record may only pass batches that are certainly for other partitions.

@@ -24,6 +24,8 @@ const FEW: usize = 32;
 
 pub(super) struct Partitions<'m> {
     config: &'m ProducerConfig<'m>,
+    /// The configuration's `batch_limit`, which each record needs.
+    batch_limit: usize,
     pub pool: Pool<'m>,
     pub sequencers: Table<'m, PartitionSlot, Sequencer>,
     pub agenda: Agenda<'m>,
@@ -54,12 +56,18 @@ impl<'m> Partitions<'m> {
         sequencers: Table<'m, PartitionSlot, Sequencer>,
         agenda: Agenda<'m>,
     ) -> Self {
-        Partitions { config, pool, sequencers, agenda, next_round: NEVER }
+        Partitions { config, batch_limit: config.batch_limit(), pool, sequencers, agenda, next_round: NEVER }
     }
 
     #[inline]
     pub fn config(&self) -> &'m ProducerConfig<'m> {
         self.config
+    }
+
+    /// The most bytes in a batch of several records, for a partition or for a topic without metadata.
+    #[inline]
+    pub fn batch_limit(&self, to: Option<PartitionSlot>) -> usize {
+        to.map_or(self.batch_limit, |slot| self.sequencers[slot].max_len().min(self.batch_limit))
     }
 
     #[inline]

@@ -27,6 +27,7 @@ keys! { GENERAL:
     IDEMPOTENCE          "enable.idempotence";
     LINGER               "linger.ms" "queue.buffering.max.ms";
     BATCH_SIZE           "batch.size";
+    MAX_REQUEST_SIZE     "max.request.size" "message.max.bytes";
     MAX_IN_FLIGHT        "max.in.flight.requests.per.connection" "max.in.flight";
     COMPRESSION          "compression.type" "compression.codec";
     DELIVERY_TIMEOUT     "delivery.timeout.ms" "message.timeout.ms";
@@ -76,18 +77,8 @@ pub(super) fn find(name: &str) -> Option<Key> {
 }
 
 /// The keys whose values are names or paths of the user's choice.
-pub(super) const NAMES_AND_PATHS: [Key; 10] = [
-    CLIENT_ID,
-    GROUP,
-    TRANSACTIONAL_ID,
-    ASSIGNOR,
-    USERNAME,
-    CA_FILE,
-    TRUSTSTORE,
-    CERTIFICATE_FILE,
-    KEY_FILE,
-    KEYSTORE,
-];
+pub(super) const NAMES_AND_PATHS: [Key; 10] =
+    [CLIENT_ID, GROUP, TRANSACTIONAL_ID, ASSIGNOR, USERNAME, CA_FILE, TRUSTSTORE, CERTIFICATE_FILE, KEY_FILE, KEYSTORE];
 
 /// Whether `#` can be part of a key's value, and so starts no comment.
 pub(super) fn is_free_text(name: &str) -> bool {

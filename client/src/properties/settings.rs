@@ -225,6 +225,7 @@ impl Properties {
             Pair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
         })?;
         pairs.read(keys::BATCH_SIZE, &mut config.batch_size, |pair| Ok(pair.number()? as usize))?;
+        pairs.read(keys::MAX_REQUEST_SIZE, &mut config.max_request_size, |it| Ok(Some(it.positive()? as usize)))?;
         pairs.read(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |it| {
             Ok(MAX_IN_FLIGHT.min(it.positive()? as usize))
         })?;

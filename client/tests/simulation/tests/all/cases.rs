@@ -8,6 +8,7 @@ mod limits;
 mod memory;
 mod outbox;
 mod producer;
+mod request_size;
 mod routing;
 mod scale;
 mod share;
