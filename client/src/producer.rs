@@ -17,6 +17,7 @@ mod identity;
 mod memory;
 mod numbering;
 mod outcome;
+mod overflow;
 mod partitioner;
 mod partitions;
 mod pool;

@@ -11,7 +11,7 @@ use crate::slot::{OnHeap, PartitionSlot, Reserved, Rows, SocketRows, SocketSlot,
 use crate::time::NEVER;
 
 /// For this long after an answer, the next one counts as imminent.
-const FLOWING_MS: u64 = 100;
+pub(super) const FLOWING_MS: u64 = 100;
 
 pub(super) struct Agenda<'m>(OnHeap<Lists<'m>>);
 

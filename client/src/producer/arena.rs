@@ -3,6 +3,8 @@
 //! The regions form a list in the order of their addresses. A search for a gap continues where the last one ended, so
 //! regions that are freed in the order of their age make the bytes a ring. If no gap is large enough, compaction joins
 //! all of them.
+//!
+//! A region can end in a *tail*, which moves with it but is not part of its [range](Arena::range).
 
 use crate::bytes::shift;
 use crate::config::IS_HOST;
@@ -34,6 +36,8 @@ pub(super) struct Row<T> {
     start: usize,
     /// Zero in a vacant row.
     len: usize,
+    /// How many of those bytes are the tail.
+    tail_len: usize,
     before: Option<BlockSlot>,
     after: Option<BlockSlot>,
     value: T,
@@ -41,7 +45,7 @@ pub(super) struct Row<T> {
 
 impl<T> Row<T> {
     pub const fn vacant(value: T) -> Self {
-        Row { start: 0, len: 0, before: None, after: None, value }
+        Row { start: 0, len: 0, tail_len: 0, before: None, after: None, value }
     }
 }
 
@@ -84,11 +88,26 @@ impl<'m, T> Arena<'m, T> {
         self.bytes
     }
 
-    /// Where a region lies in the [bytes](Self::bytes).
+    /// Whether moving regions costs too little to avoid it.
+    pub fn is_small(&self) -> bool {
+        !IS_HOST || self.used <= SMALL_LEN
+    }
+
+    /// Where a region lies in the [bytes](Self::bytes), without its tail.
     #[inline]
     pub fn range(&self, slot: BlockSlot) -> Range<usize> {
         let row = &self.rows[slot];
+        row.start..row.start + row.len - row.tail_len
+    }
+
+    /// Where a region lies, with its tail.
+    fn extent(&self, slot: BlockSlot) -> Range<usize> {
+        let row = &self.rows[slot];
         row.start..row.start + row.len
+    }
+
+    pub fn tail(&self, slot: BlockSlot) -> Range<usize> {
+        self.range(slot).end..self.extent(slot).end
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
@@ -96,7 +115,7 @@ impl<'m, T> Arena<'m, T> {
     pub fn with_bytes(&mut self, slot: BlockSlot) -> (&mut T, &mut [u8]) {
         let row = &mut self.rows[slot];
         debug_assert!(row.len > 0, "region {slot:?} is not in use");
-        (&mut row.value, self.bytes.get_mut(row.start..row.start + row.len).unwrap_or_default())
+        (&mut row.value, self.bytes.get_mut(row.start..row.start + row.len - row.tail_len).unwrap_or_default())
     }
 
     /// The region that follows one, or the first.
@@ -124,6 +143,7 @@ impl<'m, T> Arena<'m, T> {
 
     pub fn remove(&mut self, slot: BlockSlot) {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
+        debug_assert!(self.tail(slot).is_empty(), "the tail would be lost");
         self.unlink(slot);
         self.set_len(slot, 0);
         self.rows[slot].after = self.vacant.replace(slot);
@@ -133,7 +153,7 @@ impl<'m, T> Arena<'m, T> {
     /// Extends a region to `len` bytes, for which enough are free. If it can reach `min_len` where it is, that will do.
     /// Returns whether it has grown.
     pub fn grow(&mut self, slot: BlockSlot, min_len: usize, len: usize, effort: Effort) -> bool {
-        let (old, own) = (self.range(slot), Gap(Some(slot)));
+        let (old, own) = (self.extent(slot), Gap(Some(slot)));
         debug_assert!(old.len() < min_len && min_len <= len && len - old.len() <= self.free_len());
         if self.gap(own).end - old.start < min_len {
             if let Some(gap) = self.find_gap(len) {
@@ -148,9 +168,35 @@ impl<'m, T> Arena<'m, T> {
         true
     }
 
-    /// Gives back the end of a region.
+    /// Like `grow`, for the tail. The region may move although it is closed.
+    pub fn grow_tail(&mut self, slot: BlockSlot, min_len: usize, len: usize, effort: Effort) -> bool {
+        let front_len = self.range(slot).len();
+        let has_grown = self.grow(slot, front_len + min_len, front_len + len, effort);
+        let row = &mut self.rows[slot];
+        row.tail_len = row.len - front_len;
+        self.has_compacted = true;
+        has_grown
+    }
+
+    /// Frees the bytes of `slot`, and gives it the tail of `owner` instead, which may be the same region. The bytes after the
+    /// first `len` are its tail.
+    pub fn take_tail(&mut self, slot: BlockSlot, owner: BlockSlot, len: usize) {
+        let tail = self.tail(owner);
+        self.rows[owner].tail_len = 0;
+        if slot != owner {
+            self.set_len(owner, self.rows[owner].len - tail.len());
+            self.unlink(slot);
+            self.link(slot, Gap(Some(owner)));
+        }
+        self.set_len(slot, tail.len());
+        let row = &mut self.rows[slot];
+        row.start = tail.start;
+        row.tail_len = tail.len() - len;
+    }
+
+    /// Gives back the end of a region that has no tail.
     pub fn shrink(&mut self, slot: BlockSlot, len: usize) {
-        debug_assert!((1..=self.rows[slot].len).contains(&len));
+        debug_assert!((1..=self.rows[slot].len).contains(&len) && self.tail(slot).is_empty());
         self.set_len(slot, len);
     }
 
@@ -159,7 +205,7 @@ impl<'m, T> Arena<'m, T> {
     }
 
     fn gap(&self, Gap(before): Gap) -> Range<usize> {
-        let start = before.map_or(0, |slot| self.range(slot).end);
+        let start = before.map_or(0, |slot| self.extent(slot).end);
         start..self.after(before).map_or(self.bytes.len(), |slot| self.rows[slot].start)
     }
 
@@ -178,8 +224,7 @@ impl<'m, T> Arena<'m, T> {
 
     /// Moves the regions to both ends, so that all free bytes are in one gap.
     fn compact(&mut self, gap: Gap, effort: Effort) -> Option<Gap> {
-        if IS_HOST && self.used > SMALL_LEN && (effort == Effort::Wait || self.free_len() < self.used / MOVES_PER_BYTE)
-        {
+        if !self.is_small() && (effort == Effort::Wait || self.free_len() < self.used / MOVES_PER_BYTE) {
             return None;
         }
         // The walk up moves the regions before the gap, and the walk down the others.
@@ -201,10 +246,10 @@ impl<'m, T> Arena<'m, T> {
     }
 
     fn move_to(&mut self, slot: BlockSlot, start: usize) -> Range<usize> {
-        let old = self.range(slot);
+        let old = self.extent(slot);
         shift(self.bytes, old, start);
         self.rows[slot].start = start;
-        self.range(slot)
+        self.extent(slot)
     }
 
     /// Puts a region at the start of a gap.

@@ -88,8 +88,7 @@ impl Drop for Delivery<'_, '_> {
         } else if block.batch.held_back > 0 {
             block.queue_held_back(memory);
         } else {
-            self.pool.pop(self.queue);
-            self.pool.free(self.block);
+            self.pool.release_first(self.queue);
         }
     }
 }

@@ -137,7 +137,8 @@ impl<'m> Partitioner<'m> {
         found
     }
 
-    /// Returns a batch with room for a record: the open one, if need be a larger one, or else a new one.
+    /// Returns a batch with room for a record: the open one, if need be a larger one, or else a new one. The room may
+    /// be in the batch's overflow, unless the record is being sorted.
     #[inline(never)]
     pub fn make_room(
         &mut self,
@@ -153,11 +154,17 @@ impl<'m> Partitioner<'m> {
                     return Ok(block);
                 }
             }
-            if !core::mem::take(&mut to.is_sticky) || to.slot.is_none() {
+            let joins_parked = |slot| partitions.joinable_parked(slot, head, origin).is_some();
+            if !core::mem::take(&mut to.is_sticky) || to.slot.is_none_or(joins_parked) {
                 break;
             }
             to.partition = self.next_keyless(brokers, partitions, to.topic);
             to.slot = to.partition.and_then(|index| brokers.topics.find_partition(to.topic, index));
+        }
+        if let Some(slot) = to.slot {
+            if let Some(block) = partitions.park(brokers, slot, head, origin)? {
+                return Ok(block);
+            }
         }
         let len = head.content_len.saturating_add(OVERHEAD);
         self.start_batch(brokers, partitions, to, Batch::new(head.timestamp), len, origin)
@@ -229,6 +236,7 @@ impl<'m> Partitioner<'m> {
         } else {
             let key = partitions.pool[first].batch.first_key(partitions.pool.memory(first));
             match self.choose(brokers, partitions, topic, partition, key) {
+                Ok(Destination { slot: Some(slot), .. }) if partitions.has_overflow(slot) => Err(Error::Full),
                 Ok(Destination { slot: Some(slot), partition, .. }) => {
                     partitions.pool.pop(self.unassigned(topic));
                     partitions.pool[first].set_partition(partition);

@@ -1,11 +1,12 @@
 //! The queued batches of all partitions: their memory, their timeouts, and which of them may be sent.
 
-use super::agenda::Agenda;
+use super::agenda::{Agenda, FLOWING_MS};
 use super::arena::Effort;
-use super::batch::{Head, ID_LEN};
+use super::batch::{Batch, Head, ID_LEN, OVERHEAD};
 use super::block::Block;
 use super::config::ProducerConfig;
 use super::identity::Identity;
+use super::overflow::Parked;
 use super::pool::{Pool, Terms};
 use super::sequencer::{Clock, Sequencer};
 use crate::cluster::{Brokers, Refusal, Ticket};
@@ -113,15 +114,15 @@ impl Partitions<'_> {
         head: &Head,
         origin: &Origin,
     ) -> Result<bool, Error> {
-        let (batch, pool) = (&self.pool[block].batch, &self.pool);
-        let len = batch.memory_len_with(head);
-        // Each record of an unassigned batch has to fit into the memory that stays free for sorting.
-        let max_len = pool.batch_len().min(if to.is_none() { pool.reserve(1) } else { usize::MAX });
-        if len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
+        let pool = &self.pool;
+        // Each record of a batch without a partition has to fit into the memory that stays free for sorting.
+        let needs_sorting = to.is_none() && pool[block].partition().is_none();
+        let max_len = pool.batch_len().min(if needs_sorting { pool.reserve(1) } else { usize::MAX });
+        let Some(len) = len_within(&pool[block].batch, head, max_len, limit) else {
             self.pool.close(block);
             to.into_iter().for_each(|slot| self.agenda.push_changed(slot));
             return Ok(false);
-        }
+        };
         let terms = self.terms(brokers, to, Some(block).filter(|_| len <= pool.ration()), origin);
         let result = self.pool.grow(block, head, len, max_len, terms);
         self.unless_full(result).map(|()| true)
@@ -150,6 +151,10 @@ impl Partitions<'_> {
         len: usize,
         origin: &Origin,
     ) -> Result<BlockSlot, Error> {
+        if to.is_some_and(|slot| self.has_overflow(slot)) {
+            self.pool.check(len)?;
+            return self.unless_full(Err(Error::Full));
+        }
         let result = self.pool.allocate(block, len, self.terms(brokers, to, None, origin));
         self.unless_full(result)
     }
@@ -197,6 +202,66 @@ impl Partitions<'_> {
         };
         Terms { spare, effort: if self.agenda.is_flowing(origin.now) { Effort::Wait } else { Effort::Compact } }
     }
+}
+
+/// Records for a partition that has a batch, and gets no row for another. See [`overflow`](super::overflow).
+impl Partitions<'_> {
+    pub fn has_overflow(&self, slot: PartitionSlot) -> bool {
+        self.pool.has_overflow(&self.sequencers[slot].queue)
+    }
+
+    /// A partition's last block, if batches may be parked after it. Parking moves memory, so in a large pool a record rather
+    /// waits for an answer that is imminent.
+    fn parking_block(&self, slot: PartitionSlot, origin: &Origin) -> Option<BlockSlot> {
+        let queue = &self.sequencers[slot].queue;
+        let is_stalled = self.pool[queue.first()?].since() + FLOWING_MS < origin.now;
+        queue.last().filter(|_| origin.source.is_none() && (is_stalled || self.pool.is_small()))
+    }
+
+    /// The parked batch that a record can join, and its bytes with the record.
+    pub fn joinable_parked(&self, slot: PartitionSlot, head: &Head, origin: &Origin) -> Option<(Parked, usize)> {
+        let parked = self.pool.last_parked(self.parking_block(slot, origin)?)?;
+        let len = len_within(&parked.batch, head, self.pool.batch_len(), self.batch_limit(Some(slot)))?;
+        Some((parked, len))
+    }
+
+    /// Whether a partition's next batch would get no row, or one that another partition needs for its first batch.
+    fn lacks_row(&self, brokers: &Brokers<'_>, slot: PartitionSlot, terms: Terms) -> bool {
+        let free = self.pool.capacity() - self.pool.len();
+        let count = brokers.topics.partition_len();
+        let idle = || brokers.topics.partitions().filter(|(other, _)| self.sequencers[*other].queue.is_empty()).count();
+        self.has_overflow(slot)
+            || free <= terms.spare
+            || (free..self.pool.capacity()).contains(&count) && free <= idle()
+    }
+
+    /// Makes room for a record in a partition's overflow, if it belongs there. Returns the block that has the overflow.
+    pub fn park(
+        &mut self,
+        brokers: &Brokers<'_>,
+        slot: PartitionSlot,
+        head: &Head,
+        origin: &Origin,
+    ) -> Result<Option<BlockSlot>, Error> {
+        let Some(last) = self.parking_block(slot, origin) else { return Ok(None) };
+        let terms = self.terms(brokers, Some(slot), None, origin);
+        if !self.lacks_row(brokers, slot, terms) {
+            return Ok(None);
+        }
+        let (parked, len) = self.joinable_parked(slot, head, origin).unwrap_or_else(|| {
+            let mut block = Block::new(Batch::new(head.timestamp), origin.now);
+            let len = self.prepare(&mut block, head.content_len.saturating_add(OVERHEAD));
+            (self.pool.new_parked(last, block.batch, origin.now), len)
+        });
+        let result = self.pool.grow_parked(last, parked, len, terms);
+        self.unless_full(result).map(|()| Some(last))
+    }
+}
+
+/// The memory of a batch with one more record, unless that exceeds `max_len`, or the batch would exceed `limit` on the wire.
+fn len_within(batch: &Batch, head: &Head, max_len: usize, limit: usize) -> Option<usize> {
+    let len = batch.memory_len_with(head);
+    (len <= max_len && len - (batch.front.count + 1) * ID_LEN <= limit).then_some(len)
 }
 
 /// The steps of a round.
@@ -290,6 +355,9 @@ impl Partitions<'_> {
         let sequencer = &mut self.sequencers[slot];
         let sent = self.pool.iter(sequencer.queue.first()).find(|(_, block)| block.ticket() == Some(ticket));
         let Some((sent, block)) = sent else { return };
+        if self.pool.has_overflow(&sequencer.queue) {
+            brokers.context.wake(); // taking the outcome gives a parked batch its row
+        }
         self.agenda.answered(ticket, slot, brokers.context.now());
         if self.config.log_append_time && answer.code.is_ok() && answer.has_create_time && !block.is_in_doubt() {
             brokers.context.report(Invalid::LogAppendTime.into());
@@ -363,8 +431,7 @@ impl Partitions<'_> {
 
     /// An uptime by which the last batch reaches its delivery timeout. With few batches, it is the earliest.
     pub fn expires_by(&self, now: u64) -> u64 {
-        let latest =
-            if IS_HOST && self.pool.len() > 2 * FEW { Some(now) } else { self.pool.blocks().map(Block::since).max() };
+        let latest = if IS_HOST && self.pool.len() > 2 * FEW { Some(now) } else { self.pool.latest_since() };
         latest.map_or(NEVER, |since| self.timeout_after(since, u32::MAX))
     }
 

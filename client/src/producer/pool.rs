@@ -6,6 +6,7 @@
 use super::arena::{self, Arena, Effort};
 use super::batch::{Batch, Head};
 use super::block::Block;
+use super::overflow::Parked;
 use crate::config::IS_HOST;
 use crate::error::{Error, Resource};
 use crate::slot::{BlockSlot, Table};
@@ -99,15 +100,17 @@ impl<'m> Pool<'m> {
         self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
     }
 
-    /// The bytes that stay free for `spare` batches: a share for each, but from an eighth to half.
+    /// The bytes that stay free for `spare` batches: a share for each, up to a quarter. It is at least one share, and an
+    /// eighth.
     pub fn reserve(&self, spare: usize) -> usize {
         let (len, share) = (self.bytes().len(), self.share());
-        if spare == 0 || self.is_empty() { 0 } else { spare.saturating_mul(share).min(len / 2).max(len / 8) }
+        if spare == 0 || self.is_empty() { 0 } else { spare.saturating_mul(share).min(len / 4).max(share).max(len / 8) }
     }
 
-    /// The bytes up to which a partition's only batch may grow into the reserve.
+    /// The bytes up to which a partition's only batch may grow into the reserve. A full reserve has that much for half of
+    /// the batches.
     pub fn ration(&self) -> usize {
-        self.share().max(self.bytes().len() / 64)
+        (self.share() / 2).max(self.bytes().len() / 64)
     }
 
     /// A number that changes whenever a batch leaves a queue.
@@ -237,6 +240,11 @@ impl<'m> Pool<'m> {
         self[slot].close();
     }
 
+    /// Whether moving batches costs too little to avoid it.
+    pub fn is_small(&self) -> bool {
+        self.arena.is_small()
+    }
+
     pub fn free(&mut self, slot: BlockSlot) {
         debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
         self.arena.remove(slot);
@@ -244,8 +252,18 @@ impl<'m> Pool<'m> {
 
     // The batches of all queues
 
+    fn slots(&self) -> impl Iterator<Item = BlockSlot> {
+        core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot)))
+    }
+
     pub fn blocks(&self) -> impl Iterator<Item = &Block> {
-        core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot))).map(|slot| &self[slot])
+        self.slots().map(|slot| &self[slot])
+    }
+
+    /// The latest uptime from which the delivery timeout of a batch counts, parked or not.
+    pub fn latest_since(&self) -> Option<u64> {
+        let since = |slot| self.last_parked(slot).map_or(0, |parked| parked.since).max(self[slot].since());
+        self.slots().map(since).max()
     }
 
     pub fn for_each(&mut self, change: &dyn Fn(&mut Block)) {
@@ -285,6 +303,7 @@ impl<'m> Pool<'m> {
     }
 
     pub fn push(&mut self, queue: &mut Queue, slot: BlockSlot) {
+        debug_assert!(!self.has_overflow(queue), "the batch would overtake parked ones");
         *queue.last.map_or(&mut queue.first, |last| &mut self.arena[last].next) = Some(slot);
         queue.last = Some(slot);
     }
@@ -295,6 +314,83 @@ impl<'m> Pool<'m> {
         self.dequeued = self.dequeued.wrapping_add(1);
         queue.first = queue.first.and_then(|first| self.arena[first].next.take());
         queue.last = queue.first.and(queue.last);
+    }
+
+    /// Frees the first batch of a queue. Its row passes to the queue's oldest parked batch, if there is one.
+    pub fn release_first(&mut self, queue: &mut Queue) {
+        let Queue { first: Some(first), last: Some(last) } = *queue else { return };
+        self.pop(queue);
+        let Some(parked) = Parked::read(self.overflow(last), 0) else { return self.free(first) };
+        let mut block = Block::new(parked.batch, parked.since);
+        block.set_partition(self[last].partition());
+        block.flush();
+        if self[last].since() > parked.since {
+            // The delivery timeout has been restarted.
+            block.inherit(&self[last]);
+        }
+        if parked.len < self.overflow(last).len() || parked.len > self.batch_len {
+            block.close();
+        }
+        self.arena.take_tail(first, last, parked.len);
+        self[first] = block;
+        self.push(queue, first);
+    }
+}
+
+/// The [overflow](super::overflow) after the last block of a queue.
+impl Pool<'_> {
+    fn overflow(&self, slot: BlockSlot) -> &[u8] {
+        self.bytes().get(self.arena.tail(slot)).unwrap_or_default()
+    }
+
+    fn overflow_mut(&mut self, slot: BlockSlot) -> &mut [u8] {
+        let tail = self.arena.tail(slot);
+        self.bytes_mut().get_mut(tail).unwrap_or_default()
+    }
+
+    pub fn has_overflow(&self, queue: &Queue) -> bool {
+        queue.last.is_some_and(|last| !self.arena.tail(last).is_empty())
+    }
+
+    pub fn last_parked(&self, slot: BlockSlot) -> Option<Parked> {
+        Parked::last(self.overflow(slot))
+    }
+
+    /// A batch without memory at the end of a block's overflow.
+    pub fn new_parked(&self, slot: BlockSlot, batch: Batch, since: u64) -> Parked {
+        Parked { batch, since, start: self.overflow(slot).len(), len: 0 }
+    }
+
+    /// Makes sure that the last or a new parked batch has `len` bytes.
+    pub fn grow_parked(&mut self, slot: BlockSlot, mut parked: Parked, len: usize, terms: Terms) -> Result<(), Error> {
+        debug_assert!(!self[slot].is_open(), "only the newest batch takes records");
+        let old_len = parked.len;
+        if len <= old_len {
+            return Ok(());
+        }
+        self.check(len)?;
+        let left = self.available(len - old_len, terms)?;
+        let slack = (len / SLACK_DIVISOR).min(left).min(self.batch_len.saturating_sub(len));
+        let end = parked.start + len;
+        if !self.arena.grow_tail(slot, end, end + slack, terms.effort) {
+            return Err(Error::Full);
+        }
+        let overflow = self.overflow_mut(slot);
+        parked.len = overflow.len() - parked.start;
+        parked.batch.move_ids(parked.write(overflow), old_len, parked.len);
+        Ok(())
+    }
+
+    /// Adds a record to a block's last parked batch, or else to the block. Returns the place for its content.
+    pub fn push_record(&mut self, slot: BlockSlot, head: &Head) -> Option<&mut [u8]> {
+        let Some(mut parked) = self.last_parked(slot) else {
+            let (block, memory) = self.with_memory(slot);
+            return block.batch.push(memory, usize::MAX, head);
+        };
+        let overflow = self.overflow_mut(slot);
+        parked.batch.push(overflow.get_mut(parked.range())?, usize::MAX, head)?;
+        let end = parked.batch.front.len;
+        parked.write(overflow).get_mut(end - head.content_len..end)
     }
 }
 

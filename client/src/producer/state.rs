@@ -68,7 +68,10 @@ impl<'m> Producer<'m> {
         }
         let (brokers, partitions, partitioner) =
             (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
-        brokers.expire_partition_counts(now.uptime());
+        // In an outage, the queued batches may have left no row for records that wait for metadata.
+        if partitions.pool.is_empty() || !brokers.is_refreshing() {
+            brokers.expire_partition_counts(now.uptime());
+        }
         let to = partitioner.destination(brokers, partitions, record.topic, record.partition, record.key)?;
         let head = Head { id: record.id, timestamp, content_len: record.content_len() };
         // A host takes the usual case without the checks for memory.
@@ -79,8 +82,9 @@ impl<'m> Producer<'m> {
         }
         let block =
             partitioner.make_room(brokers, partitions, to, &head, &Origin { now: now.uptime(), source: None })?;
-        let has_fitted = append(&mut partitions.pool, block, usize::MAX, &head, record);
-        debug_assert!(has_fitted, "the room was made for this record");
+        let place = partitions.pool.push_record(block, &head);
+        debug_assert!(place.is_some(), "the room was made for this record");
+        record.write_content(&mut Writer::new(place.unwrap_or_default()));
         Ok(())
     }
 

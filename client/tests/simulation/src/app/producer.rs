@@ -86,7 +86,8 @@ impl ProducerApp<'_, '_> {
         Self::run_script(world, config, producer, (len / 8, 8), script);
     }
 
-    fn run_script<'m>(
+    /// Like `with`, for a producer in any memory.
+    pub fn run_script<'m>(
         world: &mut World,
         config: &'m ProducerConfig<'m>,
         producer: Producer<'m>,

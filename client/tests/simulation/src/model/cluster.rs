@@ -59,6 +59,8 @@ pub struct Node {
     pub detour: (i32, u64),
     /// Until then, it knows no brokers and no topics, like one that is starting.
     pub is_blank_until: u64,
+    /// How long it takes for each Produce request, if it is slow.
+    pub produce_ms: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -102,7 +104,7 @@ impl Cluster {
             now: 0,
             id: "model",
             profile: Profile::Current,
-            nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0 }; nodes],
+            nodes: vec![Node { is_up: true, port: 9092, detour: (-1, 0), is_blank_until: 0, produce_ms: None }; nodes],
             coordinator: nodes as i32 - 1,
             partitions: Vec::new(),
             faults: Faults::new(seed),
@@ -231,6 +233,7 @@ impl Cluster {
         Some(Fault::Error(match api {
             ApiKey::METADATA if is_obsolete => ErrorCode::REBOOTSTRAP_REQUIRED,
             ApiKey::PRODUCE if is_obsolete => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            ApiKey::PRODUCE => return self.nodes[node as usize].produce_ms.map(Fault::Delay),
             ApiKey::INIT_PRODUCER_ID if is_failing => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
             ApiKey::FIND_COORDINATOR if is_failing => ErrorCode::COORDINATOR_NOT_AVAILABLE,
             _ => return None,
