@@ -33,6 +33,9 @@ pub struct Config<'a> {
     pub max_backoff_ms: u32,
     /// How old the metadata may get. A client in use refreshes it shortly before, to find new partitions. Default: 5 minutes.
     pub metadata_max_age_ms: u32,
+    /// How long a producer or a `Cluster` remembers a topic that it does not use. Values below 5 s count as 5 s.
+    /// Default: 5 minutes.
+    pub metadata_max_idle_ms: u32,
     /// Whether to ask the broker to create missing topics. Default: `false`.
     pub create_topics: bool,
     /// The bytes per socket for one request, without its records. An OAUTHBEARER token has to fit.
@@ -54,6 +57,7 @@ impl<'a> Config<'a> {
             backoff_ms: 100,
             max_backoff_ms: 1000,
             metadata_max_age_ms: 300_000,
+            metadata_max_idle_ms: 300_000,
             create_topics: false,
             request_buffer_len: if IS_HOST { 16 << 10 } else { 512 },
         }
@@ -69,6 +73,11 @@ impl<'a> Config<'a> {
         Resource::RequestBuffer.check(self.request_buffer_len, MIN_BUFFER_LEN)?;
         Resource::Memory.check(len, self.request_buffer_len.saturating_add(MIN_BUFFER_LEN).saturating_mul(sockets))?;
         Ok(count)
+    }
+
+    /// How long an unused topic is remembered. The minimum is Java's, and leaves time for the topic's metadata to arrive.
+    pub(crate) fn topic_idle_ms(&self) -> u64 {
+        self.metadata_max_idle_ms.max(5000).into()
     }
 
     pub(crate) fn bootstrap_address(&self, index: usize) -> Address<'a> {

@@ -3,7 +3,6 @@
 use super::coordinator::Coordinator;
 use super::queue::Lane;
 use super::state::Cluster;
-use super::topics::Coverage;
 use crate::error::Error;
 use crate::machine::{Machine, Socket};
 use crate::slot::{Slot, SocketSlot};
@@ -69,12 +68,17 @@ impl<'a, 'm> Route<'a, 'm> {
     fn leader(&mut self, name: &str, index: i32) -> Result<Option<i32>, Error> {
         let brokers = &mut self.cluster.brokers;
         let known = brokers.topics.len();
-        let topic = brokers.topics.add(name, Coverage::Whole)?;
+        let topic = brokers.topics.add_evicting(name, &mut ())?;
+        brokers.topics.touch(topic, brokers.context.now());
         if brokers.topics.len() > known {
             brokers.context.wake();
         }
         if brokers.is_refreshing() {
             self.has_refreshed = true;
+            return Ok(None);
+        }
+        if brokers.topics.make_room_for_partitions(topic, &mut ()) {
+            brokers.refresh();
             return Ok(None);
         }
         let topics = &brokers.topics;
@@ -97,6 +101,8 @@ impl<'a, 'm> Route<'a, 'm> {
 
 impl<'m> Machine<'m> for Route<'_, 'm> {
     fn advance(&mut self, now: Time) -> u64 {
+        let brokers = &mut self.cluster.brokers;
+        brokers.topics.forget_idle(now.uptime(), brokers.context.config().topic_idle_ms(), &mut ());
         self.cluster.begin(now);
         self.result = self.search().transpose();
         let wake_at = self.cluster.end();

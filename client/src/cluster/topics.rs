@@ -1,5 +1,9 @@
 //! The topics and partitions that a client uses.
 
+mod expiry;
+
+pub(crate) use expiry::TopicUser;
+
 use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};
 #[cfg(feature = "alloc")]
@@ -18,6 +22,8 @@ pub(crate) struct Topics<'m> {
     partitions: List<'m, Option<Partition>>,
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
+    /// No topic is idle for too long before this uptime.
+    next_expiry: u64,
     revision: OnHeap<u64>,
     /// The row that `add` has found last. The next record is likely to be for the same topic.
     latest: OnHeap<usize>,
@@ -68,6 +74,8 @@ pub(super) struct Topic {
     /// Whether the client has stopped using it. Metadata requests leave it out, since they could create it, and
     /// another topic may take its slot.
     is_retired: bool,
+    /// The uptime of its latest use, in the clients that forget idle topics.
+    used_at: u64,
     coverage: Coverage,
     /// The index of partition 0's slot. The others usually follow it.
     first_slot: usize,
@@ -109,6 +117,7 @@ impl<'m> Topics<'m> {
             topics: List::new(topics),
             partitions: List::new(partitions),
             allows_sparse: false,
+            next_expiry: 0,
             revision: OnHeap::new(|| Some(0)),
             latest: OnHeap::new(|| Some(0)),
             by_name: Lookup::SEARCH,
@@ -269,6 +278,7 @@ impl<'m> Topics<'m> {
             partition_count: 0,
             error: None,
             is_retired: false,
+            used_at: 0,
             coverage,
             first_slot: 0,
             name: String::new(),
@@ -312,8 +322,12 @@ impl<'m> Topics<'m> {
         }
     }
 
+    fn first_partition(&self, topic: TopicSlot) -> Option<PartitionSlot> {
+        self.partitions_of(topic).next().map(|(slot, _)| slot)
+    }
+
     fn has_partitions(&self, topic: TopicSlot) -> bool {
-        self.partitions_of(topic).next().is_some()
+        self.first_partition(topic).is_some()
     }
 
     // Partitions

@@ -165,7 +165,7 @@ impl<'m> Dispatcher<'m> {
                 if partitions.due_at(slot, clock).is_none() {
                     partitions.agenda.push_changed(slot);
                     brokers.context.wake();
-                } else if self.add(brokers, partitions, draft, slot, clock).is_break() {
+                } else if self.add(brokers, partitions, draft, slot, identity, clock).is_break() {
                     return;
                 }
                 partitions.agenda.pop_waiting(index);
@@ -174,7 +174,7 @@ impl<'m> Dispatcher<'m> {
             // If not all fit, a random start keeps any partition from starving.
             let count = brokers.topics.partition_len();
             let mut slots = slots_from((brokers.context.random() as usize).checked_rem(count).unwrap_or(0), count);
-            let _ = slots.try_for_each(|slot| self.add(brokers, partitions, draft, slot, clock));
+            let _ = slots.try_for_each(|slot| self.add(brokers, partitions, draft, slot, identity, clock));
         }
     }
 
@@ -185,9 +185,11 @@ impl<'m> Dispatcher<'m> {
         partitions: &mut Partitions<'_>,
         draft: &mut Draft,
         slot: PartitionSlot,
+        identity: &mut Identity,
         clock: &Clock,
     ) -> ControlFlow<()> {
-        let (config, found) = (partitions.config(), &brokers.topics[slot]);
+        let Some(found) = brokers.topics.partition(slot) else { return ControlFlow::Continue(()) };
+        let config = partitions.config();
         let (pool, sequencer) = (&mut partitions.pool, &mut partitions.sequencers[slot]);
         let belongs = found.leader == draft.leader
             && sequencer.backoff.until() <= brokers.context.now()
@@ -211,6 +213,7 @@ impl<'m> Dispatcher<'m> {
         pool.close(next);
         let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
         let numbers = sequencer.number(block, memory, clock);
+        identity.note_sent(&numbers, block.is_in_doubt());
         block.batch.seal(memory, &numbers);
         let batch = block.batch;
         let mut splice = Splice { after: 0, start: range.start, len: batch.front.len };

@@ -1,5 +1,6 @@
 //! Obtains the producer ID.
 
+use super::batch::Numbers;
 use crate::cluster::{Brokers, Call, Channel, Refusal, Ticket};
 use crate::error::{Error, ProtocolError};
 use core::task::Poll;
@@ -11,6 +12,9 @@ const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 pub(super) struct Identity {
     state: State,
     call: Call,
+    /// The first epoch that no partition has sent with the known ID. `None` if only another ID is safe for a partition whose
+    /// history is forgotten.
+    unused_epoch: Option<i16>,
 }
 
 #[derive(Clone, Copy)]
@@ -29,12 +33,16 @@ pub(super) struct ProducerId {
 
 impl Identity {
     pub const fn new(is_idempotent: bool) -> Self {
-        Identity { state: if is_idempotent { State::Wanted } else { State::Anonymous }, call: Call::NEW }
+        Identity {
+            state: if is_idempotent { State::Wanted } else { State::Anonymous },
+            call: Call::NEW,
+            unused_epoch: None,
+        }
     }
 
     #[cfg(test)]
     pub const fn known(id: i64) -> Self {
-        Identity { state: State::Known(ProducerId { id, first_epoch: 0 }), call: Call::NEW }
+        Identity { state: State::Known(ProducerId { id, first_epoch: 0 }), call: Call::NEW, unused_epoch: Some(0) }
     }
 
     /// What batches are sent with, unless they have to wait for it. Without idempotence, its numbers are -1.
@@ -50,6 +58,24 @@ impl Identity {
     pub fn discard(&mut self) {
         if let State::Known(_) = self.state {
             self.state = State::Wanted;
+        }
+    }
+
+    /// Notes the numbers of a batch that is sent, and whether it is in doubt.
+    pub fn note_sent(&mut self, numbers: &Numbers, is_repeated: bool) {
+        if self.current().is_some_and(|current| current.id == numbers.producer_id) {
+            // The first attempt of a repeated batch may still arrive, and only its partition's `Numbering` guards against that.
+            let next = numbers.epoch.checked_add(1).filter(|_| !is_repeated);
+            self.unused_epoch = self.unused_epoch.zip(next).map(|(unused, next)| unused.max(next));
+        }
+    }
+
+    /// Makes new partitions start with numbers that have never been sent. A partition that was forgotten may be among them,
+    /// and its broker would take its records for duplicates.
+    pub fn skip_used_numbers(&mut self) {
+        match (&mut self.state, self.unused_epoch) {
+            (State::Known(id), Some(epoch)) => id.first_epoch = epoch,
+            _ => self.discard(),
         }
     }
 
@@ -72,6 +98,7 @@ impl Identity {
             Ok((ErrorCode::NONE, id @ ProducerId { id: 0.., first_epoch: 0.. })) => {
                 info!("the producer ID is {}", id.id);
                 self.state = State::Known(id);
+                self.unused_epoch = Some(id.first_epoch);
                 // A producer that uses up its IDs must not ask for them in a busy loop.
                 self.call.back_off(&mut brokers.context);
                 return true;

@@ -34,9 +34,11 @@ const MAX_SCRATCH_LEN: usize = 1 << 20;
 /// |---|---|
 /// | `SOCKETS` | connections at a time; if there are more leaders, they take turns |
 /// | `PARTITIONS` | the partitions of all topics; of a topic that does not fit, those that get records |
-/// | `TOPICS` | all topics that it ever sends to, except those that never existed |
+/// | `TOPICS` | the topics that have batches at the same time; an idle topic gives up its place |
 /// | `BROKERS` | the leaders of the partitions |
 /// | `BATCHES` | batches that are open, queued or in flight: at least 2, and best twice the busy partitions |
+///
+/// When `BATCHES` is used up, a partition that has a batch still queues records, as far as the bytes allow.
 ///
 /// Each socket takes twice [`request_buffer_len`](crate::Config::request_buffer_len) of the bytes. The batches share the
 /// rest, and each takes what its records need. A *block* is their share when all are in use, and

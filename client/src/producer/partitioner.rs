@@ -2,11 +2,13 @@
 
 use super::batch::{Batch, Head, OVERHEAD, Sieve};
 use super::block::Block;
+use super::identity::Identity;
 use super::partitions::{Origin, Partitions};
 use super::pool::{Pool, Queue};
+use super::sequencer::Sequencer;
 use super::sticky::Sticky;
 use crate::bytes::shift;
-use crate::cluster::{Brokers, Coverage};
+use crate::cluster::{Brokers, Coverage, TopicUser, Topics};
 use crate::config::IS_HOST;
 use crate::error::{Error, Invalid};
 use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot};
@@ -20,6 +22,8 @@ pub(super) struct Partitioner<'m> {
     topics: Table<'m, TopicSlot, Topic>,
     /// Whether a topic may have unassigned batches, or be one to retire. Only a host has enough topics to keep track.
     is_waiting: [bool; IS_HOST as usize],
+    /// Whether the sequence numbers of a partition have been forgotten, and the `Identity` does not know yet.
+    has_forgotten: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -46,7 +50,7 @@ pub(super) struct Destination {
 
 impl<'m> Partitioner<'m> {
     pub fn new(topics: Table<'m, TopicSlot, Topic>) -> Self {
-        Partitioner { topics, is_waiting: [false; IS_HOST as usize] }
+        Partitioner { topics, is_waiting: [false; IS_HOST as usize], has_forgotten: false }
     }
 
     /// The batches that wait for a topic's metadata.
@@ -63,7 +67,7 @@ impl<'m> Partitioner<'m> {
     pub fn destination(
         &mut self,
         brokers: &mut Brokers<'_>,
-        partitions: &Partitions<'_>,
+        partitions: &mut Partitions<'_>,
         name: &str,
         partition: Option<i32>,
         key: Option<&[u8]>,
@@ -71,12 +75,16 @@ impl<'m> Partitioner<'m> {
         if partition.is_some_and(i32::is_negative) {
             return Err(Invalid::Partition.into());
         }
-        let topic = brokers.topics.add(name, Coverage::Whole)?;
+        let topic = match brokers.topics.add(name, Coverage::Whole) {
+            Ok(topic) => topic,
+            Err(_) => brokers.topics.add_evicting(name, &mut self.queues(partitions))?,
+        };
         // The record must not overtake those that waited for the metadata.
         if brokers.topics.partition_count(topic) > 0 && !self.topics[topic].unassigned.is_empty() {
             return Err(Error::Full);
         }
-        self.choose(brokers, partitions, topic, partition, key)
+        let to = self.choose(brokers, partitions, topic, partition, key);
+        self.find_slot(brokers, partitions, to)
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
@@ -88,19 +96,34 @@ impl<'m> Partitioner<'m> {
         topic: TopicSlot,
         partition: Option<i32>,
         key: Option<&[u8]>,
-    ) -> Result<Destination, Error> {
+    ) -> Destination {
         let (count, is_sticky) = (brokers.topics.partition_count(topic), partition.is_none() && key.is_none());
         let partition = partition.or_else(|| match key {
             _ if count == 0 => None,
             Some(key) => partition_for_key(key, count),
             None => self.topics[topic].sticky.choose(brokers, partitions, topic),
         });
-        let index = partition.filter(|index| (*index as usize) < count);
-        let slot = index.map(|index| brokers.topics.add_partition(topic, index)).transpose()?;
-        if slot.is_none() {
+        Destination { topic, partition, slot: None, is_sticky }
+    }
+
+    /// Adds the slot of the chosen partition, if the metadata has that partition.
+    #[cfg_attr(target_pointer_width = "64", inline(always))]
+    fn find_slot(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        partitions: &mut Partitions<'_>,
+        to: Destination,
+    ) -> Result<Destination, Error> {
+        let topics = &mut brokers.topics;
+        let Some(index) = to.partition.filter(|index| (*index as usize) < topics.partition_count(to.topic)) else {
             self.is_waiting.fill(true);
-        }
-        Ok(Destination { topic, partition, slot, is_sticky })
+            return Ok(to);
+        };
+        let slot = match topics.find_partition(to.topic, index) {
+            Some(slot) => slot,
+            None => topics.add_partition_evicting(to.topic, index, &mut self.queues(partitions))?,
+        };
+        Ok(Destination { slot: Some(slot), ..to })
     }
 
     /// Moves on to the best partition for records without a key.
@@ -180,6 +203,7 @@ impl<'m> Partitioner<'m> {
         len: usize,
         origin: &Origin,
     ) -> Result<BlockSlot, Error> {
+        brokers.topics.touch(to.topic, origin.now);
         let (pool, mut block) = (&partitions.pool, Block::new(batch, origin.now));
         block.set_partition(to.partition);
         if let Some(source) = origin.source {
@@ -235,13 +259,17 @@ impl<'m> Partitioner<'m> {
             self.sort(brokers, partitions, topic, first)
         } else {
             let key = partitions.pool[first].batch.first_key(partitions.pool.memory(first));
-            match self.choose(brokers, partitions, topic, partition, key) {
+            let to = self.choose(brokers, partitions, topic, partition, key);
+            match self.find_slot(brokers, partitions, to) {
                 Ok(Destination { slot: Some(slot), .. }) if partitions.has_overflow(slot) => Err(Error::Full),
                 Ok(Destination { slot: Some(slot), partition, .. }) => {
                     partitions.pool.pop(self.unassigned(topic));
                     partitions.pool[first].set_partition(partition);
                     partitions.push(slot, first);
                     Ok(())
+                }
+                Ok(_) if is_current && brokers.topics.make_room_for_partitions(topic, &mut self.queues(partitions)) => {
+                    return wait_or_refuse(brokers, partitions, topic, first, None, true);
                 }
                 Ok(_) => {
                     let error = brokers.topics.error(topic).or((count > 0).then_some(NO_SUCH_PARTITION));
@@ -276,7 +304,12 @@ impl<'m> Partitioner<'m> {
         let (mut sieve, mut result, mut is_blocked) = (Sieve::new(&partitions.pool[source].batch), Ok(()), false);
         while let Some(entry) = sieve.next(partitions.pool.memory(source)) {
             let key = entry.key(partitions.pool.memory(source));
-            let to = if is_blocked { Err(Error::Full) } else { self.choose(brokers, partitions, topic, None, key) };
+            let to = if is_blocked {
+                Err(Error::Full)
+            } else {
+                let to = self.choose(brokers, partitions, topic, None, key);
+                self.find_slot(brokers, partitions, to)
+            };
             let target = to.and_then(|to| {
                 let target = self.make_room(brokers, partitions, to, &entry.head, &origin);
                 // Later records may pass this one only if those of its partition are sure to stay too.
@@ -312,6 +345,47 @@ impl<'m> Partitioner<'m> {
             pool.shrink(source, 0);
         }
         result
+    }
+}
+
+/// Idle topics.
+impl<'m> Partitioner<'m> {
+    /// What the table of topics consults before it forgets one.
+    pub fn queues<'a, 'p>(&'a mut self, partitions: &'a mut Partitions<'p>) -> Queues<'a, 'm, 'p> {
+        Queues { partitioner: self, partitions }
+    }
+
+    /// Forgets the topics that have had no batch for a while. Call it before a round asks for metadata.
+    pub fn forget_idle(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, now: u64) {
+        let max_idle_ms = brokers.context.config().topic_idle_ms();
+        brokers.topics.forget_idle(now, max_idle_ms, &mut self.queues(partitions));
+    }
+
+    /// Keeps a forgotten partition that comes back from reusing its numbers. Call it before any partition gets numbers.
+    pub fn retire_numbers(&mut self, identity: &mut Identity) {
+        if core::mem::take(&mut self.has_forgotten) {
+            identity.skip_used_numbers();
+        }
+    }
+}
+
+/// The queues of all topics and partitions.
+pub(super) struct Queues<'a, 'm, 'p> {
+    partitioner: &'a mut Partitioner<'m>,
+    partitions: &'a mut Partitions<'p>,
+}
+
+impl TopicUser for Queues<'_, '_, '_> {
+    fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool {
+        self.partitioner.topics[topic].unassigned.is_empty()
+            && topics.partitions_of(topic).all(|(slot, _)| self.partitions.sequencers[slot].queue.is_empty())
+    }
+
+    fn forget(&mut self, partition: PartitionSlot) {
+        self.partitioner.has_forgotten = true;
+        self.partitions.sequencers[partition] = Sequencer::NEW;
+        // The agenda may still list the slot for its former leader.
+        self.partitions.agenda.sweep_at(0);
     }
 }
 

@@ -277,7 +277,7 @@ impl Partitions<'_> {
             }
             let (pool, sequencers, max_in_flight) = (&self.pool, &self.sequencers, self.config.max_in_flight);
             self.agenda.retain_waiting(|slot, leader| {
-                brokers.topics[slot].leader == leader && sequencers[slot].sendable(pool, max_in_flight, clock).is_some()
+                sequencers[slot].sendable(pool, max_in_flight, clock).is_some() && brokers.topics[slot].leader == leader
             });
         }
         while let Some(slot) = self.agenda.pop_changed() {

@@ -220,6 +220,7 @@ impl<'m> Machine<'m> for Producer<'m> {
     #[cfg_attr(target_os = "none", inline(always))]
     fn advance(&mut self, now: Time) -> u64 {
         self.excuse_absence(now.uptime());
+        self.partitioner.forget_idle(&mut self.cluster.brokers, &mut self.partitions, now.uptime());
         self.cluster.begin(now);
         let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
         if brokers.is_replaced() {
@@ -227,6 +228,7 @@ impl<'m> Machine<'m> for Producer<'m> {
             partitions.forget_numbers();
         }
         self.partitioner.assign(brokers, partitions);
+        self.partitioner.retire_numbers(&mut self.identity);
         if self.identity.receive(brokers) || brokers.has_new_metadata() {
             partitions.agenda.sweep_at(now.uptime());
         }

@@ -21,6 +21,7 @@ keys! { GENERAL:
     BACKOFF              "retry.backoff.ms" "reconnect.backoff.ms";
     MAX_BACKOFF          "retry.backoff.max.ms" "reconnect.backoff.max.ms";
     METADATA_MAX_AGE     "metadata.max.age.ms" "topic.metadata.refresh.interval.ms";
+    METADATA_MAX_IDLE    "metadata.max.idle.ms";
     CREATE_TOPICS        "allow.auto.create.topics";
 
     ACKS                 "acks" "request.required.acks";

@@ -201,6 +201,7 @@ impl Properties {
             "-1" => Ok(u32::MAX),
             _ => pair.positive(),
         })?;
+        pairs.read(keys::METADATA_MAX_IDLE, &mut config.metadata_max_idle_ms, or_never)?;
         pairs.read(keys::CREATE_TOPICS, &mut config.create_topics, Pair::boolean)?;
         Ok(config)
     }

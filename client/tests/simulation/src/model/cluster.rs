@@ -39,6 +39,8 @@ pub struct Cluster {
     pub share_sessions: Vec<ShareSession>,
     /// Every request, with its node and the time at which it was read.
     pub requests: Vec<(ApiKey, i32, u64)>,
+    /// The topics that the latest Metadata request has named, unless it named none.
+    pub described: Vec<String>,
     /// Counts the changes that can end a long poll.
     pub changes: u64,
     /// The connections below this ID lead to a former deployment, which tells its clients to bootstrap again.
@@ -115,6 +117,7 @@ impl Cluster {
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
             requests: Vec::new(),
+            described: Vec::new(),
             changes: 0,
             obsolete_connections: 0,
             failing_node: None,

@@ -22,8 +22,12 @@ impl Cluster {
         })
     }
 
-    pub(super) fn metadata(&self, request: &Request<'_>) -> Reply {
+    pub(super) fn metadata(&mut self, request: &Request<'_>) -> Reply {
         let view: MetadataRequestView = request.decode();
+        let names = each(view.topics.into_iter().flatten(), |topic| topic.name.unwrap_or_default().to_string());
+        if !names.is_empty() {
+            self.described = names;
+        }
         if request.check() == Err(ErrorCode::REBOOTSTRAP_REQUIRED) && request.version >= 13 {
             event!("rebootstrap required", "c{}", request.connection);
             return request.reply(&MetadataResponse { error_code: code(&request.check()), ..Default::default() });

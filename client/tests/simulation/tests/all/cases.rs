@@ -4,6 +4,7 @@ mod connection;
 mod consumer;
 mod diagnosis;
 mod group;
+mod idle_topics;
 mod keyless;
 mod limits;
 mod memory;

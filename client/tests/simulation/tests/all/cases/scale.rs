@@ -177,7 +177,6 @@ fn a_cluster_names_the_limit_that_is_exceeded() {
         let mut targets = names.iter().map(|name| Target::Leader(name, partitions - 1));
         targets.find_map(|target| route(&mut world, &mut cluster, target).err()).map(needs)
     };
-    assert_eq!(first_error(1, 2049, 1), Some((Resource::Topics, 2049)));
     assert_eq!([16_384, 16_385].map(|count| first_error(1, 1, count)), [None, Some((Resource::Partitions, 16_385))]);
     assert_eq!([512, 513].map(|count| first_error(count, 1, count as i32)), [None, Some((Resource::Brokers, 513))]);
 }
