@@ -41,7 +41,10 @@ END
 # add_client LIBRARY FEATURES: the same for the client.
 add_client() {
   cat >>"$work/dependant/Cargo.toml" <<END
+embassy-net = { version = "0.9", features = ["medium-ip", "proto-ipv4", "tcp"] }
 embedded-nal-async = "0.9"
+embedded-storage = "0.3"
+embedded-storage-async = "0.4"
 kafka-view-client = { path = "$1/client", default-features = false, features = $(array "$2") }
 mio = { version = "1", default-features = false, features = ["net", "os-poll"] }
 tokio = { version = "1", default-features = false, features = ["net", "rt", "time"] }
