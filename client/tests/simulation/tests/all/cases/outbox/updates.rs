@@ -41,7 +41,7 @@ fn a_buffer_that_is_too_small_for_a_waiting_record_is_named() {
     let Err(OutboxError::Client(Error::TooSmall { resource: Resource::OutboxBuffer, needed, .. })) = result else {
         panic!("{result:?}")
     };
-    rig.config.buffer_len = needed as usize;
+    rig.config.buffer_len = needed;
     rig.site.boot(&mut rig.world, &rig.config, None, |app| app.drain());
     assert_eq!(rig.stored(), 3);
 }
