@@ -15,6 +15,6 @@ mod versions;
 pub(crate) use in_flight::MAX_IN_FLIGHT;
 pub use login_failure::LoginFailure;
 pub(crate) use outgoing::{Payload, Splice};
-pub(crate) use pipeline::Phase;
 pub use pipeline::Status;
+pub(crate) use pipeline::{Phase, response_events};
 pub use state::Connection;

@@ -110,6 +110,7 @@ pub struct ChunkedEvents<M> {
     seen: usize,
     content: Content,
     is_raw: bool,
+    allows_trailing_bytes: bool,
     records: ChunkedRecords,
     of: PhantomData<fn() -> M>,
 }
@@ -203,6 +204,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
             seen: 0,
             content: Content::None,
             is_raw: false,
+            allows_trailing_bytes: false,
             records: ChunkedRecords::new(),
             of: PhantomData,
         })
@@ -212,6 +214,15 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     #[must_use]
     pub fn raw(mut self) -> Self {
         self.is_raw = true;
+        self
+    }
+
+    /// Ends the message without an error if bytes follow it in the body, as Kafka does.
+    ///
+    /// Those bytes stay unread. [`left`](Self::left) counts them, and [`skip_rest`](Self::skip_rest) skips them.
+    #[must_use]
+    pub fn allow_trailing_bytes(mut self) -> Self {
+        self.allows_trailing_bytes = true;
         self
     }
 
@@ -282,7 +293,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
         window: &'x mut Window<'_>,
     ) -> Result<(Next<'x, EventOf<'x, M>>, usize), ReadError> {
         let (mut input, unread) = window.input(self.at, self.end);
-        if !find_part(&mut self.place, &input)? {
+        if !find_part(&mut self.place, &input, self.allows_trailing_bytes)? {
             return Ok((Next::End, 0));
         }
         let mut r = Reader::new(input.bytes(), self.version, self.is_flexible);
@@ -417,7 +428,7 @@ impl<M: WithLifetime> ChunkedEvents<M> {
 
     /// Reads a struct, or a part of a struct.
     fn part<'x>(&mut self, input: &mut Input<'x>) -> Result<Next<'x, EventOf<'x, M>>, Halt> {
-        if !find_part(&mut self.place, input)? {
+        if !find_part(&mut self.place, input, self.allows_trailing_bytes)? {
             return Ok(Next::End);
         }
         let mut r = Reader::new(input.bytes(), self.version, self.is_flexible);
@@ -438,14 +449,14 @@ impl<M: WithLifetime> ChunkedEvents<M> {
     }
 }
 
-/// Returns whether the message has another part. If not, the body has to end here.
+/// Returns whether the message has another part. If not, the body has to end here, unless trailing bytes are allowed.
 #[inline]
-fn find_part(place: &mut OpenStructs, input: &Input<'_>) -> Result<bool, DecodeError> {
+fn find_part(place: &mut OpenStructs, input: &Input<'_>, allows_trailing_bytes: bool) -> Result<bool, DecodeError> {
     if place.has_ended() {
         return Ok(false);
     }
     let has_part = place.find_part();
-    if !has_part && input.left() > 0 {
+    if !has_part && input.left() > 0 && !allows_trailing_bytes {
         return Err(DecodeError::new(Kind::TrailingBytes, input.at()));
     }
     Ok(has_part)

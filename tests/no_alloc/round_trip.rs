@@ -77,7 +77,8 @@ fn readers_do_not_allocate() {
         let mut window = Window::new(&mut memory);
         window.space()[..body.len()].copy_from_slice(body);
         window.filled(body.len());
-        let mut chunks = ChunkedEvents::<ProduceRequestView<'_>>::new(body.len(), VERSION).unwrap().raw();
+        let chunks = ChunkedEvents::<ProduceRequestView<'_>>::new(body.len(), VERSION).unwrap();
+        let mut chunks = chunks.raw().allow_trailing_bytes();
         let mut skipped = 0;
         while !matches!(chunks.next(&mut window).unwrap(), Next::End | Next::More) {
             if chunks.field().is_some() {

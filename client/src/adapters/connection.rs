@@ -3,7 +3,7 @@
 use super::driver::drive;
 use super::network::Network;
 use crate::config::Config;
-use crate::connection::{self, Status};
+use crate::connection::{self, Status, response_events};
 use crate::error::{Error, NetworkError, ProtocolError};
 use crate::time::NEVER;
 use kafka_view::{ChunkedEvents, Request, Window};
@@ -100,7 +100,7 @@ impl<'m, N: Network> Connection<'m, N> {
         let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
         drive(&mut self.network, &mut self.machine, NEVER, check).await;
         let Status::Arriving { version, len } = self.machine.status(id) else { return Err(self.failure()) };
-        ChunkedEvents::new(len, version).map_err(|_| ProtocolError::Malformed(R::API_KEY).into())
+        response_events(len, version).ok_or(ProtocolError::Malformed(R::API_KEY).into())
     }
 
     /// The received bytes of the response to [`call_chunked`](Self::call_chunked).

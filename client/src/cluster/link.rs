@@ -1,7 +1,7 @@
 //! One socket of a cluster, and what it is used for.
 
 use super::nodes::Peer;
-use crate::connection::{Connection, Phase};
+use crate::connection::{Connection, Phase, response_events};
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::{ChunkedEvents, Window};
 
@@ -156,7 +156,8 @@ impl<'m> Link<'m> {
     /// Starts to read a Metadata response, unless that is under way.
     pub(super) fn begin_metadata(&mut self, version: i16, len: usize) {
         if self.metadata.is_none() {
-            (self.metadata, self.has_named_brokers) = (ChunkedEvents::new(len, version).ok(), false);
+            self.metadata = response_events(len, version);
+            self.has_named_brokers = false;
         }
     }
 

@@ -9,7 +9,7 @@ use crate::bytes::take;
 use crate::config::Config;
 use crate::error::{Error, NetworkError, ProtocolError};
 use crate::time::NEVER;
-use kafka_view::{ApiKey, Decode, EncodeError, Request, frame};
+use kafka_view::{ApiKey, ChunkedEvents, Decode, EncodeError, Request, WithLifetime, frame};
 
 /// The first byte of a TLS alert.
 const TLS_ALERT: u8 = 0x15;
@@ -373,6 +373,11 @@ impl<'m> Pipeline<'m> {
             NEVER
         }
     }
+}
+
+/// Starts to read a response in chunks. As in Kafka, bytes after the message are ignored: finishing the request skips them.
+pub(crate) fn response_events<M: WithLifetime>(len: usize, version: i16) -> Option<ChunkedEvents<M>> {
+    ChunkedEvents::new(len, version).ok().map(ChunkedEvents::allow_trailing_bytes)
 }
 
 pub(super) fn decode<R: Request>(body: &[u8], version: i16) -> Result<R::Response<'_>, Error> {

@@ -14,11 +14,11 @@ use super::streaming::BatchMode;
 use crate::bytes::take;
 use crate::cluster::{Arriving, Brokers, Links, Ticket, Topics};
 use crate::config::{Config, IS_HOST, MIN_BUFFER_LEN};
+use crate::connection::response_events;
 use crate::error::{Error, Resource};
 use crate::slot::{OnHeap, PartitionSlot, SocketSlot, Table};
 use core::ops::Range;
 use core::task::{Poll, ready};
-use kafka_view::ChunkedEvents;
 use kafka_view::compression::Decompressor;
 use kafka_view::records::BatchHeader;
 
@@ -277,7 +277,7 @@ impl<'m> Fetcher<'m> {
 
     fn claim_for_fetch(&mut self, links: &Links<'_>, ticket: Ticket, arriving: Arriving) -> Poll<()> {
         if ready!(self.poll_claim(links, ticket)) {
-            self.events = ChunkedEvents::new(arriving.len, arriving.version).ok();
+            self.events = response_events(arriving.len, arriving.version);
         }
         Poll::Ready(())
     }

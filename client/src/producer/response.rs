@@ -4,6 +4,7 @@ use super::dispatch::BATCHES_PER_REQUEST;
 use super::partitions::{Answer, Partitions};
 use crate::cluster::{Arriving, Brokers, Ticket};
 use crate::config::IS_HOST;
+use crate::connection::response_events;
 use crate::error::{Error, ProtocolError};
 use crate::slot::{SocketSlot, Table, TopicSlot};
 use core::task::Poll;
@@ -84,7 +85,7 @@ impl ChunkReader<'_> {
         let reading = match self.readings[ticket.socket()].first_mut().ok_or(MALFORMED)? {
             Some(reading) if reading.ticket == ticket => reading,
             other => {
-                let events = ChunkedEvents::new(arriving.len, arriving.version).map_err(|_| MALFORMED)?;
+                let events = response_events(arriving.len, arriving.version).ok_or(MALFORMED)?;
                 other.insert(Reading { ticket, topic: None, answer: None, events })
             }
         };

@@ -7,6 +7,7 @@ use super::receipt::SESSION_LOST;
 use super::session::Purpose;
 use super::sessions::Sessions;
 use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket, Topics};
+use crate::connection::response_events;
 use crate::error::{Error, ProtocolError, Resource};
 use crate::fetched::Position;
 use crate::slot::{PartitionSlot, SocketSlot};
@@ -101,7 +102,7 @@ impl Responses {
         if ready!(sessions.fetcher.poll_claim(&brokers.links, ticket)) {
             sessions.sockets[socket].set_awaits_batches(false);
             (self.findings, self.room) = (Findings::NONE, sessions.room(socket));
-            self.events = ChunkedEvents::new(arriving.len, arriving.version).ok();
+            self.events = response_events(arriving.len, arriving.version);
         }
         loop {
             ready!(sessions.fetcher.poll_records(&mut brokers.links, socket, None, false));

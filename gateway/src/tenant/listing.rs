@@ -12,7 +12,7 @@ use kafka_view::messages::list_partition_reassignments::{
 use kafka_view::messages::list_transactions::{ListTransactionsResponseEvent, ListTransactionsResponseView};
 use kafka_view::messages::metadata::{MetadataResponseEvent, MetadataResponseView};
 use kafka_view::schema::{Schema, Walk};
-use kafka_view::{ApiKey, Decode, DecodeError, DecodeErrorKind, ReadError, Str, Window, WithLifetime};
+use kafka_view::{ApiKey, Decode, DecodeError, ReadError, Str, Window, WithLifetime};
 use std::ops::Range;
 
 /// Filters a response in place. The result is a valid frame with the cluster's names, which is then edited like any other.
@@ -122,7 +122,9 @@ macro_rules! listings {
     ($( $api:ident: $view:ident, $event:ident::{$message:ident, $entry:ident}, $name:ident; )*) => {
         fn reader(api: ApiKey, version: i16, len: usize) -> Result<Option<Box<dyn Reader>>, DecodeError> {
             Ok(match api {
-                $( ApiKey::$api => Some(Box::new(ChunkedEvents::<$view<'static>>::new(len, version)?)), )*
+                $( ApiKey::$api => {
+                    Some(Box::new(ChunkedEvents::<$view<'static>>::new(len, version)?.allow_trailing_bytes()))
+                } )*
                 _ => None,
             })
         }
@@ -158,14 +160,13 @@ listings! {
         ListPartitionReassignmentsResponseEvent::{ListPartitionReassignmentsResponse, OngoingTopicReassignment}, name;
 }
 
-/// The next event of a message that has no bytes or records fields. Bytes after the message are left unread.
+/// The next event of a message that has no bytes or records fields.
 pub(super) fn next_event<'w, M: WithLifetime>(
     events: &mut ChunkedEvents<M>,
     window: &'w mut Window<'_>,
 ) -> Result<Next<'w, EventOf<'w, M>>, DecodeError> {
     match events.next_part(window) {
         Ok((next, _)) => Ok(next),
-        Err(ReadError::Decode(error)) if error.kind == DecodeErrorKind::TrailingBytes => Ok(Next::End),
         Err(ReadError::Decode(error)) => Err(error),
         // The window is too small. It grows with the bytes that arrive.
         Err(_) => Ok(Next::More),

@@ -41,7 +41,7 @@ impl Lookup {
         Client { tenant, .. }: &Client,
         len: usize,
     ) -> Result<impl FnMut(&mut Window<'_>) -> Result<Option<()>, DecodeError>, DecodeError> {
-        let mut events = ChunkedEvents::<MetadataResponseView<'static>>::new(len, VERSION)?;
+        let mut events = ChunkedEvents::<MetadataResponseView<'static>>::new(len, VERSION)?.allow_trailing_bytes();
         Ok(move |window: &mut Window<'_>| {
             loop {
                 match next_event(&mut events, window)? {
