@@ -77,7 +77,7 @@ impl<'m> Connection<'m> {
         self.pipeline.is_ready()
     }
 
-    /// Why the connection failed. Closing an idle connection is no failure.
+    /// Why the connection failed. It closes without an error when it is idle, or when its re-authentication fails.
     #[must_use]
     pub fn error(&self) -> Option<Error> {
         self.pipeline.error()
@@ -174,8 +174,15 @@ impl<'m> Connection<'m> {
     pub(crate) fn update(&mut self, now: u64) {
         self.pipeline.timers.set_now(now);
         self.pipeline.find_response();
-        if let Err(error) = self.login.advance(&mut self.pipeline) {
-            self.fail(error);
+        match self.login.advance(&mut self.pipeline) {
+            Ok(()) => {}
+            // A broker may accept on a new connection what it rejects here, such as another principal.
+            // No other request is in flight during a re-authentication, so closing loses none.
+            Err(error) if self.reauthenticate_at().is_some() => {
+                info!("closing a connection whose re-authentication has failed: {}", error);
+                self.close();
+            }
+            Err(error) => self.fail(error),
         }
         self.pipeline.check_timers();
     }
