@@ -31,6 +31,10 @@ pub struct Cluster {
     pub faults: Faults,
     /// Requires SASL, with this session lifetime. 0 is unlimited.
     pub sasl_lifetime_ms: Option<u64>,
+    /// Whether only a connection's first login succeeds, as when each token names another principal.
+    pub rejects_reauthentication: bool,
+    /// The number of bytes that follow the body of each response, within its frame.
+    pub trailing_len: usize,
     /// Whether expired producers are swept before every append, which is the worst case.
     pub sweeps_eagerly: bool,
     pub fetches: Fetches,
@@ -111,6 +115,8 @@ impl Cluster {
             partitions: Vec::new(),
             faults: Faults::new(seed),
             sasl_lifetime_ms: None,
+            rejects_reauthentication: false,
+            trailing_len: 0,
             sweeps_eagerly: true,
             fetches: Fetches::default(),
             consumer_group: ConsumerGroup::default(),

@@ -93,7 +93,7 @@ impl Connection {
             }
             Reply::Close => return Served::Close,
             Reply::Nothing => Vec::new(),
-            Reply::Frame(response) => response,
+            Reply::Frame(response) => with_trailing_bytes(response, cluster.trailing_len),
         };
         self.muted_until = cluster.now + request.throttle_ms() as u64;
         self.input.drain(..frame::PREFIX + frame.len());
@@ -118,4 +118,14 @@ impl Connection {
         self.current = Some(Current { fault, started_at, due_at: started_at, polled: None, acknowledged: None });
         Served::BusyUntil(started_at)
     }
+}
+
+fn with_trailing_bytes(mut response: Vec<u8>, len: usize) -> Vec<u8> {
+    if len > 0 {
+        event!("trailing bytes", "{len}");
+        response.extend((0..=u8::MAX).cycle().take(len));
+        let size = (response.len() - frame::PREFIX) as u32;
+        response[..frame::PREFIX].copy_from_slice(&size.to_be_bytes());
+    }
+    response
 }

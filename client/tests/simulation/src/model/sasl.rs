@@ -21,6 +21,7 @@ const MIN_REAUTHENTICATION_INTERVAL_MS: u64 = 1000;
 pub(super) struct Login {
     state: State,
     next_handshake_at: u64,
+    is_reauthenticating: bool,
 }
 
 #[derive(Default, PartialEq)]
@@ -55,6 +56,7 @@ impl Login {
         let result = request.check().and(require(is_expected, ErrorCode::ILLEGAL_SASL_STATE));
         if self.state != State::New {
             event!("re-authentication", "{result:?}");
+            self.is_reauthenticating = true;
             self.next_handshake_at = cluster.now + MIN_REAUTHENTICATION_INTERVAL_MS;
         }
         let mechanisms = MECHANISMS.map(Into::into);
@@ -82,7 +84,12 @@ impl Login {
                     .reply(&SaslAuthenticateResponse { auth_bytes: challenge.as_bytes(), ..Default::default() });
             }
         };
-        let result = request.check().and(require(message == expected, ErrorCode::SASL_AUTHENTICATION_FAILED));
+        let has_other_principal = self.is_reauthenticating && cluster.rejects_reauthentication;
+        if has_other_principal {
+            event!("re-authentication rejected", "c{}", request.connection);
+        }
+        let is_accepted = message == expected && !has_other_principal;
+        let result = request.check().and(require(is_accepted, ErrorCode::SASL_AUTHENTICATION_FAILED));
         let lifetime = cluster.sasl_lifetime_ms.unwrap_or(0);
         let end = if lifetime == 0 { u64::MAX } else { cluster.now + lifetime };
         self.state = result.map_or(State::Failed, |()| State::ValidUntil(end));

@@ -6,9 +6,11 @@ mod group;
 mod host;
 mod large_blocks;
 mod large_records;
+mod reauthentication;
 mod retries;
 mod service;
 mod slow_worker;
+mod trailing_bytes;
 mod wire;
 
 use client_simulation::model::{Cluster, Connection, Served, Topic};

@@ -8,6 +8,7 @@ fn run(client: Client, events: &[&str]) {
     for event in ["faulty request", "write cut", "leader moved", "re-authentication", "sleep"].iter().chain(events) {
         assert!(tally.contains_key(event), "no schedule has the event '{event}': {tally:#?}");
     }
+    assert!(tally.contains_key("trailing bytes"), "no schedule has trailing bytes");
     for event in ["other cluster reached", "rebootstrap required"] {
         assert!(matches!(client, Client::Hostile) || tally.contains_key(event), "no schedule has the event '{event}'");
     }
