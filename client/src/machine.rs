@@ -71,6 +71,16 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.timeout_at()
     }
 
+    /// Reports that a connect has to wait for its turn, which does not count toward its timeout.
+    pub(crate) fn queue_connect(&mut self) {
+        self.connection.queue_connect();
+    }
+
+    /// Reports that it is the turn of a connect.
+    pub(crate) fn start_connect(&mut self, now: Time) {
+        self.connection.start_connect(now.uptime());
+    }
+
     /// Reports that the socket is connected, or that it is connecting and will accept bytes later.
     pub fn connected(&mut self) {
         self.connection.connected();

@@ -14,17 +14,30 @@ pub(super) const MAX_PIECES: usize = if IS_HOST { 65 } else { 4 };
 /// The number of rounds after the deadline in which work that needs no waiting continues.
 const EXTRA_ROUNDS: u8 = 16;
 
+/// How long a call may start connects and await writes, even if its deadline is earlier.
+const MIN_CALL_MS: u64 = 10;
+
 /// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline_ms`.
 ///
 /// `check` is called after each round of I/O. A deadline of 0 does the work that needs no waiting.
 /// The future is cancel-safe.
+///
+/// No connect starts after the deadline, but one that the network awaits can outlast it. So that polling makes progress, a
+/// call with less than 10 ms left may start one connect, and more during those 10 ms.
 pub async fn drive<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
     check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    drive_within(network, machine, deadline_ms, |_| NEVER, check).await
+    drive_within(network, machine, deadline_ms, Turn::First, |_| NEVER, check).await
+}
+
+/// Whether the application's call has driven the client before. Only its first turn may connect after the deadline.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Turn {
+    First,
+    Later,
 }
 
 /// Like [`drive`]. A connect or write that the network awaits fails at the uptime `limit`, if not earlier.
@@ -32,14 +45,19 @@ pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
+    turn: Turn,
     limit: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
+    let mut cutoff = Cutoff::new(network.now().uptime_ms, deadline_ms, turn);
     let mut extra_rounds = 0;
     loop {
-        let round = round(network, machine, limit).await;
+        let round = round(network, machine, &mut cutoff, limit).await;
         if let Some(value) = check(machine) {
             return Some(value);
+        }
+        if round.has_overrun {
+            return None;
         }
         let is_busy = round.wake_at <= round.now || has_new_work(machine, &round);
         if round.now >= deadline_ms {
@@ -63,15 +81,41 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
+/// When a call stops starting connects and awaiting writes.
+struct Cutoff {
+    at: u64,
+    /// Whether the next connect may start at any time. A slow device may need all of a brief call to get that far.
+    owes_connect: bool,
+}
+
+impl Cutoff {
+    fn new(now: u64, deadline_ms: u64, turn: Turn) -> Self {
+        let earliest = now.saturating_add(MIN_CALL_MS);
+        let is_brief = turn == Turn::First && deadline_ms < earliest;
+        Cutoff { at: if is_brief { earliest } else { deadline_ms }, owes_connect: is_brief }
+    }
+
+    fn admit_connect(&mut self, now: u64) -> bool {
+        core::mem::take(&mut self.owes_connect) || now < self.at
+    }
+}
+
 struct Round {
     now: u64,
     /// When the next round is due: at once if any I/O succeeded.
     wake_at: u64,
     /// The number of reads and actions that were tried.
     attempts: usize,
+    /// Whether the network has awaited a write until after the cutoff, so that more writes would need waiting too.
+    has_overrun: bool,
 }
 
-async fn round<'m, M: Machine<'m>>(network: &mut impl Network, machine: &mut M, limit: impl Fn(&M) -> u64) -> Round {
+async fn round<'m, M: Machine<'m>>(
+    network: &mut impl Network,
+    machine: &mut M,
+    cutoff: &mut Cutoff,
+    limit: impl Fn(&M) -> u64,
+) -> Round {
     let (mut index, mut attempts, mut has_progressed) = (0, 0, false);
     while let Some(mut socket) = machine.socket(index) {
         let input = socket.input();
@@ -84,25 +128,31 @@ async fn round<'m, M: Machine<'m>>(network: &mut impl Network, machine: &mut M, 
     }
     let now = network.now();
     let wake_at = machine.advance(now);
+    let limit = limit(machine);
+    let mut has_overrun = false;
+    let mut has_connects = false;
     index = 0;
-    loop {
-        let limit = limit(machine);
-        let Some(mut socket) = machine.socket(index) else { break };
-        let deadline_ms = socket.deadline_ms().min(limit);
+    while let Some(mut socket) = machine.socket(index) {
         match socket.action() {
-            Some(Action::Connect(address)) => {
-                match network.connect(index, address, deadline_ms).await {
-                    Ok(()) => socket.connected(),
-                    Err(error) => socket.failed(error),
-                }
-                has_progressed = true;
+            Some(Action::Connect(_)) => {
+                socket.queue_connect();
+                has_connects = true;
             }
             Some(Action::Write) => {
                 attempts += 1;
+                let started_at = network.now().uptime_ms;
+                let deadline_ms = socket.deadline_ms().min(limit);
+                let pauses = network.can_resume_writes() && cutoff.at < deadline_ms;
                 let mut pieces = [&[][..]; MAX_PIECES];
                 let count = pieces.iter_mut().zip(socket.output()).map(|(place, piece)| *place = piece).count();
-                let result = network.write(index, pieces.get(..count).unwrap_or_default(), deadline_ms).await;
-                has_progressed |= report(&mut socket, result, Socket::written);
+                let pieces = pieces.get(..count).unwrap_or_default();
+                let result = network.write(index, pieces, if pauses { cutoff.at } else { deadline_ms }).await;
+                let ended_at = network.now().uptime_ms;
+                let is_late = ended_at >= cutoff.at;
+                has_overrun |= is_late && ended_at.saturating_sub(started_at) >= MIN_CALL_MS;
+                if !(pauses && is_late && result == Err(NetworkError::TimedOut)) {
+                    has_progressed |= report(&mut socket, result, Socket::written);
+                }
             }
             Some(Action::Close) => {
                 network.close(index);
@@ -113,7 +163,50 @@ async fn round<'m, M: Machine<'m>>(network: &mut impl Network, machine: &mut M, 
         }
         index += 1;
     }
-    Round { now: now.uptime_ms, wake_at: if has_progressed { 0 } else { wake_at }, attempts }
+    if has_connects {
+        has_progressed |= connect_queued(network, machine, cutoff, limit).await;
+    }
+    Round { now: now.uptime_ms, wake_at: if has_progressed { 0 } else { wake_at }, attempts, has_overrun }
+}
+
+/// Connects sockets until the cutoff. Returns whether there was an attempt.
+async fn connect_queued<'m>(
+    network: &mut impl Network,
+    machine: &mut impl Machine<'m>,
+    cutoff: &mut Cutoff,
+    limit: u64,
+) -> bool {
+    let mut has_tried = false;
+    while let Some(index) = next_to_connect(machine) {
+        let now = network.now();
+        if !cutoff.admit_connect(now.uptime_ms) {
+            break;
+        }
+        let Some(mut socket) = machine.socket(index) else { break };
+        let Some(Action::Connect(address)) = socket.action() else { break };
+        socket.start_connect(now);
+        match network.connect(index, address, socket.deadline_ms().min(limit)).await {
+            Ok(()) => socket.connected(),
+            Err(error) => socket.failed(error),
+        }
+        has_tried = true;
+    }
+    has_tried
+}
+
+/// The socket that has waited longest for its connect. In a fixed order, a silent broker could use up every call.
+fn next_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
+    let mut next = None;
+    let mut earliest = NEVER;
+    let mut index = 0;
+    while let Some(socket) = machine.socket(index) {
+        if matches!(socket.action(), Some(Action::Connect(_))) && socket.deadline_ms() < earliest {
+            next = Some(index);
+            earliest = socket.deadline_ms();
+        }
+        index += 1;
+    }
+    next
 }
 
 /// Passes on the result of a read or write. Returns whether anything happened.

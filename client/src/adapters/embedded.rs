@@ -144,7 +144,7 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS
     }
 
     /// Promises that `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
-    /// Cancellation then keeps the connection.
+    /// Cancellation then keeps the connection, and a call's time limit also ends its wait for a write.
     #[must_use]
     pub const fn unbuffered(mut self) -> Self {
         self.is_unbuffered = true;
@@ -183,6 +183,10 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
         let link = usable(&mut self.links, socket)?;
         in_time(select(link.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
+    }
+
+    fn can_resume_writes(&self) -> bool {
+        self.is_unbuffered
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {

@@ -36,6 +36,14 @@ pub trait Network {
     /// The connection failed, or the deadline passed.
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError>;
 
+    /// Whether a [`write`](Self::write) that fails with [`NetworkError::TimedOut`] has written nothing, and can be repeated.
+    ///
+    /// A call with a time limit then passes its own deadline to `write`, and leaves the rest to the next call. This
+    /// matters only for a network whose `write` waits.
+    fn can_resume_writes(&self) -> bool {
+        false
+    }
+
     /// Reads what has arrived, without waiting. Returns 0 if there is nothing.
     ///
     /// # Errors
@@ -83,6 +91,10 @@ impl<N: Network> Network for &mut N {
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
         N::write(self, socket, pieces, deadline_ms).await
+    }
+
+    fn can_resume_writes(&self) -> bool {
+        N::can_resume_writes(self)
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {

@@ -1,6 +1,6 @@
 //! The async share consumer.
 
-use super::driver::drive;
+use super::driver::{Turn, drive, drive_within};
 use super::network::Network;
 use crate::error::{Error, Invalid};
 use crate::share::{
@@ -225,12 +225,15 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         if self.machine.is_closing() {
             return false;
         }
+        let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
+        let mut turn = Turn::First;
         if self.needs_round() {
             self.machine.set_wants_records(true);
             self.run(0, |_| false).await;
+            turn = Turn::Later;
         }
         let is_ready: Goal<'m> = |machine| machine.poll_ready().is_ready();
-        is_ready(&mut self.machine) || self.run(timeout_ms, is_ready).await.is_some()
+        is_ready(&mut self.machine) || self.run_until(deadline, turn, is_ready).await.is_some()
     }
 
     fn await_results(&mut self) -> impl Future<Output = Option<()>> {
@@ -239,12 +242,17 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     }
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
+        let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
+        self.run_until(deadline, Turn::First, goal)
+    }
+
+    fn run_until(&mut self, deadline: u64, turn: Turn, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
         let ShareConsumer { machine, network, handler, failures } = self;
-        let deadline = network.now().uptime_ms.saturating_add(timeout_ms);
-        drive(network, machine, deadline, move |machine| {
+        let check = move |machine: &mut share::ShareConsumer<'m>| {
             take_results(machine, handler, failures);
             goal(machine).then_some(())
-        })
+        };
+        drive_within(network, machine, deadline, turn, |_| NEVER, check)
     }
 }
 

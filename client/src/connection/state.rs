@@ -292,6 +292,14 @@ impl<'m> Connection<'m> {
 
 /// For [`Socket`](crate::Socket).
 impl Connection<'_> {
+    pub(crate) fn queue_connect(&mut self) {
+        self.pipeline.timers.queue_connect();
+    }
+
+    pub(crate) fn start_connect(&mut self, now: u64) {
+        self.pipeline.timers.start_connect(now, self.config().connect_timeout_ms);
+    }
+
     pub(crate) fn connected(&mut self) {
         if self.phase() == Phase::Connecting {
             self.pipeline.enter(Phase::Negotiating);

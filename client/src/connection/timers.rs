@@ -40,6 +40,8 @@ enum Progress {
     Excused,
     /// Bytes have moved, so the next check restarts the timeout.
     Moved,
+    /// The connect has not started, so the timeout does not run.
+    Queued,
 }
 
 impl Timers {
@@ -66,6 +68,22 @@ impl Timers {
     pub fn open(&mut self) {
         (self.progress, self.throttled_until, self.reauthenticate_at) = (Progress::Moved, 0, NEVER);
         self.distance = OnHeap::NONE;
+    }
+
+    /// Stops the timeout of a connection that has just been opened. That of a canceled connect keeps running.
+    pub fn queue_connect(&mut self) {
+        if self.progress == Progress::Moved {
+            self.progress = Progress::Queued;
+        }
+    }
+
+    /// Starts the timeout, if the connect was queued.
+    pub fn start_connect(&mut self, now: u64, timeout_ms: u32) {
+        if self.progress == Progress::Queued {
+            self.progress = Progress::Moved;
+            self.now = now;
+            self.restart_timeout(timeout_ms);
+        }
     }
 
     /// Takes a request that no other is ahead of.
@@ -122,7 +140,7 @@ impl Timers {
     }
 
     pub fn has_timed_out(&self) -> bool {
-        self.now >= self.timeout_at
+        self.now >= self.timeout_at && self.progress != Progress::Queued
     }
 
     pub fn throttle(&mut self, pause_ms: u32) {
@@ -202,6 +220,22 @@ mod tests {
             timers.set_now(now);
             timers.excuse_absence();
             assert_eq!(timers.has_timed_out(), has_timed_out);
+        }
+    }
+
+    #[test]
+    fn a_connect_times_out_from_its_first_attempt() {
+        let mut timers = Timers::NEW;
+        timers.open();
+        timers.restart_timeout(100);
+        timers.queue_connect();
+        timers.set_now(5000);
+        assert!(!timers.take_progress() && !timers.has_timed_out());
+        for now in [5000, 5050] {
+            timers.queue_connect();
+            timers.start_connect(now, 100);
+            timers.take_progress();
+            assert_eq!(timers.timeout_at(), 5100);
         }
     }
 

@@ -1,5 +1,6 @@
 //! The adapters against the model cluster: cancellation at every await point, and real sockets.
 
+mod deadlines;
 mod embassy;
 mod embedded;
 mod group;
