@@ -33,8 +33,8 @@ pub struct TokioNetwork<S = TcpStream> {
     host: Host,
     connect: Connect<S>,
     links: Vec<Option<Link<S>>>,
-    /// The uptime at which a task that has not waited yields.
-    yield_at: u64,
+    /// The uptime at which a task that has not waited yields. It is `None` from the start of a yield until work resumes.
+    yield_at: Option<u64>,
     /// Whether a yield may have used up the wake-up that `wait` needs.
     has_yielded: bool,
 }
@@ -98,7 +98,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     }
 
     fn with_boxed(connect: Connect<S>) -> io::Result<Self> {
-        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: 0, has_yielded: false })
+        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: Some(0), has_yielded: false })
     }
 
     /// Encrypts the connections that it opens from now on. `None` turns TLS off, so that you can choose at run time.
@@ -129,7 +129,21 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     }
 
     fn postpone_yield(&mut self) {
-        self.yield_at = self.now().uptime_ms + YIELD_INTERVAL_MS;
+        self.yield_at = Some(self.now().uptime_ms + YIELD_INTERVAL_MS);
+    }
+
+    /// Lets other tasks and branches run, if the client has not waited for a while.
+    ///
+    /// A `select!` drops the call here if another branch is ready. The next call then works first, however late it comes.
+    async fn yield_if_due(&mut self) {
+        let now = self.now().uptime_ms;
+        if self.yield_at.take_if(|yield_at| now >= *yield_at).is_some() {
+            self.has_yielded = true;
+            tokio::task::yield_now().await;
+        }
+        if self.yield_at.is_none() {
+            self.postpone_yield();
+        }
     }
 
     /// Polls a read or write once. If it is pending, the stream wakes the task, which ends `wait`.
@@ -192,12 +206,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        if self.now().uptime_ms >= self.yield_at {
-            self.has_yielded = true;
-            self.postpone_yield(); // in case the future is dropped
-            tokio::task::yield_now().await;
-            self.postpone_yield();
-        }
+        self.yield_if_due().await;
         let len = self
             .transfer(socket, |stream, session| {
                 stream.flush()?;
