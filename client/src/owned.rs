@@ -33,6 +33,8 @@ mod share;
 #[cfg(feature = "tokio")]
 mod shared;
 #[cfg(feature = "tokio")]
+mod shared_line;
+#[cfg(feature = "tokio")]
 mod shared_state;
 mod strings;
 

@@ -3,7 +3,7 @@
 use super::connect_error::ConnectError;
 use super::forward::erase;
 use super::outcomes::{Failures, Queued, lock};
-use super::shared_state::{State, run};
+use super::shared_state::{Sender, State, run};
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
 use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
@@ -91,20 +91,21 @@ impl SharedProducer {
 
     /// Waits while the memory is full, queues a record, and returns the future of its outcome. It ignores the record's ID.
     ///
-    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated. Waiting for one
-    /// stuck partition does not block other senders.
+    /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
+    ///
+    /// The senders that wait for a partition are served in order, and do not block those of other partitions. A record of
+    /// more than a 64th of the memory does hold back all later senders, while requests in flight can make room for it.
     ///
     /// # Errors
     ///
     /// The record is invalid or can never fit, or the producer is closed.
     #[inline]
     pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
-        let mut may_yield = true;
+        let mut sender = Sender::new(&self.owner.0);
         loop {
-            if let Some(result) = poll_fn(|context| lock(&self.owner.0).poll_send(record, may_yield, context)).await {
+            if let Some(result) = poll_fn(|context| sender.poll_send(record, context)).await {
                 return result;
             }
-            may_yield = false;
             tokio::task::yield_now().await;
         }
     }

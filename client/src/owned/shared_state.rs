@@ -5,19 +5,27 @@
 
 use super::connect_error::ConnectError;
 use super::outcomes::{Outcomes, Queued, lock};
+use super::shared_line::{LaneId, Line, Place};
 use super::strings::Strings;
 use crate::adapters::{HostClock, Network, RETRY_MS, TokioNetwork, drive};
 use crate::address::Address;
+use crate::connection::Phase;
 use crate::error::{Error, Invalid, NetworkError};
 use crate::producer::{Memory, Producer, ProducerConfig, Record};
 use crate::time::{NEVER, Time};
 use core::future::poll_fn;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
+use kafka_view::records::partition_for_key;
 use std::boxed::Box;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::{Arc, Mutex};
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite};
+
+/// A record is large if it takes more than this fraction of the memory. A smaller one fits into what the producer keeps
+/// free for partitions without a batch.
+const LARGE_DIVISOR: usize = 64;
 
 pub(super) struct State {
     pub machine: Cell,
@@ -28,8 +36,11 @@ pub(super) struct State {
     /// Whether records were queued since the task last ran.
     has_new_records: bool,
     task: Task,
-    /// The senders that wait for room, and when they try again at the latest.
-    blocked: Vec<Waker>,
+    /// Whether the latest call of a sender has started with a yield.
+    has_yielded: bool,
+    memory_len: usize,
+    line: Line,
+    /// When the senders in the line try again at the latest.
     retry_at: u64,
 }
 
@@ -65,35 +76,87 @@ impl State {
                 Producer::new(config, memory, entropy)
             },
         )?;
-        let (outcomes, blocked) = (Outcomes::default(), Vec::new());
         Ok(State {
             machine,
-            outcomes,
+            outcomes: Outcomes::default(),
             clock,
             last_error: None,
             is_closed: false,
             has_new_records: false,
             task: Task::Woken(0),
-            blocked,
+            has_yielded: false,
+            memory_len: len,
+            line: Line::default(),
             retry_at: NEVER,
         })
     }
 
-    /// Queues a record. If `may_yield`, it first returns `None` when the task is overdue, which may need the sender's thread.
+    /// Whether a sender should yield first, because the task is overdue and may need the sender's thread.
+    ///
+    /// A `select!` drops a call that yields if another branch is ready. So no two calls in a row yield.
+    fn take_yield(&mut self, now: Time) -> bool {
+        let is_overdue = matches!(self.task, Task::Woken(since) if since < now.uptime());
+        self.has_yielded = is_overdue && !self.has_yielded;
+        self.has_yielded
+    }
+
+    /// Queues a record, or gives its sender a `place` in the line.
     #[inline]
-    pub fn poll_send(
+    fn poll_send(
         &mut self,
         record: &Record<'_>,
-        may_yield: bool,
+        place: &mut Option<Place>,
+        now: Time,
         context: &Context<'_>,
-    ) -> Poll<Option<Result<Queued, Error>>> {
-        let now = self.clock.now();
+    ) -> Poll<Result<Queued, Error>> {
         if self.is_closed {
-            return Poll::Ready(Some(Err(Invalid::Closed.into())));
+            return Poll::Ready(Err(Invalid::Closed.into()));
         }
-        if may_yield && matches!(self.task, Task::Woken(since) if since < now.uptime()) {
-            return Poll::Ready(None);
+        let may_try = self.may_try(record, *place);
+        if may_try {
+            match self.try_send(record, now) {
+                Err(Error::Full) => {}
+                result => return Poll::Ready(result),
+            }
         }
+        let place = *place.get_or_insert_with(|| {
+            let lane = self.lane(record);
+            self.line.next_place(lane)
+        });
+        self.line.wait(place, context.waker());
+        if may_try {
+            let is_large = record.content_len() > self.memory_len / LARGE_DIVISOR;
+            self.line.found_full(place, is_large, now.uptime());
+            self.retry_at = self.retry_at.min(now.uptime() + RETRY_MS);
+        }
+        Poll::Pending
+    }
+
+    fn may_try(&mut self, record: &Record<'_>, place: Option<Place>) -> bool {
+        match place {
+            Some(place) => self.line.admits(place),
+            None if self.line.is_empty() => true,
+            // It need not wait for its error.
+            None if record.content_len() >= self.memory_len => true,
+            None => {
+                let lane = self.lane(record);
+                self.line.admits_new(lane)
+            }
+        }
+    }
+
+    /// The records of a topic whose partition is still open share a lane.
+    fn lane(&mut self, record: &Record<'_>) -> LaneId {
+        let count = self.machine.with_client_mut(|machine| {
+            let topics = &machine.brokers().topics;
+            topics.find(record.topic.as_bytes()).map_or(0, |topic| topics.partition_count(topic))
+        });
+        let partition = record.partition.or_else(|| partition_for_key(record.key?, count));
+        BuildHasherDefault::<DefaultHasher>::default().hash_one((record.topic, partition))
+    }
+
+    #[inline]
+    fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_due) = self.machine.with_client_mut(|machine| {
             (self.outcomes.queue(|id| machine.send(&record.id(id), now)), machine.is_due(now))
         });
@@ -103,13 +166,8 @@ impl State {
         if is_due || is_full || is_far_off {
             self.wake_task();
         }
-        if is_full {
-            self.blocked.push(context.waker().clone());
-            self.retry_at = self.retry_at.min(now.uptime() + RETRY_MS);
-            return Poll::Pending;
-        }
-        self.has_new_records = true;
-        Poll::Ready(Some(result))
+        self.has_new_records |= !is_full;
+        result
     }
 
     /// Makes the queued records stop waiting for more.
@@ -121,7 +179,7 @@ impl State {
     /// Refuses further records. The task ends once the others have their outcomes.
     pub fn close(&mut self) {
         self.is_closed = true;
-        self.blocked.drain(..).for_each(Waker::wake);
+        self.line.wake_all();
         self.flush();
     }
 
@@ -136,11 +194,10 @@ impl State {
         }
     }
 
-    /// Does the I/O that needs no waiting, and moves the senders that may have room to `ready`. Returns when to do it again.
+    /// Does the I/O that needs no waiting, and wakes the senders that may have room. Returns when to do it again.
     fn work<S: AsyncRead + AsyncWrite + Unpin>(
         &mut self,
         network: &mut TokioNetwork<S>,
-        ready: &mut Vec<Waker>,
         context: &mut Context<'_>,
     ) -> Option<u64> {
         let (mut network, mut lasting_error) = (NonWaiting { network, wake_at: 0 }, None);
@@ -169,8 +226,10 @@ impl State {
         self.outcomes.wake();
         let now = network.now().uptime();
         if has_room || now >= self.retry_at {
-            ready.append(&mut self.blocked);
+            self.line.release();
             self.retry_at = NEVER;
+        } else if self.line.awaits_memory() && network.has_waited() && !self.machine.with_client_mut(is_draining) {
+            self.line.give_way(now);
         }
         // While records keep coming, it returns by itself, so that they need not wake it one by one.
         let soon = if core::mem::take(&mut self.has_new_records) { now + 1 } else { NEVER };
@@ -180,17 +239,53 @@ impl State {
     }
 }
 
+/// Whether a connection has requests in flight or is throttled. Otherwise the remaining batches are stuck.
+fn is_draining(machine: &mut Producer<'_>) -> bool {
+    let mut connections = machine.brokers().links.iter().map(|link| &link.connection);
+    connections.any(|connection| connection.phase() == Phase::Ready && !(connection.is_idle() && connection.is_ready()))
+}
+
+/// One call of `send`. Dropping it gives up its place in the line.
+pub(super) struct Sender<'a> {
+    state: &'a Mutex<State>,
+    place: Option<Place>,
+    is_new: bool,
+}
+
+impl<'a> Sender<'a> {
+    pub fn new(state: &'a Mutex<State>) -> Self {
+        Sender { state, place: None, is_new: true }
+    }
+
+    /// Queues a record. The first poll may return `None`, after which the caller yields and polls again.
+    #[inline]
+    pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<Option<Result<Queued, Error>>> {
+        let mut state = lock(self.state);
+        let now = state.clock.now();
+        if core::mem::take(&mut self.is_new) && state.take_yield(now) {
+            return Poll::Ready(None);
+        }
+        state.poll_send(record, &mut self.place, now, context).map(Some)
+    }
+}
+
+impl Drop for Sender<'_> {
+    fn drop(&mut self) {
+        if let Some(place) = self.place {
+            lock(self.state).line.leave(place);
+        }
+    }
+}
+
 /// The task of a shared producer. It relies on a `TokioNetwork` ending a `wait` at any wake-up.
 pub(super) fn run<S: AsyncRead + AsyncWrite + Unpin>(
     state: Arc<Mutex<State>>,
     mut network: TokioNetwork<S>,
 ) -> impl Future<Output = ()> {
-    let (running, mut ready) = (Running(state), Vec::new());
+    let running = Running(state);
     async move {
         loop {
-            let wake_at =
-                poll_fn(|context| Poll::Ready(lock(&running.0).work(&mut network, &mut ready, context))).await;
-            ready.drain(..).for_each(Waker::wake);
+            let wake_at = poll_fn(|context| Poll::Ready(lock(&running.0).work(&mut network, context))).await;
             let Some(wake_at) = wake_at else { return drop(running) };
             network.wait(wake_at).await;
         }
@@ -212,6 +307,13 @@ impl Drop for Running {
 struct NonWaiting<'a, N> {
     network: &'a mut N,
     wake_at: u64,
+}
+
+impl<N> NonWaiting<'_, N> {
+    /// Whether the client has done all that it can. Otherwise a yield has interrupted it.
+    fn has_waited(&self) -> bool {
+        self.wake_at > 0
+    }
 }
 
 impl<N: Network> Network for NonWaiting<'_, N> {

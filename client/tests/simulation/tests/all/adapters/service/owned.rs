@@ -15,17 +15,17 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::timeout;
 
-type Shared = Arc<Mutex<Cluster>>;
+pub(super) type Shared = Arc<Mutex<Cluster>>;
 
 const LEN: usize = 1 << 20;
 const SILENT: &str = "broker-2";
 
-fn shared(nodes: usize) -> Shared {
+pub(super) fn shared(nodes: usize) -> Shared {
     Arc::new(Mutex::new(cluster(nodes)))
 }
 
 /// A network to the model, on which the third broker refuses connections.
-fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
+pub(super) fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
     let cluster = Arc::clone(cluster);
     let network = TokioNetwork::with_connector(move |host, port| {
         let ((client, mut server), cluster) = (tokio::io::duplex(4096), Arc::clone(&cluster));
@@ -43,12 +43,12 @@ fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
 }
 
 /// The model refuses the host's time, which is far ahead of its own.
-fn record(value: &[u8]) -> Record<'_> {
+pub(super) fn record(value: &[u8]) -> Record<'_> {
     static NOW: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| cluster(1).unix_ms());
     Record::new(TOPIC, value).key(value).timestamp(*NOW)
 }
 
-fn config() -> ProducerConfig<'static> {
+pub(super) fn config() -> ProducerConfig<'static> {
     ProducerConfig::new("broker-0")
 }
 

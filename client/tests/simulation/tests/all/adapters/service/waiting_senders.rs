@@ -1,0 +1,130 @@
+//! The order in which a full shared producer serves its senders.
+
+use super::owned::{config, network, record, shared};
+use kafka_view_client::owned::SharedProducer;
+use kafka_view_client::producer::Record;
+use kafka_view_client::{Error, Invalid};
+use std::pin::pin;
+use std::task::{Context, Waker};
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+const LEN: usize = 1 << 20;
+const PATIENCE: Duration = Duration::from_secs(60);
+
+static SMALL: [u8; 2000] = [0; 2000];
+static LARGE: [u8; 400_000] = [0; 400_000];
+
+/// Polls a future once.
+fn is_pending(future: impl Future) -> bool {
+    pin!(future).poll(&mut Context::from_waker(Waker::noop())).is_pending()
+}
+
+/// A producer that knows the partitions. With three nodes, the leader of partition 2 is dead.
+async fn producer(nodes: usize) -> SharedProducer {
+    let producer = SharedProducer::connect(network(&shared(nodes)), &config(), LEN).await.unwrap();
+    producer.send_record(&record(b"").partition(0)).await.unwrap().await.unwrap();
+    producer
+}
+
+/// Sends without letting the producer's task run, until the memory is full.
+fn fill(producer: &SharedProducer, record: &Record<'_>) {
+    // A single pending call may only have yielded.
+    while !(0..3).all(|_| is_pending(producer.send_record(record))) {}
+}
+
+#[tokio::test]
+async fn a_large_record_is_not_starved_by_small_ones() {
+    for partition in [0, 1] {
+        let producer = producer(1).await;
+        let small = record(&SMALL).partition(0);
+        let large = record(b"").partition(partition).key(&LARGE);
+        fill(&producer, &small);
+        let flood = async {
+            for _ in 0..5 * LEN / SMALL.len() {
+                producer.send_record(&small).await.unwrap();
+            }
+        };
+        tokio::select! {
+            biased;
+            () = flood => panic!("the large record is starved"),
+            queued = producer.send_record(&large) => queued.unwrap().await.unwrap(),
+        };
+    }
+}
+
+#[tokio::test]
+async fn waiting_records_are_stored_in_the_order_of_their_calls() {
+    let producer = producer(1).await;
+    fill(&producer, &record(&SMALL).partition(0));
+    let mut senders = JoinSet::new();
+    for (number, len) in [200_000, 1, 5000, 1, 200_000, 100, 7000, 1].into_iter().enumerate() {
+        let producer = producer.clone();
+        let mut send = Box::pin(async move {
+            let queued = producer.send_record(&record(b"").key(&LARGE[..len]).partition(0)).await.unwrap();
+            (number, queued.await.unwrap().offset)
+        });
+        // The first poll may only yield.
+        assert!(is_pending(&mut send) && is_pending(&mut send));
+        senders.spawn(send);
+    }
+    let mut offsets = timeout(PATIENCE, senders.join_all()).await.unwrap();
+    offsets.sort_unstable();
+    assert!(offsets.is_sorted_by_key(|(_, offset)| *offset), "{offsets:?}");
+}
+
+#[tokio::test]
+async fn a_canceled_or_hopeless_record_gives_up_its_place() {
+    let producer = producer(1).await;
+    let small = record(&SMALL).partition(0);
+    let large = record(b"").key(&LARGE).partition(0);
+    let bytes = vec![0; LEN];
+    fill(&producer, &small);
+    let mut canceled = Box::pin(producer.send_record(&large));
+    assert!(is_pending(&mut canceled) && is_pending(&mut canceled));
+    // The second is smaller than the memory, so only an attempt shows that it can never fit.
+    let hopeless = [LEN, LEN - 30].map(|len| record(b"").key(&bytes[..len]).partition(0));
+    assert!(matches!(producer.send_record(&hopeless[0]).await, Err(Error::TooSmall { .. })));
+    let others = async {
+        tokio::join!(producer.send_record(&hopeless[1]), producer.send_record(&small), async {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            drop(canceled);
+        })
+    };
+    let (refused, accepted, ()) = timeout(PATIENCE, others).await.unwrap();
+    assert!(matches!(refused, Err(Error::TooSmall { .. })));
+    accepted.unwrap().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_large_record_gives_way_while_a_dead_leader_has_the_memory() {
+    let producer = producer(3).await;
+    fill(&producer, &record(&SMALL).partition(2));
+    let large = record(b"").key(&LARGE).partition(1);
+    let healthy = async {
+        for _ in 0..20 {
+            producer.send_record(&record(b"healthy").partition(0)).await.unwrap().await.unwrap();
+        }
+    };
+    tokio::select! {
+        biased;
+        _ = producer.send_record(&large) => panic!("the memory should be full"),
+        result = timeout(PATIENCE, healthy) => result.unwrap(),
+    }
+}
+
+#[tokio::test]
+async fn closing_ends_every_wait() {
+    let producer = producer(3).await;
+    let stuck = record(&SMALL).partition(2);
+    fill(&producer, &stuck);
+    let mut senders = JoinSet::new();
+    for _ in 0..3 {
+        let producer = producer.clone();
+        senders.spawn(async move { producer.send_record(&stuck.key(&LARGE)).await.err() });
+    }
+    tokio::time::sleep(Duration::from_millis(20)).await;
+    assert!(is_pending(producer.close()));
+    assert_eq!(timeout(PATIENCE, senders.join_all()).await.unwrap(), [Some(Invalid::Closed.into()); 3]);
+}
