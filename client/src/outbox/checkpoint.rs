@@ -127,7 +127,11 @@ impl Checkpoint {
         }
         let [end, missing, is_counted, from, to, producer_id, epoch, started_at, layouts, lanes] = read(bytes)?;
         let (round, number) = (&mut self.round, |distance: i64| cursor.wrapping_add(distance) as u64);
-        round.stage = if stage == 1 { Stage::Whole } else { Stage::Repair(number(from)..number(to)) };
+        round.stage = match stage {
+            1 => Stage::Whole,
+            2 => Stage::Repair(number(from)..number(to)),
+            _ => return None,
+        };
         (round.end, round.missing, round.is_counted) = (number(end), missing as u64, is_counted != 0);
         let attempt = Attempt { producer_id, epoch: epoch.try_into().ok()?, started_at };
         round.attempt = Some(attempt).filter(|_| producer_id >= 0);
@@ -197,5 +201,17 @@ mod tests {
             assert!(decoded.decode(&bytes[..len]));
             assert_eq!(decoded, checkpoint);
         }
+    }
+
+    #[test]
+    fn an_unknown_stage_is_refused() {
+        let is_valid = [-1, 2, 3].map(|stage| {
+            let mut bytes = [0; 100];
+            let mut out = Writer::new(&mut bytes);
+            write_all(&[0, -1, 0, 0, 0, 0, stage, 5, 0, 0, 0, 5, -1, -1, -1, 1, 1, 7, 1, 0, 0, 0], &mut out);
+            let mut decoded = Checkpoint::NEW;
+            decoded.decode(&bytes)
+        });
+        assert_eq!(is_valid, [false, true, false]);
     }
 }
