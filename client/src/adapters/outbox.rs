@@ -162,6 +162,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether it has.
     ///
     /// Call it before a planned shutdown. The next start then has nothing to send again, and so no possible duplicates.
+    /// A paused outbox returns at once.
     ///
     /// # Errors
     ///
@@ -227,7 +228,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
             let is_reached = match goal {
                 Goal::Work => is_due,
                 Goal::Empty => self.machine.is_empty(),
-                Goal::Settled => self.machine.is_settled(),
+                Goal::Settled => self.machine.is_settled() || self.machine.obstacle() == Some(Obstacle::Paused),
                 Goal::Deadline => false,
             };
             if is_reached {
@@ -262,6 +263,8 @@ fn hold(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) -> Option<(Obst
     let config = outbox.config();
     match outbox.obstacle()? {
         Obstacle::Outage(_) => None,
+        // The application cannot resume the outbox during its own call.
+        Obstacle::Paused => Some((Obstacle::Paused, 0)),
         // A missing topic may be on its way.
         obstacle @ Obstacle::Fault(error) if error.is_retriable() => Some((obstacle, config.request_timeout_ms)),
         // It may have been repaired since the last attempt.

@@ -27,18 +27,12 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
-    /// Either makes new rounds wait. The first is the application's, and the second the adapter's.
+    /// No batch is built or sent.
     is_paused: bool,
+    /// No new round starts.
     is_settling: bool,
     /// While the bootstrap list leads to another cluster: when to look again.
     bootstrap_at: Option<u64>,
-}
-
-/// Why no round may start.
-#[derive(Clone, Copy)]
-pub(super) enum Pause {
-    Ordered,
-    Settling,
 }
 
 #[derive(Clone, Copy)]
@@ -59,6 +53,8 @@ enum Phase {
 #[derive(Clone, Copy)]
 struct Flight {
     gate: Gate,
+    /// Whether its batches were built again after a start.
+    is_repeat: bool,
     /// The number of its first record.
     first: u64,
     /// The latest batch that failed.
@@ -120,6 +116,9 @@ impl<'m> Forwarder<'m> {
     pub fn restart(&mut self) {
         self.courier.clear(&mut |_| {});
         (self.phase, self.due_at, self.ordered_refusal) = (Phase::Idle, 0, None);
+        if self.checkpoint.round.stage == Stage::Whole {
+            self.checkpoint.round.lanes.clear();
+        }
     }
 
     pub fn due_at(&self) -> u64 {
@@ -144,6 +143,7 @@ impl<'m> Forwarder<'m> {
 
     pub fn obstacle(&self) -> Option<Obstacle> {
         let cause = match self.phase {
+            _ if self.is_paused => return Some(Obstacle::Paused),
             Phase::Idle | Phase::Refusing { was_declined: false, .. } => return None,
             Phase::Refusing { cause, .. } => return Some(Obstacle::Handler(cause)),
             _ if self.bootstrap_at.is_some() => return Some(Obstacle::OtherCluster),
@@ -162,7 +162,7 @@ impl<'m> Forwarder<'m> {
 impl Forwarder<'_> {
     pub fn advance(&mut self, now: Time) -> u64 {
         let has_news = self.courier.begin(now);
-        if !matches!(self.phase, Phase::Idle) && self.check_cluster() {
+        if !self.is_paused && !matches!(self.phase, Phase::Idle) && self.check_cluster() {
             self.courier.request_id();
         }
         match &mut self.phase {
@@ -172,6 +172,8 @@ impl Forwarder<'_> {
                 flight.cause = self.courier.review(&mut |failed| note_failure(checkpoint, failure, failed));
                 if self.courier.is_empty() {
                     self.due_at = self.due_at.min(flight.next_at);
+                } else if self.is_paused {
+                    // The clock may be wrong, so it cannot tell yet whether the round has to be counted.
                 } else if flight.gate == Gate::Open && self.courier.may_duplicate(now) {
                     self.checkpoint.count_round();
                     (self.is_saved, self.due_at) = (false, 0);
@@ -272,7 +274,7 @@ impl Forwarder<'_> {
         // An order that cannot be carried out now must not hit a record later.
         let ordered_refusal = self.ordered_refusal.take();
         let (round, brokers) = (&mut self.checkpoint.round, &mut self.courier.cluster.brokers);
-        if self.checkpoint.cursor >= end || (self.is_paused || self.is_settling) && !round.is_open() {
+        if self.checkpoint.cursor >= end || self.is_paused || self.is_settling && !round.is_open() {
             self.phase = Phase::Idle;
             return None;
         }
@@ -395,8 +397,14 @@ impl Forwarder<'_> {
         self.is_saved &= fill.count == 0;
         let has_more = checkpoint.round.end < end || checkpoint.round.stage != Stage::Whole;
         let next_at = if has_more { 0 } else { now.uptime() + u64::from(courier.config().linger_ms) };
-        self.phase =
-            Phase::Sending(Flight { gate: Gate::Closed, first: fill.first, failure: None, cause: None, next_at });
+        self.phase = Phase::Sending(Flight {
+            gate: Gate::Closed,
+            is_repeat: matches!(fill.purpose, Purpose::Repeat(_)),
+            first: fill.first,
+            failure: None,
+            cause: None,
+            next_at,
+        });
     }
 
     /// Gives up an attempt that cannot start.
@@ -430,12 +438,20 @@ impl Forwarder<'_> {
 
 /// What the application orders.
 impl Forwarder<'_> {
-    pub fn set_paused(&mut self, pause: Pause, is_paused: bool) {
-        let flag = match pause {
-            Pause::Ordered => &mut self.is_paused,
-            Pause::Settling => &mut self.is_settling,
-        };
-        if core::mem::replace(flag, is_paused) != is_paused {
+    pub fn set_paused(&mut self, is_paused: bool) {
+        if core::mem::replace(&mut self.is_paused, is_paused) == is_paused {
+            return;
+        }
+        self.due_at = 0;
+        // The age of such batches comes from the date at which they were built, which the pause may have corrected.
+        let is_repeat = matches!(self.phase, Phase::Sending(Flight { is_repeat: true, .. }));
+        if !is_paused && is_repeat && self.courier.config().log_append_time && !self.courier.is_empty() {
+            self.restart();
+        }
+    }
+
+    pub fn set_settling(&mut self, is_settling: bool) {
+        if core::mem::replace(&mut self.is_settling, is_settling) != is_settling {
             self.due_at = 0;
         }
     }

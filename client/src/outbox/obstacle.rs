@@ -16,6 +16,8 @@ pub enum Obstacle {
     OtherCluster,
     /// The handler does not take a record that the cluster has refused with this error.
     Handler(Error),
+    /// The application has paused the outbox. See `Outbox::set_paused`.
+    Paused,
 }
 
 impl fmt::Display for Obstacle {
@@ -24,6 +26,7 @@ impl fmt::Display for Obstacle {
             Obstacle::Outage(error) | Obstacle::Fault(error) => error.fmt(f),
             Obstacle::OtherCluster => f.write_str("the cluster is not the one that got the earlier records"),
             Obstacle::Handler(error) => write!(f, "a refused record cannot be set aside: {error}"),
+            Obstacle::Paused => f.write_str("the application has paused the outbox"),
         }
     }
 }

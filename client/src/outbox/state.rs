@@ -5,7 +5,7 @@ use super::checkpoint::Checkpoint;
 use super::config::{OutboxConfig, WhenFull};
 use super::entry::{FRAME_LEN, Kind};
 use super::error::{LogError, OutboxError};
-use super::forwarder::{Forwarder, Pause};
+use super::forwarder::Forwarder;
 use super::handler::{Handler, Logged};
 use super::log::{Log, Place, Room};
 use super::record::{self, Body};
@@ -229,9 +229,16 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.is_settled() && self.forwarder.checkpoint.cursor == self.log.end()
     }
 
-    /// Keeps new rounds from starting, or lets them start again. An open one goes on.
+    /// Stops forwarding, or resumes it. A paused outbox sends no records, not even those of an open round, and its status shows
+    /// [`Obstacle::Paused`](super::Obstacle::Paused). A request that is already on its way is not taken back.
     pub fn set_paused(&mut self, is_paused: bool) {
-        self.forwarder.set_paused(Pause::Ordered, is_paused);
+        self.forwarder.set_paused(is_paused);
+    }
+
+    /// Keeps new rounds from starting, or lets them start again. An open one goes on until the outbox
+    /// [is settled](Self::is_settled). The adapters set this in each call that forwards; use their `settle` instead.
+    pub fn set_settling(&mut self, is_settling: bool) {
+        self.forwarder.set_settling(is_settling);
     }
 
     /// Whether no round is open, and the storage says so. A start then sends nothing again.
@@ -363,11 +370,6 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// For the adapter: whether it was due in the latest `advance`.
     pub(crate) fn was_due(&self) -> bool {
         self.is_due(Time::new(self.forwarder.courier.cluster.brokers.context.now(), None))
-    }
-
-    /// For the adapter: a pause of its own, beside the application's.
-    pub(crate) fn set_settling(&mut self, is_settling: bool) {
-        self.forwarder.set_paused(Pause::Settling, is_settling);
     }
 
     /// For the adapter.

@@ -9,7 +9,7 @@ use crate::storage::{Drive, Mishap, Misread};
 use crate::world::{BOOTSTRAP, World};
 use crate::writer::random_entry;
 use kafka_view::IS_MICROCONTROLLER;
-use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig, OutboxError, WhenFull};
+use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig, OutboxError, WhenFull};
 
 struct Plan {
     is_stormy: bool,
@@ -107,6 +107,9 @@ fn live(app: &mut OutboxApp<'_, '_>, plan: &mut Plan) {
     }
     // Without forwarding, the storage fills up.
     let forwards = !app.world.rng.one_in(4);
+    if app.world.rng.one_in(8) {
+        start_paused(app);
+    }
     for _ in 0..app.world.rng.below(30) {
         if !app.has_power() {
             return;
@@ -122,6 +125,7 @@ fn live(app: &mut OutboxApp<'_, '_>, plan: &mut Plan) {
             2 if plan.may_damage && app.world.rng.one_in(4) => damage(app, plan),
             3..8 => (0..app.world.rng.choose(&[1, 1, 3, 9])).for_each(|_| _ = send(app, plan)),
             8..13 => _ = app.sync(),
+            13 if forwards && app.world.rng.one_in(2) => pause(app),
             _ if forwards => setting::pass_time(app),
             _ => {}
         }
@@ -131,6 +135,21 @@ fn live(app: &mut OutboxApp<'_, '_>, plan: &mut Plan) {
     } else if app.has_power() {
         app.site.drive.chip().cut();
     }
+}
+
+/// The device learns the date only some time after its start.
+fn start_paused(app: &mut OutboxApp<'_, '_>) {
+    let has_clock = std::mem::replace(&mut app.world.has_clock, false);
+    pause(app);
+    app.world.has_clock = has_clock;
+}
+
+fn pause(app: &mut OutboxApp<'_, '_>) {
+    event!("paused", "");
+    app.outbox.set_paused(true);
+    setting::pass_time(app);
+    assert_eq!(app.outbox.status(app.world.time()).obstacle, Some(Obstacle::Paused));
+    app.outbox.set_paused(false);
 }
 
 fn plan_mishap(app: &mut OutboxApp<'_, '_>) {

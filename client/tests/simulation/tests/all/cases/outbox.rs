@@ -3,6 +3,7 @@
 mod golden;
 mod losses;
 mod medium;
+mod pausing;
 mod updates;
 
 use super::{ROOMY, world};
@@ -146,21 +147,6 @@ fn without_a_clock_a_topic_with_append_time_gets_no_duplicates() {
         send_unanswered(app);
     });
     assert_eq!(rig.finish(), 5);
-}
-
-#[test]
-fn a_paused_outbox_ends_its_round_and_starts_no_other() {
-    Rig::new(DISK).boot(|app| {
-        app.store(0, 5);
-        send_unanswered(app);
-        app.store(0, 2);
-        app.outbox.set_paused(true);
-        assert!(!app.outbox.is_settled());
-        app.run_for(100_000);
-        assert_eq!((app.outbox.is_settled(), app.site.status.records), (true, 2));
-        app.outbox.set_paused(false);
-        app.drain();
-    });
 }
 
 #[test]
