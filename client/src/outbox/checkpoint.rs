@@ -138,7 +138,7 @@ impl Checkpoint {
         for _ in 0..layouts {
             let [hash, partitions, keyless] = read(bytes)?;
             let (partitions, keyless) = (index(partitions).filter(|count| *count > 0)?, index(keyless)?);
-            round.layouts.push(Layout { hash: hash.try_into().ok()?, partitions, keyless, slot: None }).ok()?;
+            round.layouts.push(Layout::new(hash.try_into().ok()?, partitions, keyless)).ok()?;
         }
         for _ in 0..lanes {
             let [topic, partition] = read(bytes)?;
@@ -174,7 +174,7 @@ mod tests {
 
     fn largest() -> Checkpoint {
         let (cursor, count) = (1 << 61, u64::MAX / 2);
-        let layout = Layout { hash: u32::MAX, partitions: i32::MAX, keyless: i32::MAX, slot: None };
+        let layout = Layout::new(u32::MAX, i32::MAX, i32::MAX);
         let round = Round {
             stage: Stage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
             end: cursor + (1 << 32),

@@ -3,12 +3,11 @@
 use super::checkpoint::Checkpoint;
 use super::obstacle::Obstacle;
 use super::record::Body;
-use super::round::{Attempt, Lane, Layout, Limits, Stage};
+use super::round::{Attempt, Lane, Layout, Limits, Round, Stage};
 use crate::error::{Error, ProtocolError};
 use crate::producer::{Courier, Failure, Fit};
 use crate::time::{NEVER, Time};
 use core::ops::ControlFlow;
-use kafka_view::ErrorCode;
 use kafka_view::records::{crc32c, partition_for_key};
 
 /// How often a refused record is offered to a handler that does not take it.
@@ -121,6 +120,16 @@ impl<'m> Forwarder<'m> {
         }
     }
 
+    /// Leaves the records of the open round to new rounds, although the cluster may have some of them.
+    fn abandon_round(&mut self) {
+        if self.checkpoint.round.is_open() {
+            self.checkpoint.count_round();
+        }
+        self.checkpoint.round.close();
+        self.is_saved = false;
+        self.restart();
+    }
+
     pub fn due_at(&self) -> u64 {
         self.due_at
     }
@@ -151,7 +160,8 @@ impl<'m> Forwarder<'m> {
         };
         let last = self.courier.cluster.last_error();
         Some(match last.filter(|error| !error.is_retriable()).or(cause).or(last)? {
-            error @ Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => Obstacle::Fault(error),
+            // The same code in a Produce response shows only that the metadata is out of date.
+            error @ Courier::NO_SUCH_PARTITION => Obstacle::Fault(error),
             error if error.is_retriable() => Obstacle::Outage(error),
             error => Obstacle::Fault(error),
         })
@@ -174,6 +184,9 @@ impl Forwarder<'_> {
                     self.due_at = self.due_at.min(flight.next_at);
                 } else if self.is_paused {
                     // The clock may be wrong, so it cannot tell yet whether the round has to be counted.
+                } else if flight.cause.is_some() && has_shrunk(&self.checkpoint.round, &self.courier) {
+                    warn!("a topic has fewer partitions than before, so its waiting records are partitioned again");
+                    self.abandon_round();
                 } else if flight.gate == Gate::Open && self.courier.may_duplicate(now) {
                     self.checkpoint.count_round();
                     (self.is_saved, self.due_at) = (false, 0);
@@ -294,7 +307,10 @@ impl Forwarder<'_> {
                 Purpose::NewRound
             }
         };
-        round.layouts.iter_mut().for_each(|layout| layout.slot = None);
+        for layout in &mut round.layouts {
+            layout.slot = None;
+            layout.highest_chosen = -1;
+        }
         Some(Fill { purpose, ordered_refusal, readable: 0, first: 0, count: 0, stop: None })
     }
 
@@ -333,6 +349,9 @@ impl Forwarder<'_> {
             };
             let topic = *layout.slot.insert(self.courier.topic(body.topic)?);
             self.courier.add(topic, lane.partition, body.timestamp, body.content, fit)?;
+            if body.partition.is_none() {
+                layout.highest_chosen = layout.highest_chosen.max(lane.partition);
+            }
             fill.first = if fill.count == 0 { number } else { fill.first };
             fill.count += 1;
         }
@@ -349,7 +368,8 @@ impl Forwarder<'_> {
                 Some(layout) if layout.slot == Some(topic) => {}
                 None if index < self.limits.topics => {
                     let (partitions, keyless) = self.courier.layout(topic)?;
-                    layouts.push(Layout { hash, partitions, keyless, slot: Some(topic) }).map_err(|_| Error::Full)?;
+                    let layout = Layout { slot: Some(topic), ..Layout::new(hash, partitions, keyless) };
+                    layouts.push(layout).map_err(|_| Error::Full)?;
                 }
                 // The round has all of its topics, or another one with this hash.
                 _ => return Err(Error::Full),
@@ -470,15 +490,11 @@ impl Forwarder<'_> {
 
     /// Forwards to another cluster from now on, or to the next that answers.
     pub fn bind(&mut self, cluster: Option<u32>) {
-        let Checkpoint { cluster: bound, round, .. } = &self.checkpoint;
-        if *bound != cluster {
+        if self.checkpoint.cluster != cluster {
             // Its numbers may be another producer's there.
-            if round.is_open() {
-                self.checkpoint.count_round();
-            }
-            self.checkpoint.round.close();
-            (self.checkpoint.cluster, self.bootstrap_at, self.is_saved) = (cluster, None, false);
-            self.restart();
+            self.abandon_round();
+            self.checkpoint.cluster = cluster;
+            self.bootstrap_at = None;
         }
     }
 
@@ -499,6 +515,12 @@ impl Forwarder<'_> {
         (self.ordered_refusal, self.due_at) = (Some(cause), 0);
         true
     }
+}
+
+/// Whether the attempt waits for a missing partition that the outbox may have chosen itself.
+fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
+    let lacks_chosen = |layout: &Layout| Some(courier.waits_for_missing_partition(layout.slot?, layout.highest_chosen));
+    round.layouts.iter().any(|layout| lacks_chosen(layout) == Some(true))
 }
 
 fn note_failure(checkpoint: &mut Checkpoint, latest: &mut Option<Failure>, failure: &Failure) {

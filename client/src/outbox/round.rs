@@ -75,6 +75,14 @@ pub(super) struct Layout {
     pub keyless: i32,
     /// The producer's slot for the topic, once a record has shown its name.
     pub slot: Option<TopicSlot>,
+    /// The highest partition that it has chosen for a record of the attempt, or -1. It is not stored.
+    pub highest_chosen: i32,
+}
+
+impl Layout {
+    pub const fn new(hash: u32, partitions: i32, keyless: i32) -> Self {
+        Layout { hash, partitions, keyless, slot: None, highest_chosen: -1 }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -335,6 +335,18 @@ impl Courier<'_> {
         })
     }
 
+    /// Whether a queued batch is for a partition up to `highest` that the topic's metadata does not list.
+    pub fn waits_for_missing_partition(&self, topic: TopicSlot, highest: i32) -> bool {
+        let topics = &self.cluster.brokers.topics;
+        let Partitions { sequencers, pool, .. } = &self.partitions;
+        let count = i32::try_from(topics.partition_count(topic)).unwrap_or(i32::MAX);
+        if count == 0 || topics.error(topic).is_some() {
+            return false;
+        }
+        let mut missing = topics.partitions_of(topic).filter(|(_, found)| (count..=highest).contains(&found.index));
+        missing.any(|(slot, _)| sequencers[slot].resting_head(pool).is_some())
+    }
+
     /// Whether a batch is next that may be stored already, in a broker that may have forgotten it.
     pub fn may_duplicate(&self, now: Time) -> bool {
         let clock = Clock::new(self.config(), now);

@@ -54,12 +54,15 @@ pub fn run(world: &mut World) {
     }
     trace!("{config:?}, {geometry:?}, patient: {is_patient}");
 
-    // The first topic gains its last partition later.
+    // The first topic gains its last partition later. Stale metadata can hide it again.
     let count = world.cluster.partitions[0].topic.partitions;
     set_partitions(world, (count - 1).max(1));
     for _ in 0..10 + world.rng.below(30) {
         if world.rng.one_in(10) {
             set_partitions(world, count);
+        } else if !is_patient && world.rng.one_in(10) {
+            event!("partition hidden", "");
+            set_partitions(world, (count - 1).max(1));
         }
         if !is_patient && world.rng.one_in(10) {
             size = size.map(|size| Size { buffer_len: size.buffer_len, ..setting::size(&mut world.rng) });

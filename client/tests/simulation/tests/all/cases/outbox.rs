@@ -3,6 +3,7 @@
 mod golden;
 mod losses;
 mod medium;
+mod partitions;
 mod pausing;
 mod updates;
 

@@ -1,0 +1,106 @@
+//! Topics whose partitions do not fit the outbox's table, or its open round.
+
+use super::{DISK, FLASH, Rig, run_into, send_unanswered};
+use client_simulation::App;
+use client_simulation::app::{OutboxApp, Sent};
+use client_simulation::model::Cluster;
+use kafka_view::records::partition_for_key;
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::Error;
+use kafka_view_client::outbox::Obstacle;
+
+const MISSING: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+
+/// Confirms a record whose key belongs to a partition of three.
+fn store_by_key(app: &mut OutboxApp<'_, '_>, partition: i32) {
+    let mut sent = Sent { partition: None, ..app.record(0, 20) };
+    sent.entry.key = (0..).map(|byte| vec![byte]).find(|key| partition_for_key(key, 3) == Some(partition));
+    app.send(&sent).unwrap();
+    app.sync().unwrap();
+}
+
+fn store_in_last_partition(app: &mut OutboxApp<'_, '_>) {
+    app.send(&Sent { partition: Some(2), ..app.record(0, 20) }).unwrap();
+    app.sync().unwrap();
+}
+
+/// Changes only what Metadata reports.
+fn report_partitions(cluster: &mut Cluster, count: i32) {
+    cluster.partitions.iter_mut().for_each(|partition| partition.topic.partitions = count);
+}
+
+fn remove_last_partition(cluster: &mut Cluster) {
+    report_partitions(cluster, 2);
+    cluster.partitions[2].topic.name = "deleted";
+}
+
+fn restore_last_partition(cluster: &mut Cluster) {
+    report_partitions(cluster, 3);
+    cluster.partitions[2].topic.name = "t";
+}
+
+#[test]
+fn records_are_partitioned_again_for_a_topic_that_has_shrunk_and_none_can_be_given_up() {
+    let mut rig = Rig::new(FLASH);
+    rig.boot(|app| {
+        store_by_key(app, 0);
+        app.drain();
+        remove_last_partition(&mut app.world.cluster);
+        [2, 0, 2, 1].into_iter().for_each(|partition| store_by_key(app, partition));
+        app.run_until("the outbox is empty", |app| {
+            assert!(!app.outbox.refuse_next());
+            app.outbox.is_empty()
+        });
+    });
+    assert_eq!(rig.world.cluster.partitions[2].log.end(), 0);
+    restore_last_partition(&mut rig.world.cluster);
+    rig.finish();
+    assert_eq!((rig.site.status.possible_duplicates, rig.site.status.refused), (4, 0));
+}
+
+#[test]
+fn stale_metadata_after_a_start_duplicates_only_a_counted_round() {
+    let mut rig = Rig::new(DISK);
+    rig.boot(|app| {
+        (0..3).for_each(|_| store_by_key(app, 2));
+        send_unanswered(app);
+    });
+    report_partitions(&mut rig.world.cluster, 2);
+    rig.boot(|app| app.drain());
+    report_partitions(&mut rig.world.cluster, 3);
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (6, 3));
+}
+
+#[test]
+fn a_missing_partition_that_the_application_chose_holds_the_round_without_duplicates() {
+    let mut rig = Rig::new(FLASH);
+    rig.boot(|app| {
+        app.store(0, 1);
+        app.drain();
+        remove_last_partition(&mut app.world.cluster);
+        store_by_key(app, 1);
+        store_in_last_partition(app);
+        run_into(app, Obstacle::Fault(MISSING));
+        restore_last_partition(&mut app.world.cluster);
+        app.drain();
+    });
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (3, 0));
+}
+
+#[test]
+fn of_a_missing_partitions_records_only_the_one_that_names_it_is_given_up() {
+    let mut rig = Rig::new(FLASH);
+    rig.boot(|app| {
+        app.store(0, 1);
+        app.drain();
+        remove_last_partition(&mut app.world.cluster);
+        store_by_key(app, 2);
+        store_in_last_partition(app);
+        store_by_key(app, 2);
+        run_into(app, Obstacle::Fault(MISSING));
+        assert!(app.outbox.refuse_next());
+        app.drain();
+    });
+    let refusals = Vec::from_iter(rig.site.records.iter().map(|(_, fate)| fate.refusal));
+    assert_eq!((refusals, rig.stored()), (vec![None, None, Some(MISSING), None], 3));
+}
