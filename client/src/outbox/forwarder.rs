@@ -1,6 +1,7 @@
 //! Takes rounds through their attempts. It does no I/O on the storage: `state` reads the records and saves the checkpoint.
 
 use super::checkpoint::Checkpoint;
+use super::log::Place;
 use super::obstacle::Obstacle;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Round, Stage};
@@ -24,6 +25,8 @@ pub(super) struct Forwarder<'m> {
     limits: Limits,
     /// The most records in the next piece of a repair.
     piece_len: usize,
+    /// Where the latest piece of a repair starts.
+    bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
     /// No batch is built or sent.
@@ -73,11 +76,22 @@ enum Gate {
     OpenToDuplicates,
 }
 
+/// A record of the round, from which a pass can go on.
+#[derive(Clone, Copy)]
+pub(super) struct Bookmark {
+    pub number: u64,
+    /// At or before the record.
+    pub place: Place,
+    /// The readable records of the round before it.
+    readable: u64,
+}
+
 /// A pass over the records of a round, which builds the batches of an attempt.
 pub(super) struct Fill {
     purpose: Purpose,
     /// The first record that it would add is refused with this error instead.
     ordered_refusal: Option<Error>,
+    /// The readable records from the cursor on.
     readable: u64,
     first: u64,
     count: usize,
@@ -104,6 +118,7 @@ impl<'m> Forwarder<'m> {
             due_at: 0,
             limits,
             piece_len: usize::MAX,
+            bookmark: None,
             ordered_refusal: None,
             is_paused: false,
             is_settling: false,
@@ -115,6 +130,7 @@ impl<'m> Forwarder<'m> {
     pub fn restart(&mut self) {
         self.courier.clear(&mut |_| {});
         (self.phase, self.due_at, self.ordered_refusal) = (Phase::Idle, 0, None);
+        self.bookmark = None;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -311,11 +327,23 @@ impl Forwarder<'_> {
             layout.slot = None;
             layout.highest_chosen = -1;
         }
-        Some(Fill { purpose, ordered_refusal, readable: 0, first: 0, count: 0, stop: None })
+        let is_passed =
+            |bookmark: &Bookmark| matches!(&round.stage, Stage::Repair(piece) if piece.start >= bookmark.number);
+        self.bookmark = self.bookmark.filter(is_passed);
+        let readable = self.bookmark.map_or(0, |bookmark| bookmark.readable);
+        Some(Fill { purpose, ordered_refusal, readable, first: 0, count: 0, stop: None })
     }
 
-    /// Takes the next readable record of the round.
-    pub fn offer(&mut self, fill: &mut Fill, number: u64, body: &Body<'_>) -> ControlFlow<()> {
+    /// Where the pass starts, if not at the cursor.
+    pub fn bookmark(&self) -> Option<Bookmark> {
+        self.bookmark
+    }
+
+    /// Takes the next readable record before the [end of the attempt](Round::attempt_end).
+    pub fn offer(&mut self, fill: &mut Fill, number: u64, place: Place, body: &Body<'_>) -> ControlFlow<()> {
+        if matches!(&self.checkpoint.round.stage, Stage::Repair(piece) if number <= piece.start) {
+            self.bookmark = Some(Bookmark { number, place, readable: fill.readable });
+        }
         let Err(error) = self.add(fill, number, body) else { return ControlFlow::Continue(()) };
         if fill.count == 0 {
             fill.first = number;
@@ -324,11 +352,7 @@ impl Forwarder<'_> {
         match (fill.purpose, &mut round.stage) {
             (Purpose::Repeat(_), _) => fill.stop = Some(error),
             _ if fill.count == 0 => fill.stop = Some(error),
-            // The rest of the pass counts the readable records.
-            (_, Stage::Repair(piece)) => {
-                (piece.end, fill.readable) = (number, fill.readable + 1);
-                return ControlFlow::Continue(());
-            }
+            (_, Stage::Repair(piece)) => piece.end = number,
             _ => round.end = number,
         }
         ControlFlow::Break(())
@@ -390,7 +414,7 @@ impl Forwarder<'_> {
             return self.stop(fill, error);
         }
         let (checkpoint, courier) = (&mut self.checkpoint, &mut self.courier);
-        let missing = checkpoint.round.end.saturating_sub(checkpoint.cursor + fill.readable);
+        let missing = checkpoint.round.attempt_end().saturating_sub(checkpoint.cursor + fill.readable);
         if missing > checkpoint.round.missing {
             warn!("{} records of the outbox are damaged, and are skipped", missing - checkpoint.round.missing);
             checkpoint.round.missing = missing;
@@ -481,6 +505,7 @@ impl Forwarder<'_> {
         let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;
         warn!("the outbox is full, and drops {} records", number - *cursor);
         round.dropped += number - *cursor;
+        self.bookmark = None;
         (*dropped, *cursor, self.is_saved) = (dropped.wrapping_add(number - *cursor), number, false);
         if number >= round.end {
             round.close();

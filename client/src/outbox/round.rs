@@ -116,6 +116,14 @@ impl Round {
         self.lanes.clear();
     }
 
+    /// The number of the first record after those that the attempt has, or that the next one may take.
+    pub fn attempt_end(&self) -> u64 {
+        match &self.stage {
+            Stage::Closed | Stage::Whole => self.end,
+            Stage::Repair(piece) => piece.end.min(self.end),
+        }
+    }
+
     /// Whether a record in a lane belongs to the attempt, or may belong to the next one.
     pub fn wants(&self, number: u64, lane: Lane) -> bool {
         match &self.stage {

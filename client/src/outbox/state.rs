@@ -529,7 +529,8 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
             self.place = self.after_round;
         }
         if let Some((number, cause)) = self.forwarder.refusal() {
-            let found = self.log.find(self.place, number).await?.filter(|found| found.number == number);
+            let from = self.forwarder.bookmark().map_or(self.place, |bookmark| bookmark.place);
+            let found = self.log.find(from, number).await?.filter(|found| found.number == number);
             let record = found.and_then(|found| Body::decode(self.log.body(&found))?.view(number));
             let is_taken = record.map(|record| self.handler.refused(&record, cause));
             if is_taken == Some(true) {
@@ -543,11 +544,16 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         let Some(mut fill) = self.forwarder.begin(self.log.end(), now) else { return Ok(()) };
         let mut number = self.forwarder.checkpoint.cursor;
         self.after_round = self.place;
-        while number < self.forwarder.checkpoint.round.end {
+        if let Some(bookmark) = self.forwarder.bookmark() {
+            number = bookmark.number;
+            self.after_round = bookmark.place;
+        }
+        let end = self.forwarder.checkpoint.round.attempt_end();
+        while number < end {
             let found = self.log.find(self.after_round, number).await?;
-            let Some(found) = found.filter(|found| found.number < self.forwarder.checkpoint.round.end) else { break };
+            let Some(found) = found.filter(|found| found.number < end) else { break };
             let body = Body::decode(self.log.body(&found)).filter(|body| body.view(found.number).is_some());
-            if body.is_some_and(|body| self.forwarder.offer(&mut fill, found.number, &body).is_break()) {
+            if body.is_some_and(|body| self.forwarder.offer(&mut fill, found.number, found.place(), &body).is_break()) {
                 break;
             }
             (self.after_round, number) = (found.after(), found.number + 1);
