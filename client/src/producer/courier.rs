@@ -141,20 +141,22 @@ impl Courier<'_> {
         let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
         let (config, partitions) = (self.config(), &mut self.partitions);
         let (sequencer, pool) = (&partitions.sequencers[slot], &mut partitions.pool);
-        let (max_batches, limit, compresses) = match fit {
-            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_size), config.compression.is_some()),
+        // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
+        let new_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
+        let (max_batches, limit, max_len) = match fit {
+            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_size), new_len),
             // If its copy does not fit, it is sent uncompressed.
-            Fit::AsBefore => (usize::MAX, usize::MAX, false),
+            Fit::AsBefore => (usize::MAX, usize::MAX, pool.max_len()),
         };
         let block = match sequencer.queue.first() {
             Some(block) => {
-                // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
-                let max_len = if compresses { pool.batch_len() } else { pool.max_len() };
                 let (batch, len) = (&pool[block].batch, pool[block].batch.memory_len_with(&head));
                 if !pool[block].is_open() || len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
                     return Err(Error::Full);
                 }
-                pool.grow(block, &head, len, max_len, Terms::ANY).map(|()| block)?
+                // With more slack than it had when it was new, a batch would leave too little for the others.
+                let slack_end = if len <= new_len { new_len } else { max_len };
+                pool.grow(block, &head, len, slack_end, Terms::ANY).map(|()| block)?
             }
             None if pool.len() >= max_batches => return Err(Error::Full),
             None => {

@@ -5,6 +5,7 @@ mod losses;
 mod medium;
 mod partitions;
 mod pausing;
+mod rebuilding;
 mod repairing;
 mod updates;
 
