@@ -34,6 +34,8 @@ pub(crate) struct Courier<'m> {
     numbering: Numbering,
     /// What the batches are sealed with.
     numbers: Numbers,
+    /// Whether a partition has got its slot since the latest metadata, which therefore left out its leader.
+    lacks_leaders: bool,
 }
 
 /// What limits the batches.
@@ -79,7 +81,18 @@ impl<'m> Courier<'m> {
             memory.divide(config, spare_len, entropy)?;
         cluster.brokers.topics.allow_sparse();
         let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
-        Ok((Courier { partitions, partitioner, dispatcher, identity, cluster, responses, numbering, numbers }, spare))
+        let courier = Courier {
+            partitions,
+            partitioner,
+            dispatcher,
+            identity,
+            cluster,
+            responses,
+            numbering,
+            numbers,
+            lacks_leaders: false,
+        };
+        Ok((courier, spare))
     }
 
     pub fn config(&self) -> &'m ProducerConfig<'m> {
@@ -177,6 +190,10 @@ impl Courier<'_> {
     /// A partition needs its slot only while it has a batch, so a full table gives it that of another.
     fn slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
         let (topics, sequencers) = (&mut self.cluster.brokers.topics, &mut self.partitions.sequencers);
+        if let Some(slot) = topics.find_partition(topic, index) {
+            return Ok(slot);
+        }
+        self.lacks_leaders = true;
         topics.add_partition(topic, index).or_else(|error| {
             let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
             topics.replace_partition(idle, topic, index);
@@ -281,7 +298,9 @@ impl Courier<'_> {
             partitions.agenda.sweep_at(now.uptime());
         }
         brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
-        has_id || brokers.has_new_metadata() && !brokers.is_refreshing()
+        let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing();
+        self.lacks_leaders &= !has_refreshed;
+        has_id || has_refreshed
     }
 
     /// Frees the sealed batches that have ended, and queues the others again. Returns what keeps one of those back.
@@ -333,6 +352,7 @@ impl Courier<'_> {
             0.. => error,
             _ if count == 0 => None,
             _ if found.index as usize >= count => Some(NO_SUCH_PARTITION),
+            _ if self.lacks_leaders => None,
             _ => Some(NO_LEADER),
         })
     }

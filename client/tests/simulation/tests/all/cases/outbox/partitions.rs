@@ -1,5 +1,6 @@
 //! Topics whose partitions do not fit the outbox's table, or its open round.
 
+use super::super::{ONE_SOCKET, world};
 use super::{DISK, FLASH, Rig, run_into, send_unanswered};
 use client_simulation::App;
 use client_simulation::app::{OutboxApp, Sent};
@@ -7,7 +8,7 @@ use client_simulation::model::Cluster;
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 use kafka_view_client::Error;
-use kafka_view_client::outbox::Obstacle;
+use kafka_view_client::outbox::{Geometry, Medium, Obstacle};
 
 const MISSING: Error = Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
 
@@ -103,4 +104,29 @@ fn of_a_missing_partitions_records_only_the_one_that_names_it_is_given_up() {
     });
     let refusals = Vec::from_iter(rig.site.records.iter().map(|(_, fate)| fate.refusal));
     assert_eq!((refusals, rig.stored()), (vec![None, None, Some(MISSING), None], 3));
+}
+
+/// Drains 60 records to twelve partitions of one broker, through a table of two. Returns the milliseconds that it takes.
+fn drain_through_a_small_table(mut check: impl FnMut(&OutboxApp<'_, '_>)) -> u64 {
+    let mut rig = Rig::new(Geometry::new(Medium::Flash, 8, 4096, 4));
+    rig.world = world(12);
+    rig.world.cluster.partitions.iter_mut().for_each(|partition| partition.leader = 0);
+    let ms = rig.site.boot(&mut rig.world, &rig.config, Some(ONE_SOCKET), |app| {
+        app.store(0, 1);
+        app.drain();
+        (1..=60).for_each(|number| app.store(number % 12, 1));
+        let start = app.world.now();
+        app.run_until("the outbox is empty", |app| {
+            check(app);
+            app.outbox.is_empty()
+        });
+        app.world.now() - start
+    });
+    assert_eq!(rig.finish(), 61);
+    ms
+}
+
+#[test]
+fn more_partitions_than_slots_are_no_obstacle() {
+    drain_through_a_small_table(|app| assert_eq!(app.site.status.obstacle, None));
 }
