@@ -32,7 +32,8 @@ impl Checkpoint {
         round: Round::CLOSED,
     };
 
-    /// The longest entry of a checkpoint: nine numbers of 64 bits, and others of 32.
+    /// The longest entry of a checkpoint: nine numbers of 64 bits, and others of 32. Many are far shorter, which leaves room for
+    /// the optional fields at the end. Released programs size their buffers by this, so it must not grow.
     #[allow(clippy::cast_possible_truncation, reason = "the limits are small")]
     pub const fn max_len(limits: Limits) -> u32 {
         FRAME_LEN + (9 * 10 + (FIELDS - 9) * 5 + limits.topics * 15 + limits.lanes * 7) as u32
@@ -49,6 +50,7 @@ impl Checkpoint {
     pub fn count_round(&mut self) {
         if !core::mem::replace(&mut self.round.is_counted, true) {
             self.count_duplicates(self.round.end.saturating_add(self.round.dropped));
+            self.round.in_doubt = None;
         }
     }
 
@@ -70,14 +72,14 @@ impl Checkpoint {
     }
 
     pub fn encode(&self, out: &mut Writer<'_>) {
-        let Round { stage, end, missing, dropped: _, is_counted, attempt, layouts, lanes } = &self.round;
+        let Round { stage, end, missing, dropped: _, is_counted, attempt, in_doubt, layouts, lanes } = &self.round;
         let (stage, piece, lanes) = match stage {
             Stage::Closed => (0, self.cursor..self.cursor, &[][..]),
             // Lanes that fail are noted before the attempt has ended.
             Stage::Whole => (1, self.cursor..self.cursor, &[][..]),
             Stage::Repair(piece) => (2, piece.clone(), lanes.as_slice()),
         };
-        let attempt = attempt.unwrap_or(Attempt { producer_id: -1, epoch: -1, started_at: -1 });
+        let attempt = attempt.unwrap_or(Attempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None });
         let from_cursor = |number: u64| number.saturating_sub(self.cursor) as i64;
         let fields: [i64; FIELDS] = [
             self.cursor as i64,
@@ -105,6 +107,10 @@ impl Checkpoint {
         write(&fields);
         layouts.iter().for_each(|layout| write(&[layout.hash.into(), layout.partitions.into(), layout.keyless.into()]));
         lanes.iter().for_each(|lane| write(&[lane.topic.into(), lane.partition.into()]));
+        // The last lane has its attempt above.
+        if let Some(whole) = in_doubt.filter(|_| lanes.len() > 1) {
+            write(&[whole.producer_id, whole.epoch.into(), whole.started_at]);
+        }
     }
 
     /// Replaces a cleared checkpoint, and returns whether `bytes` are valid. If not, it stays cleared.
@@ -133,8 +139,7 @@ impl Checkpoint {
             _ => return None,
         };
         (round.end, round.missing, round.is_counted) = (number(end), missing as u64, is_counted != 0);
-        let attempt = Attempt { producer_id, epoch: epoch.try_into().ok()?, started_at };
-        round.attempt = Some(attempt).filter(|_| producer_id >= 0);
+        round.attempt = Some(decode_attempt([producer_id, epoch, started_at])?).filter(|_| producer_id >= 0);
         for _ in 0..layouts {
             let [hash, partitions, keyless] = read(bytes)?;
             let (partitions, keyless) = (index(partitions).filter(|count| *count > 0)?, index(keyless)?);
@@ -143,6 +148,9 @@ impl Checkpoint {
         for _ in 0..lanes {
             let [topic, partition] = read(bytes)?;
             round.lanes.push(Lane { topic: topic.try_into().ok()?, partition: index(partition)? }).ok()?;
+        }
+        if lanes > 1 {
+            round.in_doubt = read(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
         }
         (if stage == 1 { round.attempt.is_some() && lanes == 0 } else { lanes > 0 }).then_some(())
     }
@@ -163,6 +171,10 @@ fn read_all(bytes: &mut &[u8], fields: &mut [i64]) -> Option<()> {
     fields.iter_mut().try_for_each(|field| take_varint(bytes).map(|value| *field = value))
 }
 
+fn decode_attempt([producer_id, epoch, started_at]: [i64; 3]) -> Option<Attempt> {
+    Some(Attempt { producer_id, epoch: epoch.try_into().ok()?, started_at, started_uptime: None })
+}
+
 fn index(value: i64) -> Option<i32> {
     i32::try_from(value).ok().filter(|index| *index >= 0)
 }
@@ -172,7 +184,10 @@ mod tests {
     use super::*;
     use std::vec;
 
-    fn largest() -> Checkpoint {
+    const ATTEMPT: Attempt =
+        Attempt { producer_id: i64::MAX, epoch: i16::MAX, started_at: i64::MAX, started_uptime: None };
+
+    fn largest(limits: Limits) -> Checkpoint {
         let (cursor, count) = (1 << 61, u64::MAX / 2);
         let layout = Layout::new(u32::MAX, i32::MAX, i32::MAX);
         let round = Round {
@@ -181,9 +196,11 @@ mod tests {
             missing: count,
             dropped: 0,
             is_counted: true,
-            attempt: Some(Attempt { producer_id: i64::MAX, epoch: i16::MAX, started_at: i64::MAX }),
-            layouts: core::iter::repeat_n(layout, Limits::LARGE.topics).collect(),
-            lanes: core::iter::repeat_n(Lane { topic: 255, partition: i32::MAX }, Limits::LARGE.lanes).collect(),
+            attempt: Some(ATTEMPT),
+            in_doubt: None,
+            layouts: core::iter::repeat_n(layout, limits.topics).collect(),
+            lanes: core::iter::repeat_n(Lane { topic: limits.topics as u8 - 1, partition: i32::MAX }, limits.lanes)
+                .collect(),
         };
         let (cluster, [possible_duplicates, refused, dropped, damaged]) =
             (Some(u32::MAX), [0, 1, 2, 3].map(|n| count - n));
@@ -192,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_checkpoint_fits_its_limit_and_no_prefix_is_valid() {
-        for checkpoint in [Checkpoint::NEW, largest()] {
+        for checkpoint in [Checkpoint::NEW, largest(Limits::LARGE)] {
             let mut bytes = vec![0; (Checkpoint::max_len(Limits::LARGE) - FRAME_LEN) as usize];
             let (mut out, mut decoded) = (Writer::new(&mut bytes), Checkpoint::NEW);
             checkpoint.encode(&mut out);
@@ -200,6 +217,24 @@ mod tests {
             assert!((0..len).step_by(7).all(|len| !decoded.decode(&bytes[..len]) && decoded == Checkpoint::NEW));
             assert!(decoded.decode(&bytes[..len]));
             assert_eq!(decoded, checkpoint);
+        }
+    }
+
+    #[test]
+    fn the_attempt_of_the_waiting_lanes_fits_the_limit_and_is_optional() {
+        assert_eq!(Checkpoint::max_len(Limits::SMALL), 316);
+        for limits in [Limits::SMALL, Limits::LARGE] {
+            let mut checkpoint = largest(limits);
+            checkpoint.round.in_doubt = Some(ATTEMPT);
+            let mut bytes = vec![0; (Checkpoint::max_len(limits) - FRAME_LEN) as usize];
+            let mut out = Writer::new(&mut bytes);
+            checkpoint.encode(&mut out);
+            let len = out.len();
+            for (len, expected) in [(len, checkpoint), (len - 23, largest(limits))] {
+                let mut decoded = Checkpoint::NEW;
+                assert!(decoded.decode(&bytes[..len]));
+                assert_eq!(decoded, expected);
+            }
         }
     }
 

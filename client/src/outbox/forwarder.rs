@@ -55,7 +55,7 @@ enum Phase {
 #[derive(Clone, Copy)]
 struct Flight {
     gate: Gate,
-    /// Whether its batches were built again after a start.
+    /// Whether its batches were built again for an attempt in doubt.
     is_repeat: bool,
     /// The number of its first record.
     first: u64,
@@ -103,7 +103,7 @@ pub(super) struct Fill {
 enum Purpose {
     NewRound,
     NextPiece,
-    /// The stored attempt, after a start.
+    /// An attempt in doubt: after a start, or to split its piece.
     Repeat(Attempt),
 }
 
@@ -131,6 +131,7 @@ impl<'m> Forwarder<'m> {
         self.courier.clear(&mut |_| {});
         (self.phase, self.due_at, self.ordered_refusal) = (Phase::Idle, 0, None);
         self.bookmark = None;
+        self.piece_len = usize::MAX;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -246,23 +247,25 @@ impl Forwarder<'_> {
         }
         (self.phase, self.is_saved) = (Phase::Idle, false);
         let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
-        let from = match (&round.stage, failure) {
-            (Stage::Closed | Stage::Whole, _) => *cursor,
-            (Stage::Repair(piece), Some(_)) => piece.start,
-            (Stage::Repair(piece), None) if piece.end < round.end => piece.end,
-            (Stage::Repair(_), None) => {
-                round.lanes.pop();
-                *cursor
-            }
-        };
         match failure {
             Some(Failure { count: 1, refusal: Some(cause), .. }) if round.stage != Stage::Whole => {
                 self.phase = Phase::Refusing { number: first, cause, was_declined: false };
             }
-            Some(Failure { count, refusal: Some(_), .. }) => self.piece_len = count.div_ceil(2),
+            Some(failure) if failure.calls_for_split() => self.piece_len = failure.count.div_ceil(2),
             _ => self.piece_len = self.piece_len.saturating_mul(2),
         }
-        if round.repair_from(from) {
+        match (&round.stage, failure) {
+            (Stage::Closed | Stage::Whole, _) => round.repair_lane(*cursor),
+            // The attempt goes on with a smaller piece. If there were none, the round would have been counted.
+            (Stage::Repair(_), Some(failure)) if failure.is_in_doubt && !round.is_counted => {}
+            (Stage::Repair(piece), Some(_)) => round.repair_from(piece.start),
+            (Stage::Repair(piece), None) if piece.end < round.end => round.repair_from(piece.end),
+            (Stage::Repair(_), None) => {
+                round.lanes.pop();
+                round.repair_lane(*cursor);
+            }
+        }
+        if !round.lanes.is_empty() {
             return false;
         }
         (*cursor, *damaged) = (round.end, damaged.wrapping_add(round.missing));
@@ -350,7 +353,7 @@ impl Forwarder<'_> {
         }
         let round = &mut self.checkpoint.round;
         match (fill.purpose, &mut round.stage) {
-            (Purpose::Repeat(_), _) => fill.stop = Some(error),
+            (Purpose::Repeat(_), Stage::Whole) => fill.stop = Some(error),
             _ if fill.count == 0 => fill.stop = Some(error),
             (_, Stage::Repair(piece)) => piece.end = number,
             _ => round.end = number,
@@ -362,13 +365,14 @@ impl Forwarder<'_> {
         // Without a layout, the record was unreadable when its round began.
         let Some(lane) = self.lane(fill.purpose, body)? else { return Ok(()) };
         let round = &mut self.checkpoint.round;
+        let is_piece_full = matches!(round.stage, Stage::Repair(_)) && fill.count >= self.piece_len;
         if let Some(layout) =
             round.wants(number, lane).then(|| round.layouts.get_mut(usize::from(lane.topic))).flatten()
         {
             let fit = match fill.purpose {
+                _ if is_piece_full => return Err(Error::Full),
                 Purpose::Repeat(_) => Fit::AsBefore,
                 _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
-                Purpose::NextPiece if fill.count >= self.piece_len => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
             };
             let topic = *layout.slot.insert(self.courier.topic(body.topic)?);
@@ -420,9 +424,14 @@ impl Forwarder<'_> {
             checkpoint.round.missing = missing;
         }
         match fill.purpose {
+            // The piece is gone, and cannot show any more whether the records after it are stored.
+            Purpose::Repeat(_) if fill.count == 0 && checkpoint.round.attempt_end() < checkpoint.round.end => {
+                checkpoint.count_round();
+                self.due_at = 0;
+            }
             _ if fill.count == 0 => self.due_at = 0,
             Purpose::Repeat(attempt) => {
-                courier.seal_as_before(attempt.numbers(), attempt.started_at, now);
+                courier.seal_as_before(attempt.numbers(), attempt.started_at, attempt.started_uptime, now);
                 if courier.may_duplicate(now) {
                     checkpoint.count_round();
                 }
@@ -430,7 +439,12 @@ impl Forwarder<'_> {
             Purpose::NewRound | Purpose::NextPiece => {
                 let Some(numbers) = courier.seal(now) else { return self.stop(fill, Error::Full) };
                 let (round, started_at) = (&mut checkpoint.round, now.unix_ms.unwrap_or(-1));
-                round.attempt = Some(Attempt { producer_id: numbers.producer_id, epoch: numbers.epoch, started_at });
+                round.attempt = Some(Attempt {
+                    producer_id: numbers.producer_id,
+                    epoch: numbers.epoch,
+                    started_at,
+                    started_uptime: Some(now.uptime()),
+                });
                 if !round.is_open() {
                     round.stage = Stage::Whole;
                 }
@@ -474,7 +488,7 @@ impl Forwarder<'_> {
         }
         let round = &mut self.checkpoint.round;
         match round.stage {
-            Stage::Repair(ref piece) => _ = round.repair_from(piece.start),
+            Stage::Repair(ref piece) => round.repair_from(piece.start),
             Stage::Closed | Stage::Whole => round.close(),
         }
     }
@@ -536,6 +550,10 @@ impl Forwarder<'_> {
             let mut failed = |failed: &Failure| note_failure(&mut self.checkpoint, failure, failed);
             self.courier.clear_unless(Some(cause), &mut failed);
             self.courier.clear(&mut failed);
+            // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
+            if self.checkpoint.round.in_doubt.is_some() && self.checkpoint.round.stage == Stage::Whole {
+                self.checkpoint.count_round();
+            }
         }
         (self.ordered_refusal, self.due_at) = (Some(cause), 0);
         true
@@ -548,12 +566,20 @@ fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
     round.layouts.iter().any(|layout| lacks_chosen(layout) == Some(true))
 }
 
+/// A batch in doubt that has failed is either split within its epoch, or counted.
 fn note_failure(checkpoint: &mut Checkpoint, latest: &mut Option<Failure>, failure: &Failure) {
     *latest = Some(*failure);
-    if failure.is_in_doubt {
-        checkpoint.count_round();
+    let round = &mut checkpoint.round;
+    let is_whole = round.stage == Stage::Whole;
+    if is_whole {
+        round.add_repair(failure.topic, failure.partition);
     }
-    if checkpoint.round.stage == Stage::Whole {
-        checkpoint.round.add_repair(failure.topic, failure.partition);
+    if !failure.is_in_doubt || round.is_counted {
+        return;
+    }
+    if !failure.calls_for_split() || failure.count == 1 {
+        checkpoint.count_round();
+    } else if is_whole {
+        round.in_doubt = round.attempt;
     }
 }

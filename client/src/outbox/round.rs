@@ -10,6 +10,11 @@
 //!
 //! A lane whose batch is refused is *repaired* after the others are stored: its records are sent in pieces, which halve
 //! until the culprit is alone.
+//!
+//! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
+//! A broker that remembers the producer takes only one batch with these numbers. So if it takes the piece, it does not have
+//! the original, and will refuse a late one. Any other end of the piece proves nothing, and the round is counted as possible
+//! duplicates. A piece only ever shrinks within an epoch, so an equal count of records means the same records.
 
 use crate::config::IS_HOST;
 use crate::producer::Numbers;
@@ -43,6 +48,8 @@ pub(super) struct Round {
     pub is_counted: bool,
     /// What may have been sent, and has no outcome yet.
     pub attempt: Option<Attempt>,
+    /// The attempt at the whole round, if it may have stored lanes that wait for their repair.
+    pub in_doubt: Option<Attempt>,
     pub layouts: Vec<Layout, { Limits::LARGE.topics }>,
     /// The lanes to repair. The last one comes first.
     pub lanes: Vec<Lane, { Limits::LARGE.lanes }>,
@@ -63,6 +70,8 @@ pub(super) struct Attempt {
     pub epoch: i16,
     /// Milliseconds since 1970, or -1 without a clock.
     pub started_at: i64,
+    /// The uptime at `started_at`. It is not stored.
+    pub started_uptime: Option<u64>,
 }
 
 /// What decides the partitions of a topic's records.
@@ -100,6 +109,7 @@ impl Round {
         dropped: 0,
         is_counted: false,
         attempt: None,
+        in_doubt: None,
         layouts: Vec::new(),
         lanes: Vec::new(),
     };
@@ -112,6 +122,7 @@ impl Round {
     pub fn close(&mut self) {
         (self.stage, self.end, self.missing, self.is_counted, self.attempt) = (Stage::Closed, 0, 0, false, None);
         self.dropped = 0;
+        self.in_doubt = None;
         self.layouts.clear();
         self.lanes.clear();
     }
@@ -139,10 +150,15 @@ impl Round {
         debug_assert!(is_added, "a round has room for all of its lanes");
     }
 
-    /// Goes on with the last lane from a record. Returns whether there is a lane.
-    pub fn repair_from(&mut self, number: u64) -> bool {
+    /// Goes on with the last lane from a record, in a new epoch.
+    pub fn repair_from(&mut self, number: u64) {
         (self.stage, self.attempt) = (Stage::Repair(number..self.end), None);
-        !self.lanes.is_empty()
+    }
+
+    /// Starts the repair of the last lane.
+    pub fn repair_lane(&mut self, cursor: u64) {
+        self.repair_from(cursor);
+        self.attempt = self.in_doubt;
     }
 }
 

@@ -26,7 +26,8 @@ pub struct Status {
     ///
     /// - Their outcome was unknown, and the broker may have forgotten the producer: their timestamps are older than about 22
     ///   hours, or there is no wall clock. With `log_append_time`, the time since they were first sent counts instead.
-    /// - Their outcome was unknown, and then they were refused, or could not be sent in the same batches again.
+    /// - Their outcome was unknown, then their batch was refused or could not be built again, and the broker did not take its
+    ///   first part either.
     /// - Their topic had fewer partitions than before, so they were partitioned again.
     /// - The storage is damaged where it may have said what was sent.
     pub possible_duplicates: u64,

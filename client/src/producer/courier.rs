@@ -43,7 +43,7 @@ pub(crate) struct Courier<'m> {
 pub(crate) enum Fit {
     /// The memory, the sizes that the settings and the brokers allow, and this number of batches.
     New(usize),
-    /// Only the memory, because they have to be as they were before a restart.
+    /// Only the memory, because they have been sent before.
     AsBefore,
 }
 
@@ -57,6 +57,13 @@ pub(crate) struct Failure {
     pub is_in_doubt: bool,
     /// The error, if its records are to blame.
     pub refusal: Option<Error>,
+}
+
+impl Failure {
+    /// Whether smaller batches with its records may succeed.
+    pub fn calls_for_split(&self) -> bool {
+        self.refusal.is_some()
+    }
 }
 
 /// What has to change before a batch with some error can be stored.
@@ -220,9 +227,10 @@ impl Courier<'_> {
         Some(numbers)
     }
 
-    /// Seals batches that may have been sent before a restart, from the date `started_at` on.
-    pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, now: Time) {
-        let age_ms = now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
+    /// Seals batches whose numbers have been in use from the date `started_at` on. That has an uptime if no restart came between.
+    pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, started_uptime: Option<u64>, now: Time) {
+        let by_date = now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
+        let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(by_date);
         self.number(&Clock::new(self.config(), now), age_ms, true);
         self.pin(numbers);
     }

@@ -7,7 +7,7 @@ use crate::incident::Incident;
 use crate::model::{DAY, Entry, HOUR};
 use crate::storage::{Drive, Mishap, Misread};
 use crate::world::{BOOTSTRAP, World};
-use crate::writer::random_entry;
+use crate::writer::{MAX_RECORD_LEN, random_entry};
 use kafka_view::IS_MICROCONTROLLER;
 use kafka_view_client::outbox::{Geometry, Medium, Obstacle, OutboxConfig, OutboxError, WhenFull};
 
@@ -40,6 +40,12 @@ pub fn run(world: &mut World) {
     world.has_clock = is_patient && !config.producer.log_append_time || !rng.one_in(3);
     world.cluster.faults.only_retriable = is_patient;
     world.cluster.partitions.iter_mut().for_each(|it| it.topic.log_append_time = config.producer.log_append_time);
+
+    // Each record fits, and no batch is stored under a higher limit. So splitting excuses no duplicate.
+    if rng.one_in(3) {
+        event!("low limit", "");
+        world.cluster.partitions.iter_mut().for_each(|it| it.topic.max_message_bytes = MAX_RECORD_LEN + 70);
+    }
 
     let (medium, unit_len) = rng.choose(&[(Medium::Disk, 1), (Medium::Disk, 1), (Medium::Disk, 16)]);
     let (medium, unit_len) =

@@ -57,7 +57,7 @@ fn group_consumer() {
 fn outbox() {
     let cuts = ["cut in a write", "cut in an erase", "cut in a sync", "cut during recovery", "crash", "weak unit"];
     let failures = ["storage failed", "call canceled", "damage", "unconfirmed", "full", "dropped", "stepped back"];
-    let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient", "paused"];
+    let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient", "paused", "low limit"];
     let reads = ["read while busy", "misread"];
     run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding].concat());
 }

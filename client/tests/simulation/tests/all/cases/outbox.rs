@@ -7,6 +7,7 @@ mod partitions;
 mod pausing;
 mod rebuilding;
 mod repairing;
+mod splitting;
 mod updates;
 
 use super::{ROOMY, world};
