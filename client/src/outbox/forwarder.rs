@@ -25,6 +25,8 @@ pub(super) struct Forwarder<'m> {
     limits: Limits,
     /// The most records in the next piece of a repair.
     piece_len: usize,
+    /// The most records in the next round.
+    round_len: usize,
     /// Where the latest piece of a repair starts.
     bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
@@ -59,6 +61,9 @@ struct Flight {
     is_repeat: bool,
     /// The number of its first record.
     first: u64,
+    /// Its records, and how many of them are in batches that are certainly not stored and have to be split.
+    count: usize,
+    to_split: usize,
     /// The latest batch that failed.
     failure: Option<Failure>,
     /// What keeps a batch back.
@@ -118,6 +123,7 @@ impl<'m> Forwarder<'m> {
             due_at: 0,
             limits,
             piece_len: usize::MAX,
+            round_len: usize::MAX,
             bookmark: None,
             ordered_refusal: None,
             is_paused: false,
@@ -132,6 +138,7 @@ impl<'m> Forwarder<'m> {
         (self.phase, self.due_at, self.ordered_refusal) = (Phase::Idle, 0, None);
         self.bookmark = None;
         self.piece_len = usize::MAX;
+        self.round_len = usize::MAX;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -195,8 +202,7 @@ impl Forwarder<'_> {
         match &mut self.phase {
             Phase::Waiting(_) if has_news => self.due_at = 0,
             Phase::Sending(flight) if flight.gate != Gate::Closed => {
-                let (checkpoint, failure) = (&mut self.checkpoint, &mut flight.failure);
-                flight.cause = self.courier.review(&mut |failed| note_failure(checkpoint, failure, failed));
+                flight.cause = self.courier.review(&mut |failed| flight.note_failure(&mut self.checkpoint, failed));
                 if self.courier.is_empty() {
                     self.due_at = self.due_at.min(flight.next_at);
                 } else if self.is_paused {
@@ -241,12 +247,19 @@ impl Forwarder<'_> {
     /// Starts the work that is due, and ends an attempt whose batches have all ended. Returns whether that ends its round.
     pub fn conclude(&mut self) -> bool {
         self.due_at = NEVER;
-        let Phase::Sending(Flight { first, failure, .. }) = self.phase else { return false };
+        let Phase::Sending(Flight { first, count, to_split, failure, .. }) = self.phase else { return false };
         if !self.courier.is_empty() {
             return false;
         }
         (self.phase, self.is_saved) = (Phase::Idle, false);
         let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
+        // A repair reads the round once for each lane, and sends one lane at a time. A smaller round costs less.
+        if round.stage == Stage::Whole && round.lanes.len() > 1 && to_split == count {
+            self.round_len = count / 2;
+            round.close();
+            return false;
+        }
+        self.round_len = usize::MAX;
         match failure {
             Some(Failure { count: 1, refusal: Some(cause), .. }) if round.stage != Stage::Whole => {
                 self.phase = Phase::Refusing { number: first, cause, was_declined: false };
@@ -365,12 +378,12 @@ impl Forwarder<'_> {
         // Without a layout, the record was unreadable when its round began.
         let Some(lane) = self.lane(fill.purpose, body)? else { return Ok(()) };
         let round = &mut self.checkpoint.round;
-        let is_piece_full = matches!(round.stage, Stage::Repair(_)) && fill.count >= self.piece_len;
+        let max_count = if matches!(round.stage, Stage::Repair(_)) { self.piece_len } else { self.round_len };
         if let Some(layout) =
             round.wants(number, lane).then(|| round.layouts.get_mut(usize::from(lane.topic))).flatten()
         {
             let fit = match fill.purpose {
-                _ if is_piece_full => return Err(Error::Full),
+                _ if fill.count >= max_count => return Err(Error::Full),
                 Purpose::Repeat(_) => Fit::AsBefore,
                 _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
@@ -459,6 +472,8 @@ impl Forwarder<'_> {
             gate: Gate::Closed,
             is_repeat: matches!(fill.purpose, Purpose::Repeat(_)),
             first: fill.first,
+            count: fill.count,
+            to_split: 0,
             failure: None,
             cause: None,
             next_at,
@@ -545,9 +560,9 @@ impl Forwarder<'_> {
         if self.obstacle() != Some(Obstacle::Fault(cause)) {
             return false;
         }
-        if let Phase::Sending(Flight { failure, .. }) = &mut self.phase {
+        if let Phase::Sending(flight) = &mut self.phase {
             // The lane that fails last is repaired first.
-            let mut failed = |failed: &Failure| note_failure(&mut self.checkpoint, failure, failed);
+            let mut failed = |failed: &Failure| flight.note_failure(&mut self.checkpoint, failed);
             self.courier.clear_unless(Some(cause), &mut failed);
             self.courier.clear(&mut failed);
             // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
@@ -566,20 +581,21 @@ fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
     round.layouts.iter().any(|layout| lacks_chosen(layout) == Some(true))
 }
 
-/// A batch in doubt that has failed is either split within its epoch, or counted.
-fn note_failure(checkpoint: &mut Checkpoint, latest: &mut Option<Failure>, failure: &Failure) {
-    *latest = Some(*failure);
-    let round = &mut checkpoint.round;
-    let is_whole = round.stage == Stage::Whole;
-    if is_whole {
-        round.add_repair(failure.topic, failure.partition);
-    }
-    if !failure.is_in_doubt || round.is_counted {
-        return;
-    }
-    if !failure.calls_for_split() || failure.count == 1 {
-        checkpoint.count_round();
-    } else if is_whole {
-        round.in_doubt = round.attempt;
+impl Flight {
+    /// A batch in doubt that has failed is either split within its epoch, or counted.
+    fn note_failure(&mut self, checkpoint: &mut Checkpoint, failure: &Failure) {
+        self.failure = Some(*failure);
+        let round = &mut checkpoint.round;
+        let is_whole = round.stage == Stage::Whole;
+        if is_whole {
+            round.add_repair(failure.topic, failure.partition);
+        }
+        if !failure.is_in_doubt {
+            self.to_split += if failure.calls_for_split() { failure.count } else { 0 };
+        } else if !failure.calls_for_split() || failure.count == 1 {
+            checkpoint.count_round();
+        } else if is_whole && !round.is_counted {
+            round.in_doubt = round.attempt;
+        }
     }
 }

@@ -9,7 +9,7 @@
 //! but itself and the round's `Layout`s: if one is damaged, no other takes its place.
 //!
 //! A lane whose batch is refused is *repaired* after the others are stored: its records are sent in pieces, which halve
-//! until the culprit is alone.
+//! until the culprit is alone. If all of several lanes are refused, and none may be stored, the round itself is halved.
 //!
 //! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
 //! A broker that remembers the producer takes only one batch with these numbers. So if it takes the piece, it does not have

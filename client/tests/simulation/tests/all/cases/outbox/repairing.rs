@@ -1,14 +1,17 @@
 //! The cost of sending a refused batch in pieces.
 
+use super::super::world;
 use super::Rig;
 use client_simulation::{App, Incident};
 use kafka_view_client::outbox::{Geometry, Medium};
 
 /// Drains a backlog for a topic that takes few records in a batch. Returns the bytes read for each byte of the backlog.
 fn read_amplification(rig: &mut Rig, count: usize) -> u64 {
-    rig.world.cause(Incident::Limit { partition: 0, bytes: 200 });
+    let partitions = rig.world.cluster.partitions.len();
+    (0..partitions).for_each(|partition| rig.world.cause(Incident::Limit { partition, bytes: 200 }));
     let (backlog, read) = rig.boot(|app| {
-        app.store(0, count);
+        (0..count).for_each(|number| app.send(&app.record(number % partitions, 20)).unwrap());
+        app.sync().unwrap();
         let (backlog, before) = (app.site.status.bytes, app.site.drive.chip().bytes_read);
         app.drain();
         (backlog, app.site.drive.chip().bytes_read - before)
@@ -19,8 +22,18 @@ fn read_amplification(rig: &mut Rig, count: usize) -> u64 {
 
 #[test]
 fn a_piece_does_not_read_its_whole_round() {
-    let amplification = read_amplification(&mut Rig::new(Geometry::new(Medium::Disk, 8, 16_384, 1)), 180);
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 8, 16_384, 1));
+    rig.world = world(1);
+    let amplification = read_amplification(&mut rig, 180);
     assert!(amplification < 15, "{amplification}");
+}
+
+#[test]
+fn a_round_whose_lanes_are_all_refused_is_not_read_for_each_of_them() {
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 8, 16_384, 1));
+    rig.world = world(6);
+    let amplification = read_amplification(&mut rig, 180);
+    assert!(amplification < 6, "{amplification}");
 }
 
 #[test]
@@ -28,12 +41,14 @@ fn a_record_that_is_damaged_during_a_repair_is_counted_once() {
     let mut rig = Rig::new(Geometry::new(Medium::Disk, 8, 16_384, 1));
     (0..2).for_each(|partition| rig.world.cause(Incident::Limit { partition, bytes: 200 }));
     rig.boot(|app| {
+        // A lane that is stored keeps the round from being halved.
+        app.store(2, 1);
         (0..60).for_each(|number| app.store(number % 2, 1));
-        app.run_until("a piece is stored", |app| app.world.cluster.partitions.iter().any(|it| it.log.end() > 0));
+        app.run_until("a piece is stored", |app| app.world.cluster.partitions[..2].iter().any(|it| it.log.end() > 0));
         let value = app.site.records[50].0.entry.value.clone();
         let at = app.site.drive.chip().bytes.windows(value.len()).position(|bytes| bytes == value).unwrap();
         assert_eq!(app.site.damage(at..at + 1), 1);
         app.drain();
     });
-    assert_eq!((rig.finish(), rig.site.status.damaged, rig.site.status.possible_duplicates), (59, 1, 0));
+    assert_eq!((rig.finish(), rig.site.status.damaged, rig.site.status.possible_duplicates), (60, 1, 0));
 }
