@@ -12,6 +12,7 @@ mod managed;
 mod memory;
 mod partition;
 mod positions;
+mod resets;
 mod state;
 mod status;
 

@@ -12,6 +12,8 @@ pub(super) struct Partition {
     /// When the partition last came first in a Fetch.
     turn: u32,
     is_paused: bool,
+    /// Whether it is paused, and its end has not been looked up since.
+    is_end_stale: bool,
     /// Whether it was assigned on its own, which overrides the start of its topic.
     is_explicit: bool,
     query: Query,
@@ -51,6 +53,7 @@ impl Partition {
         min_leader_epoch: -1,
         turn: 0,
         is_paused: false,
+        is_end_stale: false,
         is_explicit: false,
         query: Query::Nothing,
         listing: Listing::End,
@@ -98,6 +101,15 @@ impl Partition {
 
     pub fn set_paused(&mut self, is_paused: bool) {
         self.is_paused = is_paused;
+        self.is_end_stale = is_paused;
+    }
+
+    pub fn is_end_stale(&self) -> bool {
+        self.is_end_stale
+    }
+
+    pub fn end_refreshed(&mut self) {
+        self.is_end_stale = false;
     }
 
     pub fn is_explicit(&self) -> bool {

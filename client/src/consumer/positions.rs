@@ -6,7 +6,7 @@ use crate::cluster::{Brokers, Context, Refusal, Topics};
 use crate::config::IS_HOST;
 use crate::coordination::Committed;
 use crate::error::Error;
-use crate::fetched::{ConsumeError, Fetcher, Position, Problem};
+use crate::fetched::{ConsumeError, Fetcher, Position, Problem, ResetCause};
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;
@@ -44,6 +44,8 @@ pub(super) struct Positions<'m> {
     pub partitions: Table<'m, PartitionSlot, Partition>,
     /// The result so far of the query that the application has started.
     query: Option<Result<(), Error>>,
+    /// Until this time, unreported resets wait for their commits.
+    pub report_resets_at: u64,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -54,7 +56,7 @@ impl<'m> Positions<'m> {
         mut fetcher: Fetcher<'m>,
     ) -> Self {
         fetcher.batch_mode = config.batch_mode;
-        Positions { config, partitions, query: None, fetcher }
+        Positions { config, partitions, query: None, report_resets_at: 0, fetcher }
     }
 
     pub fn config(&self) -> &'m ConsumerConfig<'m> {
@@ -254,9 +256,14 @@ impl<'m> Positions<'m> {
                 self.restart(slot, Start::Latest);
             }
         } else if partition.listing() == Listing::Start {
+            let reset = self.fetcher.cursors[slot].unreported_reset();
             self.move_to(slot, Position::at(offset));
+            if let Some(reset) = reset {
+                self.fetcher.cursors[slot].raise(reset);
+            }
         } else {
             partition.end_found();
+            partition.end_refreshed();
             let cursor = &mut self.fetcher.cursors[slot];
             cursor.stop_waiting();
             cursor.set_end(offset);
@@ -327,10 +334,18 @@ impl<'m> Positions<'m> {
 
     fn resolve_problem(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
         let cursor = &mut self.fetcher.cursors[slot];
-        let (Some(problem), offset) = (cursor.take_any_problem(), cursor.position().offset) else { return };
+        let offset = cursor.position().offset;
+        if let Some(reset) = cursor.unreported_reset() {
+            if self.report_resets_at <= brokers.context.now() {
+                cursor.take_any_problem();
+                self.fetcher.next_error.set(reset.at(&brokers.topics, slot, offset));
+            }
+            return;
+        }
+        let Some(problem) = cursor.take_any_problem() else { return };
         cursor.stop_waiting();
         brokers.context.back_off(&mut cursor.backoff);
-        let is_reported = match (problem, self.config.reset.start()) {
+        let cause = match (problem, self.config.reset.start()) {
             // The leader never had our epoch. The next Fetch compares an earlier one.
             (Problem::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
                 self.partitions[slot].move_to(Position { offset, leader_epoch });
@@ -338,19 +353,28 @@ impl<'m> Positions<'m> {
             }
             (Problem::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {
                 self.move_to(slot, Position { offset: end_offset, leader_epoch });
-                self.config.report_resets
+                ResetCause::Truncated
             }
             (Problem::OutOfRange, Some(start)) => {
                 self.restart(slot, start);
-                self.config.report_resets
+                ResetCause::OutOfRange
             }
-            _ => true,
+            _ => return self.fetcher.next_error.set(problem.at(&brokers.topics, slot, offset)),
         };
-        if is_reported {
-            self.fetcher.next_error.set(problem.at(&brokers.topics, slot, offset));
-        } else {
-            warn!("{}", problem.at(&brokers.topics, slot, offset));
+        let error = problem.at(&brokers.topics, slot, offset);
+        warn!("{}", error);
+        if !self.config.report_resets {
+            return;
         }
+        if self.config.group.is_none() {
+            return self.fetcher.next_error.set(error);
+        }
+        self.fetcher.cursors[slot].raise(Problem::Reset { cause, from: offset, has_commit: false });
+        let context = &mut brokers.context;
+        if self.report_resets_at <= context.now() {
+            self.report_resets_at = context.after(context.config().request_timeout_ms);
+        }
+        context.wake();
     }
 }
 

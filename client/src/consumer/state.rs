@@ -6,6 +6,7 @@ use super::leaders::{Leaders, Request, next_request};
 use super::memory::Memory;
 use super::partition::Place;
 use super::positions::{Fetched, Positions};
+use super::resets;
 use super::status::PartitionStatus;
 use crate::cluster::{Cluster, Context, Coverage, Topics};
 use crate::connection::LoginFailure;
@@ -326,7 +327,7 @@ impl Consumer<'_> {
             partition: found.index,
             position: self.positions.partitions[slot].position().map(|position| position.offset),
             committed: self.offsets.committed(slot),
-            end: self.positions.fetcher.cursors[slot].end(),
+            end: self.positions.fetcher.cursors[slot].end().filter(|_| !self.positions.partitions[slot].is_end_stale()),
         })
     }
 
@@ -451,6 +452,7 @@ impl Consumer<'_> {
                 brokers.context.wake();
             }
         }
+        resets::commit(brokers, positions, &mut self.offsets);
         if self.wants_records && positions.find_record().is_none() {
             let _ = positions.poll_error(brokers); // the next poll takes the error
         }

@@ -13,7 +13,8 @@ pub struct PartitionStatus<'a> {
     pub position: Option<i64>,
     /// The group's offset.
     pub committed: Option<i64>,
-    /// The high watermark, or with `read_committed` the last stable offset.
+    /// The high watermark, or with `read_committed` the last stable offset. A paused partition is not fetched, so its end is
+    /// `None` until you look it up.
     pub end: Option<i64>,
 }
 

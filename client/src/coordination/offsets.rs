@@ -27,6 +27,8 @@ pub(crate) struct Offsets<'m> {
     partitions: Table<'m, PartitionSlot, GroupOffset>,
     /// The result so far of the commit that the application has started.
     commit: Option<Result<(), Error>>,
+    /// Whether a reset may be among the wanted offsets. It needs no `commit`, and has no result.
+    has_reset: bool,
     /// The API of the latest request.
     api: ApiKey,
     call: Call,
@@ -92,7 +94,14 @@ impl GroupOffset {
 
 impl<'m> Offsets<'m> {
     pub fn new(partitions: Table<'m, PartitionSlot, GroupOffset>) -> Self {
-        Offsets { partitions, commit: None, api: ApiKey::OFFSET_FETCH, call: Call::NEW, coordinator: Coordinator::NEW }
+        Offsets {
+            partitions,
+            commit: None,
+            has_reset: false,
+            api: ApiKey::OFFSET_FETCH,
+            call: Call::NEW,
+            coordinator: Coordinator::NEW,
+        }
     }
 
     pub fn committed(&self, slot: PartitionSlot) -> Option<i64> {
@@ -129,6 +138,17 @@ impl<'m> Offsets<'m> {
         self.partitions[slot].wanted = Some(position);
     }
 
+    /// Commits the position after a reset, apart from the application's commits.
+    pub fn commit_reset(&mut self, slot: PartitionSlot, position: Position) {
+        self.has_reset = true;
+        self.commit(slot, position);
+    }
+
+    /// Whether a commit of the partition has yet to end.
+    pub fn is_wanted(&self, slot: PartitionSlot) -> bool {
+        self.partitions[slot].wanted.is_some()
+    }
+
     /// Makes the commit wait, or no longer wait, for a partition's start.
     pub fn await_start(&mut self, slot: PartitionSlot, awaits_start: bool) {
         self.partitions[slot].awaits_start = awaits_start;
@@ -145,8 +165,11 @@ impl<'m> Offsets<'m> {
         was_awaited
     }
 
+    /// Fails the application's commit, if there is one.
     pub fn fail_commit(&mut self, error: Error) {
-        self.commit = Some(Err(error));
+        if self.has_commit() {
+            self.commit = Some(Err(error));
+        }
     }
 
     /// Whether a commit has been started, and its result not taken.
@@ -159,7 +182,7 @@ impl<'m> Offsets<'m> {
     }
 
     pub fn is_committing(&self) -> bool {
-        self.has_commit() && self.partitions.iter().any(|partition| partition.wanted.is_some())
+        (self.has_commit() || self.has_reset) && self.partitions.iter().any(|partition| partition.wanted.is_some())
     }
 
     /// Takes the result of a commit, once it has one.
@@ -170,7 +193,7 @@ impl<'m> Offsets<'m> {
     /// Whether [`send`](Self::send) may have anything to do but lookups.
     #[inline]
     pub fn has_work(&self) -> bool {
-        self.has_commit() || self.coordinator.is_asking()
+        self.has_commit() || self.has_reset || self.coordinator.is_asking()
     }
 
     /// The socket of the request in flight.
@@ -191,6 +214,7 @@ impl<'m> Offsets<'m> {
             return;
         }
         let is_commit = self.is_committing();
+        self.has_reset &= is_commit;
         let is_needed = |slot| if is_commit { self.partitions[slot].wanted.is_some() } else { needs_lookup(slot) };
         let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { PARTITION_LEN } else { 0 };
         let first = brokers.topics.partition_slots().find(|slot| cost(*slot) > 0);

@@ -124,8 +124,24 @@ pub(crate) enum Problem {
     Refused(ErrorCode),
     Unreadable(Unreadable, i64),
     OutOfRange,
-    Truncated { end_offset: i64, leader_epoch: i32 },
+    Truncated {
+        end_offset: i64,
+        leader_epoch: i32,
+    },
     NoOffset,
+    /// The position has already moved, and the report waits for its commit.
+    Reset {
+        cause: ResetCause,
+        from: i64,
+        has_commit: bool,
+    },
+}
+
+/// Why the consumer has moved a position.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum ResetCause {
+    OutOfRange,
+    Truncated,
 }
 
 impl Problem {
@@ -150,6 +166,12 @@ impl Problem {
                 ConsumeError::Truncated { topic, partition, position: offset, end_offset }
             }
             Problem::NoOffset => ConsumeError::NoOffset { topic, partition },
+            Problem::Reset { cause: ResetCause::OutOfRange, from, .. } => {
+                ConsumeError::OutOfRange { topic, partition, offset: from }
+            }
+            Problem::Reset { cause: ResetCause::Truncated, from, .. } => {
+                ConsumeError::Truncated { topic, partition, position: from, end_offset: offset }
+            }
         }
     }
 }

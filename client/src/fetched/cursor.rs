@@ -80,8 +80,10 @@ impl Cursor {
     /// Like `restart`, for the application's own position. Records that it has taken beyond that are not repeated.
     pub(super) fn rewind(&mut self, position: Position) {
         let checkpoint = self.progress.checkpoint;
+        let reset = self.unreported_reset();
         self.restart(position);
         self.progress.checkpoint = checkpoint;
+        self.progress.problem = reset;
     }
 
     /// Ignores whatever is answered for the partition that the cursor has had so far.
@@ -210,9 +212,19 @@ impl Cursor {
         is_reported
     }
 
-    /// Stops fetching until the problem has been taken.
+    /// Stops fetching until the problem has been taken. It does not replace a reset, which no retry would find again.
     pub fn raise(&mut self, problem: Problem) {
-        self.progress.problem = Some(problem);
+        if self.unreported_reset().is_none() {
+            self.progress.problem = Some(problem);
+        }
+    }
+
+    pub fn unreported_reset(&self) -> Option<Problem> {
+        self.progress.problem.filter(|problem| matches!(problem, Problem::Reset { .. }))
+    }
+
+    pub fn problem_mut(&mut self) -> Option<&mut Problem> {
+        self.progress.problem.as_mut()
     }
 
     /// Takes a problem other than a [`failure`](Self::failure).
