@@ -26,6 +26,7 @@ mod config;
 mod event;
 mod heartbeats;
 mod memory;
+mod overruns;
 mod ownership;
 mod state;
 

@@ -55,6 +55,12 @@ impl<'a, 'm> Socket<'a, 'm> {
         Socket { payload, ..self }
     }
 
+    /// Whether the connection is past its login, and has not failed.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn is_logged_in(&self) -> bool {
+        self.connection.phase() == Phase::Ready
+    }
+
     /// What to do next, besides reading.
     #[must_use]
     pub fn action(&self) -> Option<Action<'a>> {

@@ -24,6 +24,7 @@ mod commit_schedule;
 #[cfg(feature = "tokio")]
 mod connect_error;
 mod consumer;
+mod departure;
 mod group;
 #[cfg(feature = "tokio")]
 mod outcomes;

@@ -24,7 +24,7 @@ const ROUND_MS: u64 = 10;
 #[derive(Debug)]
 pub struct GroupConsumer<'m, N> {
     pub(crate) machine: group::GroupConsumer<'m>,
-    network: N,
+    pub(crate) network: N,
 }
 
 /// What a call waits for.
@@ -218,7 +218,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         self.machine.set_decompressor(decompressor);
     }
 
-    /// The sans-IO consumer, which has the partitions, the member ID and the latest error.
+    /// The sans-IO consumer, which has the partitions, the member ID, the latest error and the broker's `error_message`.
     pub fn machine(&self) -> &group::GroupConsumer<'m> {
         &self.machine
     }

@@ -65,6 +65,10 @@ impl<'m> Consumer<'m> {
         Some((slot, self.positions.partitions[slot].position()?))
     }
 
+    pub(crate) fn position(&self, slot: PartitionSlot) -> Option<i64> {
+        self.positions.partitions[slot].position().map(|position| position.offset)
+    }
+
     /// Ready if there is an error to take, whether or not records are waiting.
     pub(crate) fn poll_error(&mut self) -> Poll<()> {
         let (has_record, brokers) = (self.has_record(), &mut self.cluster.brokers);

@@ -5,12 +5,17 @@ use crate::config::IS_HOST;
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::task::Poll;
+use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, ErrorCode, Str};
 
 /// The most topics in a subscription, which a heartbeat lists on the stack.
 pub(crate) const MAX_TOPICS: usize = if IS_HOST { crate::limits::TOPICS } else { 8 };
 
 const LEAVE_EPOCH: i32 = -1;
+
+/// On a microcontroller, Kafka's list of its assignors just fits.
+const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 80 };
 
 /// How many heartbeats are sent early while the assignment is empty, as it is until the group has set up its partitions.
 const EARLY_HEARTBEATS: u32 = 8;
@@ -26,6 +31,25 @@ pub(crate) struct Membership {
     coordinator: Coordinator,
     /// A UUID in base64url.
     id: [u8; 22],
+    /// The start of the explanation for the latest refused heartbeat.
+    error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
+}
+
+/// The heartbeat of a kind of group.
+pub(crate) trait Heartbeat: WholeResponse {
+    fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>>;
+}
+
+impl Heartbeat for ConsumerGroupHeartbeatRequest<'_> {
+    fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>> {
+        response.error_message
+    }
+}
+
+impl Heartbeat for ShareGroupHeartbeatRequest<'_> {
+    fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>> {
+        response.error_message
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -75,7 +99,15 @@ pub(crate) enum MemberChange {
 impl Membership {
     pub fn new(context: &mut Context<'_>) -> Self {
         let id = random_id(context);
-        Membership { phase: Phase::Outside, epoch: 0, call: Call::NEW, sent_at: 0, coordinator: Coordinator::NEW, id }
+        Membership {
+            phase: Phase::Outside,
+            epoch: 0,
+            call: Call::NEW,
+            sent_at: 0,
+            coordinator: Coordinator::NEW,
+            id,
+            error_message: heapless::Vec::new(),
+        }
     }
 
     pub fn id(&self) -> Str<'_> {
@@ -84,6 +116,10 @@ impl Membership {
 
     pub fn epoch(&self) -> i32 {
         self.epoch
+    }
+
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        (!self.error_message.is_empty()).then(|| self.error_message.as_slice().into())
     }
 
     /// Whether the coordinator may know the member.
@@ -110,6 +146,14 @@ impl Membership {
     pub fn start_over(&mut self, brokers: &mut Brokers<'_>) {
         self.call.abandon(&mut brokers.links);
         self.epoch = 0;
+    }
+
+    /// Lets the request to leave follow the heartbeat in flight, without waiting for its response.
+    #[cfg(feature = "alloc")]
+    pub fn abandon_heartbeat(&mut self, brokers: &mut Brokers<'_>) {
+        if self.phase == Phase::Inside {
+            self.call.abandon(&mut brokers.links);
+        }
     }
 
     /// Joins as another member from now on.
@@ -144,12 +188,22 @@ impl Membership {
     }
 
     /// Reads the response to a heartbeat of type `R`, if it has arrived.
-    pub fn receive<R: WholeResponse>(
+    pub fn receive<R: Heartbeat>(
         &mut self,
         brokers: &mut Brokers<'_>,
         read: impl FnOnce(&R::Response<'_>, &mut Topics<'_>) -> Answer,
     ) -> MemberChange {
-        let poll = |ticket: Ticket| ticket.poll_whole::<R, _>(brokers, |response, known| read(response, known.topics));
+        let poll = |ticket: Ticket| {
+            ticket.poll_whole::<R, _>(brokers, |response, known| {
+                let answer = read(response, known.topics);
+                if !answer.code.is_ok() {
+                    let message = R::error_message(response).unwrap_or_default().as_bytes();
+                    self.error_message.clear();
+                    let _ = self.error_message.extend_from_slice(message.get(..MAX_MESSAGE_LEN).unwrap_or(message));
+                }
+                answer
+            })
+        };
         let Poll::Ready((socket, answer)) = self.call.poll(poll) else { return MemberChange::None };
         self.call.back_off(&mut brokers.context);
         answer.map_or(MemberChange::None, |answer| self.answered(brokers, socket, R::API_KEY, &answer))

@@ -10,8 +10,9 @@ use crate::slot::PartitionSlot;
 const REFRESH_MS: u32 = 60_000;
 
 pub(super) struct Commits {
-    /// The partition of the record that the application is working on, and the position before that record.
-    unfinished: Option<(PartitionSlot, Position)>,
+    /// The partition of the latest record that the application has taken, and the position before that record.
+    latest: Option<(PartitionSlot, Position)>,
+    is_finished: bool,
     /// `None` leaves commits to the application.
     interval_ms: Option<u32>,
     due_at: u64,
@@ -29,28 +30,35 @@ enum ManualCommit {
 
 impl Commits {
     pub fn new(interval_ms: Option<u32>) -> Self {
-        Commits { unfinished: None, interval_ms, due_at: 0, refresh_at: 0, manual: ManualCommit::None }
+        Commits { latest: None, is_finished: true, interval_ms, due_at: 0, refresh_at: 0, manual: ManualCommit::None }
     }
 
     /// Keeps the record that is about to be handed over out of the commits.
     #[inline]
     pub fn begin_record(&mut self, consumer: &mut Consumer<'_>) {
-        self.unfinished = consumer.before_record();
+        if let Some(record) = consumer.before_record() {
+            self.latest = Some(record);
+            self.is_finished = false;
+        }
     }
 
     #[inline]
     pub fn finish_record(&mut self) {
-        self.unfinished = None;
+        self.is_finished = true;
     }
 
-    #[cfg(feature = "alloc")]
+    pub fn latest(&self) -> Option<(PartitionSlot, Position)> {
+        self.latest
+    }
+
+    /// The latest record, if the application is still working on it.
     pub fn unfinished(&self) -> Option<(PartitionSlot, Position)> {
-        self.unfinished
+        self.latest.filter(|_| !self.is_finished)
     }
 
-    /// Forgets the unfinished record if `is_obsolete` is true for its partition.
+    /// Forgets the latest record if `is_obsolete` is true for its partition.
     pub fn forget_record_if(&mut self, is_obsolete: impl FnOnce(PartitionSlot) -> bool) {
-        self.unfinished.take_if(|(slot, _)| is_obsolete(*slot));
+        self.latest.take_if(|(slot, _)| is_obsolete(*slot));
     }
 
     /// Starts the application's commit, to which the partitions are then added. It fails if the member `has_lost` some.
@@ -88,7 +96,7 @@ impl Commits {
         if is_refresh {
             self.refresh_at = consumer.context().after(REFRESH_MS);
         }
-        consumer.commit_positions(self.unfinished, is_refresh);
+        consumer.commit_positions(self.unfinished(), is_refresh);
     }
 
     /// Makes the next commit include the positions that have not moved.
@@ -108,7 +116,9 @@ impl Commits {
 
     /// Passes on the result of a commit that has ended. Returns whether none is under way.
     pub fn settle(&mut self, consumer: &mut Consumer<'_>) -> bool {
-        let Some(result) = consumer.offsets().take_result() else { return !consumer.offsets().has_commit() };
+        let Some(result) = consumer.offsets().take_result() else {
+            return !consumer.offsets().has_commit() && !consumer.offsets().is_committing();
+        };
         match (self.manual, result) {
             (ManualCommit::Running, _) => self.manual = ManualCommit::Ended(result),
             (_, Ok(()) | Err(Error::PartitionsLost)) => {} // a loss has its events

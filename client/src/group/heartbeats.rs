@@ -29,6 +29,7 @@ pub(super) struct Heartbeats<'m> {
     /// When the next accepted heartbeat is late.
     late_at: u64,
     urgency: Urgency,
+    absence: Absence,
     /// Room for the owned partitions in a request.
     indexes: List<'m, i32>,
 }
@@ -39,6 +40,22 @@ enum Urgency {
     None,
     Unsent,
     Unanswered,
+}
+
+/// The longest time by which the application has delayed a round, until a later heartbeat is accepted.
+#[derive(Clone, Copy, Default)]
+struct Absence {
+    ms: u64,
+    ended_at: u64,
+}
+
+/// What has become of the member's session in a step.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Session {
+    Unchanged,
+    Lost,
+    /// It was lost because the application stayed away.
+    Overrun,
 }
 
 /// How the heartbeats are getting on.
@@ -59,6 +76,7 @@ impl<'m> Heartbeats<'m> {
             confirmed_at: 0,
             late_at: NEVER,
             urgency: Urgency::None,
+            absence: Absence::default(),
             indexes,
         }
     }
@@ -70,6 +88,20 @@ impl<'m> Heartbeats<'m> {
     /// Sends the next heartbeat without a pause, and holds back records until it is accepted.
     pub fn hurry(&mut self) {
         self.urgency = Urgency::Unsent;
+    }
+
+    /// Starts to leave without waiting for the heartbeat in flight.
+    #[cfg(feature = "alloc")]
+    pub fn abandon(&mut self, brokers: &mut Brokers<'_>) {
+        self.member.abandon_heartbeat(brokers);
+    }
+
+    /// Notes how late a round is that was `due_at` a time.
+    pub fn note_delay(&mut self, due_at: u64, now: u64) {
+        let ms = now.saturating_sub(due_at);
+        if ms >= u64::from(PATIENCE_MS) {
+            self.absence = Absence { ms: ms.max(self.absence.ms), ended_at: now };
+        }
     }
 
     pub fn health(&self, context: &mut Context<'_>) -> Health {
@@ -91,7 +123,7 @@ impl<'m> Heartbeats<'m> {
 
     /// Reads the response, if it has arrived, and notes its changes in `ownership`.
     #[inline(never)]
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>, intent: Intent) {
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>, intent: Intent) -> Session {
         let (was_joining, sent_at) = (self.member.epoch() == 0, self.member.sent_at());
         let mut code = ErrorCode::NONE;
         let change = self.member.receive::<ConsumerGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
@@ -102,6 +134,9 @@ impl<'m> Heartbeats<'m> {
             if code.is_ok() {
                 if self.urgency == Urgency::Unanswered {
                     self.urgency = Urgency::None;
+                }
+                if sent_at >= self.absence.ended_at {
+                    self.absence.ms = 0;
                 }
                 self.confirmed_at = sent_at;
                 self.late_at = sent_at + u64::from(interval_ms.unsigned_abs() + PATIENCE_MS);
@@ -119,17 +154,26 @@ impl<'m> Heartbeats<'m> {
             _ => {}
         }
         if change == MemberChange::Fenced || !was_joining && self.member.epoch() == 0 {
-            ownership.lose_all();
+            // The group's session may be much shorter than the settings say.
+            return self.lose_session(ownership, PATIENCE_MS);
         }
+        Session::Unchanged
     }
 
     /// Loses the partitions and joins again, once the coordinator may have ended the session.
-    pub fn check_session(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>) {
+    pub fn check_session(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>) -> Session {
         if self.member.epoch() > 0 && self.has_passed(&mut brokers.context, self.config.session_timeout_ms) {
             warn!("member {:?} has had no heartbeat answered for a whole session", self.member.id());
             self.member.start_over(brokers);
-            ownership.lose_all();
+            return self.lose_session(ownership, self.config.session_timeout_ms / 2);
         }
+        Session::Unchanged
+    }
+
+    /// Blames the application if it has been away for `min_absence_ms`. Otherwise the cause is an outage, or the group.
+    fn lose_session(&self, ownership: &mut Ownership<'_>, min_absence_ms: u32) -> Session {
+        ownership.lose_all();
+        if self.absence.ms >= u64::from(min_absence_ms) { Session::Overrun } else { Session::Lost }
     }
 
     /// Sends a heartbeat if one is due.

@@ -29,8 +29,7 @@ pub(super) struct Ownership<'m> {
     is_releasing: bool,
     /// Whether a claim has a change that [`apply`](Self::apply) has not seen.
     has_changes: bool,
-    /// Whether partitions were lost since the application last polled.
-    has_lost: bool,
+    loss: Loss,
     /// Whether a slot has become vacant since the latest heartbeat was sent.
     has_shrunk: bool,
 }
@@ -52,6 +51,16 @@ enum Stage {
     Yielding,
     /// It keeps its slot only for the event.
     Lost,
+}
+
+/// How far the application has got with the latest loss of partitions.
+#[derive(Clone, Copy, PartialEq)]
+enum Loss {
+    None,
+    /// It has not polled since.
+    Unseen,
+    /// It is taking the events.
+    Reporting,
 }
 
 /// A response borrows the consumer, so its changes are noted first.
@@ -89,7 +98,7 @@ impl<'m> Ownership<'m> {
             leaving: 0,
             is_releasing: false,
             has_changes: false,
-            has_lost: false,
+            loss: Loss::None,
             has_shrunk: false,
         }
     }
@@ -113,8 +122,14 @@ impl<'m> Ownership<'m> {
         self.leaving > 0
     }
 
+    /// Whether partitions were lost since the application last polled.
     pub fn has_lost(&self) -> bool {
-        self.has_lost
+        self.loss == Loss::Unseen
+    }
+
+    /// Whether the application may still take a lost partition for its own. That ends at the poll after the last event.
+    pub fn is_reporting_loss(&self) -> bool {
+        self.loss != Loss::None
     }
 
     /// Returns `true` once after a slot has become vacant. The group may wait for its partition, or have another for it.
@@ -183,10 +198,8 @@ impl<'m> Ownership<'m> {
                 }
                 (Some(Change::Lose), stage) if self.owns(slot) => {
                     consumer.forget(slot);
-                    self.has_lost = true;
-                    if consumer.offsets().has_commit() {
-                        consumer.offsets().fail_commit(Error::PartitionsLost);
-                    }
+                    self.loss = Loss::Unseen;
+                    consumer.offsets().fail_commit(Error::PartitionsLost);
                     if matches!(stage, Stage::Owned | Stage::Revoked) { Stage::Lost } else { Stage::Vacant }
                 }
                 _ => continue,
@@ -200,7 +213,7 @@ impl<'m> Ownership<'m> {
 
     /// Notes that the application asks for more. Returns whether it has thereby let go of the revoked partitions.
     pub fn poll(&mut self) -> bool {
-        self.has_lost = false;
+        self.loss = if self.is_reporting_loss() && self.has_event() { Loss::Reporting } else { Loss::None };
         self.is_revoking() && !self.has_event() && !core::mem::replace(&mut self.is_releasing, true)
     }
 

@@ -3,8 +3,9 @@
 use super::commits::Commits;
 use super::config::GroupConfig;
 use super::event::Event;
-use super::heartbeats::{Health, Heartbeats};
+use super::heartbeats::{Health, Heartbeats, Session};
 use super::memory::Memory;
+use super::overruns::Overruns;
 use super::ownership::Ownership;
 use crate::cluster::{Context, Coverage};
 use crate::connection::LoginFailure;
@@ -14,9 +15,10 @@ use crate::error::{Error, Invalid};
 use crate::fetched::AssignedBy;
 use crate::machine::{Machine, Socket};
 use crate::slot::PartitionSlot;
-use crate::time::Time;
+use crate::time::{NEVER, Time};
 use core::fmt;
 use core::task::Poll;
+use kafka_view::Str;
 use kafka_view::compression::Decompressor;
 
 /// A sans-IO member of a consumer group. Drive it as a [`Machine`], and [`poll`](Self::poll) it.
@@ -30,6 +32,9 @@ pub struct GroupConsumer<'m> {
     /// Whether the application has polled since it last started to wait for something else.
     wants_records: bool,
     intent: Intent,
+    /// When the latest round has asked for the next.
+    due_at: u64,
+    overruns: Overruns,
     commits: Commits,
     ownership: Ownership<'m>,
     heartbeats: Heartbeats<'m>,
@@ -68,6 +73,8 @@ impl<'m> GroupConsumer<'m> {
             flow: Flow::Unchecked,
             wants_records: false,
             intent: Intent::Stay,
+            due_at: NEVER,
+            overruns: Overruns::NONE,
             commits: Commits::new(config.auto_commit_ms),
             ownership,
             heartbeats,
@@ -90,6 +97,14 @@ impl<'m> GroupConsumer<'m> {
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.consumer.login_failure()
+    }
+
+    /// The coordinator's explanation for the latest heartbeat that it refused, such as one with an unsupported assignor.
+    ///
+    /// It has the first 1,024 bytes on a host, and 80 on a microcontroller.
+    #[must_use]
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        self.heartbeats.member().error_message()
     }
 
     /// The whole name of the topic in an error.
@@ -137,6 +152,14 @@ impl GroupConsumer<'_> {
         }
     }
 
+    /// Like [`close`](Self::close), but commits nothing more, and waits for no response before it asks to leave.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn abandon(&mut self) {
+        self.intent = Intent::Leave;
+        self.ownership.release(&mut self.consumer, true);
+        self.heartbeats.abandon(self.consumer.brokers());
+    }
+
     /// Whether [`close`](Self::close) has finished.
     #[must_use]
     pub fn is_closed(&self) -> bool {
@@ -162,7 +185,7 @@ impl GroupConsumer<'_> {
     /// # Errors
     ///
     /// Those of a [partition consumer](Consumer::poll), the group refuses the member or an automatic commit, the memory has
-    /// too few `PARTITIONS` for the assignment, or the consumer is closed.
+    /// too few `PARTITIONS` for the assignment, a job is [too long](Error::JobTooLong), or the consumer is closed.
     pub fn poll(&mut self) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
     }
@@ -327,11 +350,12 @@ impl<'m> GroupConsumer<'m> {
     ///
     /// # Errors
     ///
-    /// The offset is negative, the member does not own the partition, or the consumer is closed.
+    /// The offset is negative, the member does not own the partition, or the consumer is closed. A partition that is not owned
+    /// gives [`Error::PartitionsLost`] from a loss until the poll after its last [`Event::Lost`].
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.check_open()?;
         let found = self.find(topic, partition, Ownership::owns);
-        found.map_err(|error| if self.ownership.has_lost() { Error::PartitionsLost } else { error })?;
+        found.map_err(|error| if self.ownership.is_reporting_loss() { Error::PartitionsLost } else { error })?;
         self.consumer.commit_offset(topic, partition, offset)?;
         self.stop_fetching();
         self.commits.start_manual(&mut self.consumer, false);
@@ -361,7 +385,8 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
         self.follow_group(now);
         self.talk_to_coordinator();
         self.talk_to_leaders();
-        self.consumer.end()
+        self.due_at = self.consumer.end();
+        self.due_at
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
@@ -373,12 +398,18 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
 impl GroupConsumer<'_> {
     /// Starts the round, and finds out which partitions are the member's before anything is committed.
     fn follow_group(&mut self, now: Time) {
-        let GroupConsumer { consumer, ownership, heartbeats, .. } = self;
+        let GroupConsumer { consumer, ownership, heartbeats, commits, overruns, .. } = self;
         consumer.begin(now, AssignedBy::Coordinator, |recreated| ownership.lose(recreated));
         ownership.apply(consumer);
-        heartbeats.receive(consumer.brokers(), ownership, self.intent);
+        commits.forget_record_if(|slot| !ownership.owns(slot));
+        heartbeats.note_delay(self.due_at, consumer.context().now());
+        if heartbeats.receive(consumer.brokers(), ownership, self.intent) == Session::Overrun {
+            overruns.note(consumer, commits.latest());
+        }
         ownership.apply(consumer);
-        heartbeats.check_session(consumer.brokers(), ownership);
+        if heartbeats.check_session(consumer.brokers(), ownership) == Session::Overrun {
+            overruns.note(consumer, commits.latest());
+        }
         ownership.apply(consumer);
     }
 

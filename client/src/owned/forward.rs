@@ -13,9 +13,10 @@ pub(super) fn erase<'a, T>(
 
 /// Forwards each `fn` for every network, and each `async fn` in two forms: blocking, and async for tokio.
 /// After `=>` comes a function for a result that names the lifetime of the memory.
+/// A `member` of a group has a `Departure` in the field that it names.
 macro_rules! forward {
     (
-        impl $client:ident $(where $H:ident: $handler:path)? {
+        impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {
             $(fn $name:ident($($argument:ident: $type:ty),*) $(-> $output:ty)?;)*
         } waiting {
             $(async fn $call:ident $(<$life:lifetime>)? ($($given:ident: $given_type:ty),*) -> $result:ty $(=> $map:path)?;)*
@@ -62,9 +63,16 @@ macro_rules! forward {
         }
 
         impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
+            /// Notes that the application accepts calls that block.
+            #[inline]
+            pub(super) fn allow_blocking(&mut self) {
+                $(self.$departure.allow_blocking();)?
+            }
+
             $(
                 #[doc = concat!("Blocks for [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
                 pub fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
+                    self.allow_blocking();
                     self.with(|client| adapters::block_on(client.$call($($given),*)) $(.map($map))?)
                 }
             )*

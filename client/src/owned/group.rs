@@ -1,16 +1,21 @@
 //! The owned group consumer.
 
+use super::departure::{self, Departure, Patience};
 use super::strings::Strings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::group::{ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
+use kafka_view::Str;
 
 /// A member of a consumer group that owns its memory and configuration.
 ///
 /// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
-pub struct GroupConsumer<N: 'static>(Cell<N>);
+///
+/// Dropping it commits nothing, but asks to leave the group. After a blocking call, that blocks for up to a second. Otherwise
+/// it only writes the request to the open connection, without waiting.
+pub struct GroupConsumer<N: 'static>(Cell<N>, Departure<Cell<N>>);
 
 #[ouroboros::self_referencing]
 struct Cell<N: 'static> {
@@ -44,12 +49,31 @@ impl<N: Network> GroupConsumer<N> {
             Memory::on_heap(memory_len),
             |config, memory| adapters::GroupConsumer::new(network, config, memory),
         );
-        cell.map(Self)
+        cell.map(|cell| Self(cell, Departure::new(leave)))
+    }
+
+    /// See [`group::GroupConsumer::error_message`](crate::group::GroupConsumer::error_message).
+    #[must_use]
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        self.with_ref(|client| client.machine().error_message())
     }
 }
 
+impl<N> Drop for GroupConsumer<N> {
+    fn drop(&mut self) {
+        self.1.run(&mut self.0);
+    }
+}
+
+fn leave<N: Network>(cell: &mut Cell<N>, patience: Patience) {
+    cell.with_client_mut(|client| {
+        client.machine.abandon();
+        departure::finish(&mut client.network, &mut client.machine, patience, |member| member.is_closed());
+    });
+}
+
 forward! {
-    impl GroupConsumer {
+    impl GroupConsumer, member.1 {
         fn seek(topic: &str, partition: i32, start: Start) -> Result<(), Error>;
         fn pause(topic: &str, partition: i32) -> Result<(), Error>;
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;

@@ -58,7 +58,14 @@ type Input<'a, N> = (Fetched<'a>, &'a mut Output<N>);
 
 /// Runs a method of `CommitSchedule` on both clients.
 macro_rules! schedule {
-    ($pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
+    ($pipeline:ident, block_on, $($call:tt)+) => {{
+        $pipeline.consumer.allow_blocking();
+        schedule!(@run $pipeline, block_on, $($call)+)
+    }};
+    ($pipeline:ident, erase, $($call:tt)+) => {
+        schedule!(@run $pipeline, erase, $($call)+)
+    };
+    (@run $pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
         $pipeline.repeat_interrupted();
         let Pipeline { consumer, output: Output { producer, .. }, schedule } = &mut *$pipeline;
         consumer.with(|consumer| producer.with(|producer| $run(schedule.$method(consumer, producer $(, $argument)?))))

@@ -1,16 +1,21 @@
 //! The owned share consumer.
 
+use super::departure::{self, Departure, Patience};
 use super::strings::Strings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
 use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
+use kafka_view::Str;
 
 /// A member of a share group that owns its memory and configuration.
 ///
 /// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
-pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)>(Cell<N, H>);
+///
+/// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. After a
+/// blocking call, that blocks for up to a second. Otherwise it only writes to the open connections, without waiting.
+pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)>(Cell<N, H>, Departure<Cell<N, H>>);
 
 #[ouroboros::self_referencing]
 struct Cell<N: 'static, H: 'static> {
@@ -49,8 +54,31 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
             Memory::on_heap(memory_len),
             |config, memory| Ok(adapters::ShareConsumer::new(network, config, memory)?.on_acknowledged(handler)),
         );
-        cell.map(Self)
+        cell.map(|cell| Self(cell, Departure::new(leave)))
     }
+
+    /// See [`share::ShareConsumer::error_message`](crate::share::ShareConsumer::error_message).
+    #[must_use]
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        self.with_ref(|client| client.machine().error_message())
+    }
+}
+
+impl<N, H> Drop for ShareConsumer<N, H> {
+    fn drop(&mut self) {
+        self.1.run(&mut self.0);
+    }
+}
+
+fn leave<N: Network, H>(cell: &mut Cell<N, H>, patience: Patience) {
+    cell.with_client_mut(|client| {
+        client.machine.abandon();
+        departure::finish(&mut client.network, &mut client.machine, patience, |member| {
+            // The handler is left out, because its panic may be the cause of this drop.
+            while member.acknowledged().is_some() {}
+            member.is_closed()
+        });
+    });
 }
 
 #[cfg(feature = "tokio")]
@@ -70,7 +98,7 @@ where
 }
 
 forward! {
-    impl ShareConsumer where H: FnMut(&Acknowledged<'_>) {
+    impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.1 {
         fn unreadable() -> Option<Receipt>;
     } waiting {
         async fn recv() -> Result<Acquired<'_>, ConsumeError>;

@@ -19,6 +19,7 @@ use crate::slot::{OnHeap, slots_from};
 use crate::time::Time;
 use core::fmt;
 use core::task::Poll;
+use kafka_view::Str;
 use kafka_view::compression::Decompressor;
 use kafka_view::share::AcknowledgeType;
 
@@ -30,6 +31,8 @@ use kafka_view::share::AcknowledgeType;
 pub struct ShareConsumer<'m> {
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
     is_held_back: bool,
+    /// Whether it leaves the group without waiting for its sessions to close.
+    is_abandoned: bool,
     /// The revision of the topics that the resting partitions agree with.
     revision: OnHeap<u64>,
     demand: Demand,
@@ -68,6 +71,7 @@ impl<'m> ShareConsumer<'m> {
         }
         Ok(ShareConsumer {
             is_held_back: false,
+            is_abandoned: false,
             revision: OnHeap::NONE,
             demand: Demand::new(config.may_grow()),
             member: Membership::new(&mut cluster.brokers.context),
@@ -93,6 +97,14 @@ impl<'m> ShareConsumer<'m> {
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.cluster.login_failure()
+    }
+
+    /// The coordinator's explanation for the latest heartbeat that it refused, such as one for a group that is full.
+    ///
+    /// It has the first 1,024 bytes on a host, and 80 on a microcontroller.
+    #[must_use]
+    pub fn error_message(&self) -> Option<Str<'_>> {
+        self.member.error_message()
     }
 
     /// How long a lock lasts from its acquisition or renewal, once a broker has said so.
@@ -142,6 +154,14 @@ impl ShareConsumer<'_> {
         self.demand.close();
     }
 
+    /// Like [`close`](Self::close), but waits for no response before it asks to leave.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn abandon(&mut self) {
+        self.close();
+        self.is_abandoned = true;
+        self.member.abandon_heartbeat(&mut self.cluster.brokers);
+    }
+
     pub(crate) fn is_closing(&self) -> bool {
         self.demand.is_closing()
     }
@@ -149,13 +169,13 @@ impl ShareConsumer<'_> {
     /// Whether [`close`](Self::close) has finished, and all results have been taken.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.intent() == Intent::Leave && !self.member.has_joined() && self.is_flushed()
+        self.is_closing() && self.sessions.count() == 0 && !self.member.has_joined() && self.is_flushed()
     }
 
     fn intent(&self) -> Intent {
         match self.is_closing() {
             false => Intent::Stay,
-            true if self.sessions.count() > 0 => Intent::Finish,
+            true if self.sessions.count() > 0 && !self.is_abandoned => Intent::Finish,
             true => Intent::Leave,
         }
     }

@@ -61,7 +61,7 @@ pub fn group() {
         black_box(consumer.topic(&name));
     }
     black_box(&mut consumer).close();
-    black_box(consumer.is_closed());
+    black_box((consumer.is_closed(), consumer.error_message()));
 }
 
 pub fn share() {
@@ -83,7 +83,7 @@ pub fn share() {
         black_box(&(reader.result(), reader.consumer().member_epoch(), receipt.delivery_count()));
     }
     black_box(consumer.acknowledged());
-    black_box(consumer.lock_timeout_ms());
+    black_box((consumer.lock_timeout_ms(), consumer.error_message()));
     black_box((consumer.member_id(), consumer.assignment().last(), consumer.last_error()));
     black_box((
         unknown::<Option<TopicName>>().map(|name| consumer.topic(&name)),

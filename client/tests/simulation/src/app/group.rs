@@ -193,10 +193,11 @@ impl<'m> GroupApp<'_, 'm> {
         self.received.len() - BTreeSet::from_iter(self.received.iter().map(|it| (it.1, it.2))).len()
     }
 
-    /// The offsets of the records that the applications have to get.
+    /// The offsets of the records that the applications have to get. Retention may have deleted others after their delivery.
     fn visible(&self, at: usize) -> impl Iterator<Item = i64> {
         let is_hidden = |entry| self.config.consumer.read_committed && self.writer.records[id_of(entry)].is_aborted;
-        self.world.cluster.partitions[at].log.entries().filter(move |entry| !is_hidden(entry)).map(|entry| entry.offset)
+        let log = &self.world.cluster.partitions[at].log;
+        log.entries().filter(move |entry| entry.offset >= log.start && !is_hidden(entry)).map(|entry| entry.offset)
     }
 
     fn check_commits(&mut self) {
@@ -221,7 +222,8 @@ impl<'m> GroupApp<'_, 'm> {
 
         let commits = cluster.partitions[at].commits.iter().map(|commit| commit.0);
         let starts = next.map_or_else(|| commits.chain([0]).collect(), |next| vec![next]);
-        let leads_here = |start: &i64| self.visible(at).find(|visible| visible >= start) == Some(offset);
+        assert!(!(self.config.consumer.read_committed && written.is_aborted), "p{at} offset {offset} is aborted");
+        let leads_here = |start: &i64| *start <= offset && !self.visible(at).any(|it| (*start..offset).contains(&it));
         assert!(starts.iter().any(leads_here), "p{at} offset {offset} skips or repeats, from {starts:?}");
 
         let (group, id) = (&cluster.consumer_group, member.consumer.member_id());
@@ -270,8 +272,12 @@ impl<'m> GroupApp<'_, 'm> {
             Ok(Some(event)) => panic!("unknown {event:?}"),
             Err(error) => {
                 event!("error", "member {number}: {error:?}");
-                // An injected OFFSET_OUT_OF_RANGE makes the member start over.
+                if error == Error::JobTooLong.into() {
+                    event!("job too long", "member {number}");
+                }
+                // Retention or an injected OFFSET_OUT_OF_RANGE makes the member start over.
                 if let ConsumeError::OutOfRange { topic, partition, .. } = &error {
+                    event!("out of range", "member {number}");
                     let at = find(member.consumer.topic(topic), *partition);
                     at.and_then(|at| member.partitions.get_mut(&at)).into_iter().for_each(|next| *next = Some(0));
                 }

@@ -117,6 +117,14 @@ impl Cluster {
 
     pub(super) fn consumer_group_heartbeat(&mut self, request: &Request<'_>) -> Reply {
         let view: ConsumerGroupHeartbeatRequestView = request.decode();
+        if let Some(name) = view.server_assignor.filter(|name| !matches!(name.to_str(), Ok("uniform" | "range"))) {
+            let message = format!("ServerAssignor {name} is not supported. Supported assignors: uniform, range.");
+            return request.reply(&ConsumerGroupHeartbeatResponse {
+                error_code: ErrorCode::UNSUPPORTED_ASSIGNOR,
+                error_message: Some(message.as_str().into()),
+                ..Default::default()
+            });
+        }
         let result = self.check_coordinator(request).and_then(|()| self.update_consumer(&view));
         trace!(
             "  member {} in epoch {}: {:?}",

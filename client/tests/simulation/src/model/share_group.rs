@@ -35,7 +35,11 @@ impl Cluster {
         trace!("  member {} in epoch {}: {result:?}", view.member_id, view.member_epoch);
         let (member_epoch, assignment) = match result {
             Ok(update) => update,
-            Err(error_code) => return request.reply(&ShareGroupHeartbeatResponse { error_code, ..Default::default() }),
+            Err(error_code) => {
+                let is_full = error_code == ErrorCode::GROUP_MAX_SIZE_REACHED;
+                let error_message = is_full.then(|| "The share group has reached its maximum capacity.".into());
+                return request.reply(&ShareGroupHeartbeatResponse { error_code, error_message, ..Default::default() });
+            }
         };
         let assigned = each(assignment.iter().flatten(), |at| &self.partitions[*at]);
         let indexes = each(assigned.chunk_by(|a, b| a.topic_id == b.topic_id), |topic| {

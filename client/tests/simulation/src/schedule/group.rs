@@ -9,6 +9,7 @@ use crate::incident::Incident;
 use crate::model::Profile;
 use crate::world::{BOOTSTRAP, World};
 use kafka_view::compression::Codec;
+use kafka_view_client::Error;
 use kafka_view_client::group::GroupConfig;
 
 /// The members of a schedule. The last one is kept for the end.
@@ -40,6 +41,7 @@ pub fn run(world: &mut World) {
         (app.job_ms, app.is_orderly) = (job_ms.into(), !is_stormy);
         (0..app.world.rng.below(8)).for_each(|_| app.writer.write_any(app.world));
         let mut joins = 0;
+        let mut overruns = 0;
         for _ in 0..10 + app.world.rng.below(30) {
             let (living, partition) = (app.living(), any_partition(app.world));
             let member = (!living.is_empty()).then(|| app.world.rng.choose(&living));
@@ -58,6 +60,7 @@ pub fn run(world: &mut World) {
                 (6, Some(member)) if !is_clean => {
                     let ms = app.world.rng.choose(&[4000, 17_000, 50_000]);
                     app.stall(member, ms);
+                    overruns += 1;
                 }
                 (7, Some(member)) => app.commit(member),
                 (8, Some(member)) => app.member(member).appetite = app.world.rng.choose(&[0, 1, 3, usize::MAX]),
@@ -66,6 +69,17 @@ pub fn run(world: &mut World) {
                 (11, _) if is_stormy && partition == 0 => app.world.cause(Incident::EvictMembers),
                 (12..14, _) if is_stormy => setting::disturb(app.world),
                 (14..21, _) => app.writer.write_any(app.world),
+                (21, _) if is_stormy => {
+                    let count = 1 + app.world.rng.below(8) as i64;
+                    app.world.cause(Incident::Delete { partition, count });
+                }
+                (22, _) if !is_clean && app.world.rng.one_in(4) => {
+                    app.writer.write(app.world, partition, 1);
+                    app.job_ms = vec![50_000];
+                    app.run_for(110_000);
+                    app.job_ms = job_ms.into();
+                    overruns += 2;
+                }
                 _ => {
                     let (ms, mut calls) = (app.world.rng.duration(12_000), 0..app.world.rng.choose(&[3, 20, 200, 200]));
                     app.run(ms, |_| calls.next().is_none());
@@ -74,7 +88,8 @@ pub fn run(world: &mut World) {
         }
         if app.world.is_honest() {
             finish(app, config.auto_commit_ms.is_none());
-            assert!(is_stormy || app.errors.is_empty(), "errors without a fault: {:?}", app.errors);
+            let is_deserved = |error: &_| overruns >= 2 && *error == Error::JobTooLong.into();
+            assert!(is_stormy || app.errors.iter().all(is_deserved), "errors without a fault: {:?}", app.errors);
         }
         if is_clean && app.world.is_honest() {
             event!("clean group", "{} records", app.received.len());

@@ -50,7 +50,8 @@ fn share_consumer() {
 #[test]
 fn group_consumer() {
     let members = ["member left", "member crashed", "member stalled", "member expired", "stale epoch", "clean group"];
-    run(Client::Group, &[&members[..], &["record", "commit", "assigned", "revoked", "lost"]].concat());
+    let errors = ["out of range", "job too long"];
+    run(Client::Group, &[&members[..], &errors, &["record", "commit", "assigned", "revoked", "lost"]].concat());
 }
 
 #[test]

@@ -1,0 +1,46 @@
+//! Notices a job that keeps outlasting the session. Its record would otherwise come again forever, without an error.
+
+use crate::consumer::Consumer;
+use crate::error::Error;
+use crate::fetched::Position;
+use crate::slot::{PartitionSlot, TopicSlot};
+
+/// The record of the latest job that has outlasted a session.
+pub(super) struct Overruns(Option<Record>);
+
+/// It outlives the slot of its partition.
+#[derive(Clone, Copy)]
+struct Record {
+    topic: TopicSlot,
+    partition: i32,
+    /// The position before it.
+    offset: i64,
+}
+
+impl Overruns {
+    pub const NONE: Self = Overruns(None);
+
+    /// Notes that the session has ended while the application was away. `latest` is the position before its latest record.
+    ///
+    /// That is an error if the member has not got past the record of the previous overrun.
+    pub fn note(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, Position)>) {
+        let Some((slot, Position { offset, .. })) = latest else { return };
+        if is_committed(consumer, slot, offset) {
+            return;
+        }
+        let found = consumer.topics()[slot];
+        let previous = self.0.replace(Record { topic: found.topic, partition: found.index, offset });
+        let Some(previous) = previous else { return };
+        let Some(previous_slot) = consumer.topics().find_partition(previous.topic, previous.partition) else { return };
+        let reached = if previous_slot == slot { Some(offset) } else { consumer.position(previous_slot) };
+        let has_passed = reached.is_some_and(|reached| reached > previous.offset);
+        if !has_passed && !is_committed(consumer, previous_slot, previous.offset) {
+            consumer.context().report(Error::JobTooLong);
+        }
+    }
+}
+
+/// Whether the group's offset covers the record at `offset`.
+fn is_committed(consumer: &mut Consumer<'_>, slot: PartitionSlot, offset: i64) -> bool {
+    consumer.offsets().committed(slot).is_some_and(|committed| committed > offset)
+}
