@@ -248,7 +248,8 @@ fn a_producer_compresses_for_more_brokers_than_it_has_room_for() {
 #[test]
 fn records_without_a_key_spread_over_a_topic_or_get_an_error() {
     let (mut world, names) = world(3, 2, 8170);
-    ["fits", "exceeds"].iter().for_each(|name| world.cluster.create(Topic::new(name, 40)));
+    world.cluster.create(Topic::new("fits", 40));
+    world.cluster.create(Topic::new("exceeds", 16_385));
     let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
     let mut producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
     for topic in names.iter().chain(&["fits"; 40]) {
@@ -259,7 +260,7 @@ fn records_without_a_key_spread_over_a_topic_or_get_an_error() {
 
     let outcomes = produce(&mut world, &mut producer, [Record::new("exceeds", b"")].into_iter());
     let [Outcome::Refused(error)] = outcomes[..] else { panic!("{outcomes:?}") };
-    assert_eq!(needs(error), (Resource::Partitions, 16_420));
+    assert_eq!(needs(error), (Resource::Partitions, 16_385));
 }
 
 #[test]
