@@ -248,6 +248,8 @@ impl<'m> Pool<'m> {
     pub fn free(&mut self, slot: BlockSlot) {
         debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
         self.arena.remove(slot);
+        // An outbox relies on an empty pool taking the same records as a new one.
+        self.has_slack &= !self.is_empty();
     }
 
     // The batches of all queues
