@@ -174,6 +174,14 @@ impl<'m> Brokers<'m> {
         }
     }
 
+    /// Asks at once for the leaders of partitions that have just got their slots. Nothing is wrong with the old metadata.
+    pub fn ask_for_leaders(&mut self) {
+        if !self.is_refreshing() {
+            self.refresh.repeat();
+            self.context.wake();
+        }
+    }
+
     pub fn is_refreshing(&self) -> bool {
         self.refresh.is_running(self.topics.len())
     }

@@ -74,6 +74,11 @@ impl Refresh {
         (self.is_starting, self.done) = (true, 0);
     }
 
+    /// Asks for all topics again. Unlike a new refresh, that waits for no pause.
+    pub fn repeat(&mut self) {
+        self.done = 0;
+    }
+
     pub fn doubt(&mut self) {
         if self.cause == Cause::Age {
             self.cause = Cause::Doubt;

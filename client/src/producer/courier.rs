@@ -250,6 +250,9 @@ impl Courier<'_> {
 
     fn pin(&mut self, numbers: Numbers) {
         self.numbers = numbers;
+        if self.lacks_leaders {
+            self.cluster.brokers.ask_for_leaders();
+        }
         self.cluster
             .brokers
             .topics

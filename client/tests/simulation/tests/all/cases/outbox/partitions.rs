@@ -130,3 +130,10 @@ fn drain_through_a_small_table(mut check: impl FnMut(&OutboxApp<'_, '_>)) -> u64
 fn more_partitions_than_slots_are_no_obstacle() {
     drain_through_a_small_table(|app| assert_eq!(app.site.status.obstacle, None));
 }
+
+#[test]
+fn more_partitions_than_slots_cause_no_pauses() {
+    // Each of the 30 rounds takes two round trips of 2 ms.
+    let ms = drain_through_a_small_table(|_| {});
+    assert!(ms < 200, "{ms} ms");
+}
