@@ -9,6 +9,9 @@ use core::num::NonZeroU32;
 /// The most bytes in one read or write, unless an entry is longer. The rest of a large buffer then stays untouched.
 const CHUNK_LEN: u32 = 128 << 10;
 
+/// The most bytes in a read that does not go on from the previous one. Each further read doubles.
+const FIRST_READ_LEN: u32 = 4 << 10;
+
 /// The DMA of some flash controllers needs this.
 const ALIGNMENT: usize = 4;
 
@@ -165,7 +168,9 @@ impl<'m, S: Storage> Buffer<'m, S> {
     pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), LogError> {
         debug_assert!(self.mode == Mode::Reading && offset + len <= limit);
         let start = self.geometry().round_down(offset);
-        let end = self.geometry().round_up(limit.min(start + CHUNK_LEN.min(self.capacity())).max(offset + len));
+        let goes_on = sector == self.sector && (self.offset..=self.offset + self.len).contains(&offset);
+        let read_ahead = if goes_on { self.len.saturating_mul(2) } else { 0 }.clamp(FIRST_READ_LEN, CHUNK_LEN);
+        let end = self.geometry().round_up(limit.min(start + read_ahead.min(self.capacity())).max(offset + len));
         let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.too_small(len)) };
         self.len = 0;
         let result = self.storage.read(sector, start, bytes).await;

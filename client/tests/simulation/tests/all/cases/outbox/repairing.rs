@@ -52,3 +52,12 @@ fn a_record_that_is_damaged_during_a_repair_is_counted_once() {
     });
     assert_eq!((rig.finish(), rig.site.status.damaged, rig.site.status.possible_duplicates), (60, 1, 0));
 }
+
+#[test]
+fn a_large_buffer_is_not_filled_for_each_piece() {
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 5, 131_072, 1));
+    rig.world = world(1);
+    rig.config.buffer_len = 131_072;
+    let amplification = read_amplification(&mut rig, 1000);
+    assert!(amplification < 60, "{amplification}");
+}
