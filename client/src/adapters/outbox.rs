@@ -1,6 +1,6 @@
 //! The async outbox.
 
-use super::driver::drive;
+use super::driver::{Turn, drive_within};
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
@@ -219,6 +219,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     async fn run(&mut self, goal: Goal, deadline: u64, held_since: &mut u64) -> Result<(), OutboxError<S::Error>> {
         self.machine.set_settling(goal == Goal::Settled);
         let watches_holds = matches!(goal, Goal::Work | Goal::Empty);
+        let mut turn = Turn::First;
         loop {
             let now = self.network.now();
             let is_due = self.machine.is_due(now);
@@ -249,7 +250,8 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 let has_changed = watches_holds && self::hold(machine).is_some() != hold.is_some();
                 (has_changed || machine.was_due()).then_some(())
             };
-            drive(&mut self.network, &mut self.machine, deadline.min(gives_up_at), check).await;
+            drive_within(&mut self.network, &mut self.machine, deadline.min(gives_up_at), turn, |_| NEVER, check).await;
+            turn = Turn::Later;
             // The time is that before the work, so each call ends with a turn of both.
             if now.uptime_ms >= deadline {
                 return Ok(());

@@ -4,11 +4,13 @@ use super::wire::pass;
 use super::{TOPIC, answer, assert_stored};
 use client_simulation::World;
 use client_simulation::model::{Connection, Topic};
+use client_simulation::storage::Drive;
 use embedded_io_async::{ErrorKind, ErrorType, Read, Write};
 use kafka_view_client::adapters::{Blocking, Clock, Connector, EmbeddedNetwork};
-use kafka_view_client::blocking::{Consumer, GroupConsumer, Producer, ShareConsumer};
+use kafka_view_client::blocking::{Consumer, GroupConsumer, Outbox, Producer, ShareConsumer};
 use kafka_view_client::consumer::{self, ConsumerConfig, Start};
 use kafka_view_client::group::{self, GroupConfig};
+use kafka_view_client::outbox::{Geometry, Medium, OutboxConfig};
 use kafka_view_client::producer::{self, ProducerConfig, Record};
 use kafka_view_client::share::{self, ShareConfig};
 use kafka_view_client::{Address, NetworkError, Time};
@@ -205,6 +207,20 @@ fn a_share_consumer_starts_no_connection_after_its_deadline() {
     assert!(consumer.recv_timeout(WARM_UP).unwrap().is_none());
     device.check_outage(|limit| assert!(consumer.recv_timeout(limit).unwrap().is_none()));
     device.check_outage(|limit| consumer.run_for(limit).unwrap());
+}
+
+#[test]
+fn an_outbox_starts_no_connection_after_its_deadline() {
+    let device = Device::new(3);
+    let drive = Drive::new(Geometry::new(Medium::Flash, 8, 4096, 8), 0);
+    let config = OutboxConfig::new("broker-0");
+    let mut memory = producer::Memory::<_>::new(vec![0; 2 << 20]);
+    let mut outbox = Outbox::open(drive, device.network::<1>(), &config, &mut memory).unwrap();
+    outbox.send(TOPIC, None, b"21.5").unwrap();
+    outbox.flush().unwrap();
+    outbox.send(TOPIC, None, b"21.6").unwrap();
+    outbox.sync().unwrap();
+    device.check_outage(|limit| outbox.run_for(limit).unwrap());
 }
 
 #[test]
