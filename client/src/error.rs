@@ -349,6 +349,8 @@ pub enum Resource {
     OutboxBuffer,
     /// The bytes of one sector of an outbox's storage.
     Sector,
+    /// [`ProducerConfig::max_request_size`](crate::producer::ProducerConfig::max_request_size).
+    RequestSize,
 }
 
 impl fmt::Display for Resource {
@@ -365,6 +367,7 @@ impl fmt::Display for Resource {
             Resource::MaxRecords => "max_records",
             Resource::OutboxBuffer => "the outbox's buffer_len",
             Resource::Sector => "the bytes of a sector",
+            Resource::RequestSize => "max_request_size",
             Resource::HostName => "the room for a host name",
         })
     }

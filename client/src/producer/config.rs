@@ -3,7 +3,7 @@
 use crate::cluster::MAX_NAME_LEN;
 use crate::config::Config;
 use crate::connection::MAX_IN_FLIGHT;
-use crate::error::{Error, Invalid};
+use crate::error::{Error, Invalid, Resource};
 use core::fmt;
 use kafka_view::compression::Codec;
 
@@ -33,8 +33,9 @@ pub struct ProducerConfig<'a> {
     /// The most bytes in a batch of several records, before compression. A small [`Memory`](super::Memory) has a
     /// tighter limit, and so does a small `max_request_size`. Default: 1,000,000.
     pub batch_size: usize,
-    /// The most bytes in a Produce request of several records, with all framing and before compression. A larger record
-    /// or finished batch is sent alone. Default: `None`, which means 1,000,000.
+    /// The most bytes in a Produce request of several records, with all framing and before compression. As in Java, `send`
+    /// refuses a record that exceeds it with its batch header. Default: `None`, which means 1,000,000 and sends a larger
+    /// record alone.
     pub max_request_size: Option<usize>,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,
@@ -90,6 +91,11 @@ impl<'a> ProducerConfig<'a> {
         let framing =
             MESSAGE_OVERHEAD + self.client.client_id.len() + TOPIC_OVERHEAD + MAX_NAME_LEN + PARTITION_OVERHEAD;
         self.batch_size.min(self.request_limit().saturating_sub(framing))
+    }
+
+    /// Checks a finished batch, or one with a single record, against `max_request_size`.
+    pub(super) fn check_size(&self, batch_len: usize) -> Result<(), Error> {
+        Resource::RequestSize.check(self.max_request_size.unwrap_or(usize::MAX), batch_len)
     }
 
     pub(super) fn check(&self) -> Result<(), Error> {

@@ -127,11 +127,21 @@ impl Courier<'_> {
             return Err(Invalid::TopicName.into());
         }
         self.partitions.pool.check(content_len.saturating_add(OVERHEAD))?;
-        self.topic(topic).map(drop)
+        self.config().check_size(content_len.saturating_add(OVERHEAD))?;
+        // The topic gets a place when its record is next. Taking one here could displace the topic that a round waits for.
+        match self.cluster.brokers.topics.add(topic, Coverage::Whole) {
+            Ok(slot) => self.cluster.brokers.topics.touch(slot, self.cluster.brokers.context.now()),
+            Err(Error::TooSmall { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     pub fn topic(&mut self, name: &str) -> Result<TopicSlot, Error> {
-        self.cluster.brokers.topics.add(name, Coverage::Whole)
+        let brokers = &mut self.cluster.brokers;
+        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.partitions))?;
+        brokers.topics.touch(topic, brokers.context.now());
+        Ok(topic)
     }
 
     /// A topic's number of partitions, and the next one for records without a key.
@@ -141,6 +151,9 @@ impl Courier<'_> {
     /// The metadata speaks against the topic, or has not arrived ([`Error::Full`]).
     pub fn layout(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
         let brokers = &mut self.cluster.brokers;
+        if brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.partitions)) {
+            return Err(Error::Full);
+        }
         if let Some(error) = brokers.topics.error(topic) {
             return Err(error);
         }
@@ -164,7 +177,7 @@ impl Courier<'_> {
         // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
         let new_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
         let (max_batches, limit, max_len) = match fit {
-            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_size), new_len),
+            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_limit()), new_len),
             // If its copy does not fit, it is sent uncompressed.
             Fit::AsBefore => (usize::MAX, usize::MAX, pool.max_len()),
         };
@@ -298,6 +311,8 @@ impl Courier<'_> {
 impl Courier<'_> {
     /// Reads the responses. Returns whether a refresh of the metadata has ended, or a new producer ID has come.
     pub fn begin(&mut self, now: Time) -> bool {
+        // No numbers are lost with a topic, because all partitions share the courier's epochs.
+        self.partitioner.forget_idle(&mut self.cluster.brokers, &mut self.partitions, now.uptime());
         self.cluster.begin(now);
         let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
         if brokers.is_replaced() {

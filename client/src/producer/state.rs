@@ -1,6 +1,6 @@
 //! The public face of the producer, how it accepts records, and its round.
 
-use super::batch::{self, Batch, Head, ID_LEN};
+use super::batch::{self, Batch, Head, ID_LEN, OVERHEAD};
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
 use super::dispatch::Dispatcher;
@@ -80,6 +80,7 @@ impl<'m> Producer<'m> {
                 return Ok(());
             }
         }
+        partitions.config().check_size(head.content_len.saturating_add(OVERHEAD))?;
         let block =
             partitioner.make_room(brokers, partitions, to, &head, &Origin { now: now.uptime(), source: None })?;
         let place = partitions.pool.push_record(block, &head);
@@ -106,6 +107,7 @@ impl<'m> Producer<'m> {
         let count =
             batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
         let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
+        self.partitions.config().check_size(batch.size())?;
         let (brokers, partitions, partitioner) =
             (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
         let to = partitioner.destination(brokers, partitions, topic, Some(partition), None)?;

@@ -1,10 +1,10 @@
 //! The size of Produce requests on the wire.
 
-use super::world;
+use super::{ROOMY, world};
 use client_simulation::app::{ProducerApp, Sent};
 use client_simulation::{App, BOOTSTRAP};
 use kafka_view_client::producer::ProducerConfig;
-use kafka_view_client::{Action, Machine, Properties};
+use kafka_view_client::{Action, Error, Machine, Properties, Resource};
 
 /// The bytes of the longest request that a client is about to write.
 pub fn longest_output<'m>(client: &mut impl Machine<'m>) -> usize {
@@ -60,4 +60,18 @@ fn the_property_lowers_or_raises_the_limit() {
         let longest = longest_request(&properties.producer().unwrap(), partitions, count, 1000);
         assert!((limit * 3 / 4..=limit).contains(&longest), "{longest} bytes with a limit of {limit}");
     }
+}
+
+#[test]
+fn a_limit_that_is_set_refuses_a_larger_record() {
+    let mut config = ProducerConfig::new(BOOTSTRAP);
+    config.max_request_size = Some(1000);
+    ProducerApp::with(&mut world(1), &config, ROOMY, |app| {
+        for result in [app.try_send(&app.record(0, 1000)), app.try_send_batch(0, 100)] {
+            assert!(matches!(result, Err(Error::TooSmall { resource: Resource::RequestSize, .. })), "{result:?}");
+        }
+        app.try_send(&app.record(0, 900)).unwrap();
+        app.settle();
+        assert!(app.sent[0].is_stored());
+    });
 }
