@@ -128,10 +128,16 @@ impl Checkpoint {
         (self.cursor, self.cluster) = (cursor.try_into().ok()?, cluster.try_into().ok());
         (self.possible_duplicates, self.refused) = (possible_duplicates as u64, refused as u64);
         (self.dropped, self.damaged) = (dropped as u64, damaged as u64);
+        if self.cluster.is_none() && cluster != -1 {
+            return None;
+        }
         if stage == 0 {
             return Some(());
         }
         let [end, missing, is_counted, from, to, producer_id, epoch, started_at, layouts, lanes] = read(bytes)?;
+        if !matches!(is_counted, 0 | 1) || layouts < 0 || lanes < 0 {
+            return None;
+        }
         let (round, number) = (&mut self.round, |distance: i64| cursor.wrapping_add(distance) as u64);
         round.stage = match stage {
             1 => Stage::Whole,
