@@ -26,6 +26,18 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
     append_crc32c(0, bytes)
 }
 
+/// Continues a CRC-32C with more bytes, for input that arrives in pieces. The CRC of no bytes is 0.
+///
+/// ```
+/// use kafka_view::records::{crc32c, crc32c_append};
+///
+/// assert_eq!(crc32c_append(crc32c(b"1234"), b"56789"), crc32c(b"123456789"));
+/// ```
+#[must_use]
+pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
+    append_crc32c(crc, bytes)
+}
+
 /// Computes the CRC-32 (IEEE 802.3), the checksum of messages of magic 0 and 1.
 ///
 /// It uses tables like [`crc32c()`], but none on microcontrollers, unless the feature `gzip` needs one. Since Kafka 0.11, brokers

@@ -3,7 +3,7 @@
 use super::header::Header;
 use crate::config::IS_HOST;
 use core::ops::Range;
-use kafka_view::records::crc32c;
+use kafka_view::records::{crc32c, crc32c_append};
 use zerocopy::little_endian::{U16, U32};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout};
 
@@ -189,18 +189,11 @@ impl Candidate {
         (self.checked_end < self.entry.end()).then_some(self.checked_end)
     }
 
-    /// Adds the next piece to the CRC, bit by bit, because `crc32c` cannot resume. Bytes after the entry are ignored.
+    /// Adds the next piece to the CRC. Bytes after the entry are ignored.
     pub fn check(&mut self, piece: &[u8]) {
-        const POLYNOMIAL: u32 = 0x82f6_3b78;
-        let mut state = !self.crc;
-        for byte in piece.iter().take((self.entry.end() - self.checked_end) as usize) {
-            state ^= u32::from(*byte);
-            for _ in 0..u8::BITS {
-                state = (state >> 1) ^ ((state & 1) * POLYNOMIAL);
-            }
-            self.checked_end += 1;
-        }
-        self.crc = !state;
+        let len = (self.entry.end() - self.checked_end).min(u32::try_from(piece.len()).unwrap_or(u32::MAX));
+        self.crc = crc32c_append(self.crc, piece.get(..len as usize).unwrap_or_default());
+        self.checked_end += len;
     }
 }
 
