@@ -46,7 +46,7 @@ impl Network for BreakingNetwork<'_> {
         let len = self.network.read(socket, buffer).await?;
         if len > 0 && self.written.remove(&socket) > Some(SMALL_REQUEST_LEN) {
             let earlier = self.responses.replace(self.responses.get() + 1);
-            if earlier % BREAK_PERIOD == 0 {
+            if earlier.is_multiple_of(BREAK_PERIOD) {
                 return Err(NetworkError::Closed);
             }
         }
