@@ -205,8 +205,7 @@ mod tests {
             attempt: Some(ATTEMPT),
             in_doubt: None,
             layouts: core::iter::repeat_n(layout, limits.topics).collect(),
-            lanes: core::iter::repeat_n(Lane { topic: limits.topics as u8 - 1, partition: i32::MAX }, limits.lanes)
-                .collect(),
+            lanes: core::iter::repeat_n(Lane { topic: 63, partition: i32::MAX }, limits.lanes).collect(),
         };
         let (cluster, [possible_duplicates, refused, dropped, damaged]) =
             (Some(u32::MAX), [0, 1, 2, 3].map(|n| count - n));
