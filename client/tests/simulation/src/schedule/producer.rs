@@ -30,7 +30,9 @@ pub fn run(world: &mut World) {
     world.has_clock = !rng.one_in(5);
     world.cluster.sweeps_eagerly = !rng.one_in(4);
     world.cluster.partitions.iter_mut().for_each(|partition| partition.topic.log_append_time = config.log_append_time);
-    config.client.metadata_max_idle_ms = rng.choose(&[5000, 300_000]);
+    if config.linger_ms == 0 {
+        config.client.metadata_max_idle_ms = 5000;
+    }
     let (size, backdates) = (setting::size(rng), rng.one_in(4));
 
     // Under these conditions, no fault is an excuse for an outcome other than stored.
