@@ -25,6 +25,11 @@ fn command_lines_of_56b516f() {
     replay(include_str!("released/56b516f.jsonl"));
 }
 
+#[test]
+fn command_lines_of_c303e06() {
+    replay(include_str!("released/c303e06.jsonl"));
+}
+
 /// `tap` runs until it is stopped, so its flags are only parsed. It shares its JSON with `pcap`.
 #[test]
 fn flags_of_tap() {

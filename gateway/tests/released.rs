@@ -1,5 +1,5 @@
-//! Pins the interface of the releases `fc2d489` and `56b516f`: the crate, flags, configuration keys, metrics and HTTP
-//! routes. It may grow, but nothing here may change.
+//! Pins the interface of the releases `fc2d489`, `56b516f` and `c303e06`: the crate, flags, configuration keys, metrics
+//! and HTTP routes. It may grow, but nothing here may change.
 
 #[allow(dead_code, unused_imports, reason = "other test programs use the rest")]
 mod support;
@@ -8,11 +8,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use kafka_view::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka_view::messages::produce::ProduceRequest;
 use kafka_view::{Encode, ErrorCode};
+use rcgen::{CertificateRevocationListParams, CertifiedIssuer, KeyIdMethod, KeyPair, date_time_ymd};
 use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, ExitCode};
-use support::{Broker, Gateway};
+use support::{Broker, Gateway, Scratch, retry};
 use toml::Value;
 
 /// The whole API of the crate, apart from the fuzz target's.
@@ -137,6 +138,42 @@ proxy_protocol = true
 tls = { key_password_file = "56b516f.secret", max_record_size = 1024 }
 "#;
 
+/// The keys and the forms of values that `c303e06` adds.
+const KEYS_OF_C303E06: &str = r#"
+[upstream]
+bootstrap = ["broker.test:9092"]
+
+[[listener]]
+listen = "127.0.0.1:9092"
+
+[listener.tls]
+certificate = "c303e06.pem"
+key = "c303e06.key"
+client_ca = "c303e06.pem"
+client_crl = "c303e06.crl"
+client_subjects = "CN=*,O=Acme"
+
+[listener.spool]
+dir = "c303e06-spool"
+cluster_id = "kafkaviewkafkaviewkafQ"
+producer_expiry_seconds = "3600s"
+topics.readings = { size = "16MiB", partitions = 12 }
+topics."a.b" = { size = 16777216, partitions = "1", refused_size = "17MiB" }
+"#;
+
+/// What `--check` makes of them.
+const EFFECTIVE_IN_C303E06: &str = r#"
+[[listener]]
+tls = { client_crl = "c303e06.crl", client_subjects = ["CN=*,O=Acme"] }
+
+[listener.spool]
+dir = "c303e06-spool"
+cluster_id = "kafkaviewkafkaviewkafQ"
+producer_expiry_seconds = 3600
+topics.readings = { size = 16777216, partitions = 12, refused_size = 16777216 }
+topics."a.b" = { size = 16777216, partitions = 1, refused_size = 17825792 }
+"#;
+
 /// Runs the gateway with `--check`, which opens no socket, and returns its standard output.
 fn check(args: &str, status: i32) -> String {
     run(&format!("--check {args}"), status)
@@ -222,6 +259,29 @@ fn keys_and_forms_of_56b516f() {
 }
 
 #[test]
+fn keys_and_forms_of_c303e06() {
+    let ca = CertifiedIssuer::self_signed(Default::default(), KeyPair::generate().unwrap()).unwrap();
+    let crl = CertificateRevocationListParams {
+        this_update: date_time_ymd(2026, 1, 1),
+        next_update: date_time_ymd(4000, 1, 1),
+        crl_number: 1.into(),
+        issuing_distribution_point: None,
+        revoked_certs: Vec::new(),
+        key_identifier_method: KeyIdMethod::Sha256,
+    };
+    write("c303e06.pem", &ca.pem());
+    write("c303e06.key", &ca.key().serialize_pem());
+    write("c303e06.crl", &crl.signed_by(&ca).unwrap().pem().unwrap());
+
+    for subjects in [r#""CN=*,O=Acme""#, r#"["CN=*,O=Acme"]"#] {
+        write("c303e06.toml", &KEYS_OF_C303E06.replace(r#""CN=*,O=Acme""#, subjects));
+        let output = check("--config c303e06.toml", 0);
+        let current = toml::from_str(output.strip_prefix("The configuration is valid.\n").unwrap()).unwrap();
+        assert!(extends(&current, &toml::from_str(EFFECTIVE_IN_C303E06).unwrap()), "{output}");
+    }
+}
+
+#[test]
 fn configuration_keys_and_values() {
     let certificate = rcgen::generate_simple_self_signed(["gateway.test".to_owned()]).unwrap();
     write("released.pem", &certificate.cert.pem());
@@ -302,10 +362,38 @@ fn routes() {
     let gateway = Gateway::start(&broker.address, "");
     gateway.wait_for("the node has a new address");
     assert_eq!(gateway.page("/health"), (200, "ok\n".into()));
+    assert_eq!(gateway.page("/health/upstream"), (200, "ok\n".into()));
     assert_eq!(gateway.page("/no-such-route").0, 404);
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let gateway = Gateway::start(&silent.local_addr().unwrap().to_string(), "");
     assert_eq!(gateway.page("/health").0, 503);
+    assert_eq!(gateway.page("/health/upstream").0, 503);
     assert_eq!(gateway.page("/metrics").0, 200);
+}
+
+#[test]
+fn metrics_and_routes_of_a_spool() {
+    let scratch = Scratch::new();
+    let dir = scratch.path("spool");
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let spool = format!("spool.dir = {dir:?}\nspool.topics.readings = {{ size = '16MiB', partitions = 1 }}");
+    let gateway = Gateway::start(&silent.local_addr().unwrap().to_string(), &spool);
+    retry(|| if gateway.page("/health").0 == 200 { Ok(()) } else { Err(ErrorCode::KAFKA_STORAGE_ERROR) });
+    assert_eq!(gateway.page("/health/upstream").0, 503);
+
+    let page = gateway.page("/metrics").1;
+    let has = |start: String| assert!(page.lines().any(|line| line.starts_with(&start)), "no {start} in:\n{page}");
+    let has_series = |name, kind, suffix| {
+        has(format!("# TYPE kafka_gateway_spool_{name} {kind}"));
+        has(format!("kafka_gateway_spool_{name}{suffix}{{dir=\"{}\",topic=\"readings\"}} ", dir.display()));
+    };
+    for name in
+        ["backlog_records", "backlog_bytes", "backlog_age_seconds", "free_bytes", "taking_records", "link_up", "held"]
+    {
+        has_series(name, "gauge", "");
+    }
+    for name in ["accepted_records", "refused_records", "possible_duplicates", "damaged_records"] {
+        has_series(name, "counter", "_total");
+    }
 }
