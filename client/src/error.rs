@@ -37,7 +37,7 @@ pub enum Error {
     Full,
     /// The group has taken partitions from a member before their commit, so their records are delivered again.
     PartitionsLost,
-    /// A job has outlasted the session of a group's member twice in a row, so its record cannot be committed and comes again.
+    /// A job has outlasted the group session twice in a row. Its record cannot be committed, and is delivered again.
     JobTooLong,
 }
 

@@ -82,7 +82,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.queue_connect();
     }
 
-    /// Reports that it is the turn of a connect.
+    /// Reports that a queued connect starts now, and with it the timeout.
     pub(crate) fn start_connect(&mut self, now: Time) {
         self.connection.start_connect(now.uptime());
     }

@@ -22,8 +22,8 @@ const MIN_CALL_MS: u64 = 10;
 /// `check` is called after each round of I/O. A deadline of 0 does the work that needs no waiting.
 /// The future is cancel-safe.
 ///
-/// No connect starts after the deadline, but one that the network awaits can outlast it. So that polling makes progress, a
-/// call with less than 10 ms left may start one connect, and more during those 10 ms.
+/// No connect starts after the deadline, but a connect that the network awaits can outlast it. A deadline less than 10 ms away
+/// is the exception, so that polling makes progress: the call may start connects for 10 ms, and its first one at any time.
 pub async fn drive<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
@@ -84,7 +84,7 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 /// When a call stops starting connects and awaiting writes.
 struct Cutoff {
     at: u64,
-    /// Whether the next connect may start at any time. A slow device may need all of a brief call to get that far.
+    /// Whether the next connect may start after the cutoff. A slow device may use up a brief call before it reaches the connect.
     owes_connect: bool,
 }
 
@@ -106,7 +106,7 @@ struct Round {
     wake_at: u64,
     /// The number of reads and actions that were tried.
     attempts: usize,
-    /// Whether the network has awaited a write until after the cutoff, so that more writes would need waiting too.
+    /// Whether a write has waited past the cutoff. Further writes would wait too, so the call ends.
     has_overrun: bool,
 }
 

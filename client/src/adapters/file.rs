@@ -44,8 +44,8 @@ impl FileStorage {
     /// An existing one keeps its size. An empty one is filled in place, so it keeps its owner, mode and links.
     ///
     /// Creating writes all bytes once. On a file system that overwrites in place, such as ext4, the outbox then needs no
-    /// more room, and a sync writes no metadata. On a copy-on-write one, such as btrfs or ZFS, a full disk can still fail
-    /// any write.
+    /// more space, and a sync writes no metadata. On a copy-on-write one, such as btrfs or ZFS, any write can still fail
+    /// when the disk is full.
     ///
     /// # Errors
     ///
@@ -75,8 +75,8 @@ impl FileStorage {
         open().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
     }
 
-    /// Whether a file of `len` bytes is still to be created: it is empty, or has the one spare byte that marks a creation
-    /// in progress. [`open`](Self::open) starts over with such a file, unless it holds anything but zeros.
+    /// Whether a file of `len` bytes still has to be filled: it is empty, or has the extra byte that marks an unfinished
+    /// creation. [`open`](Self::open) fills such a file again if it contains only zeros.
     #[must_use]
     pub const fn is_unfinished_len(len: u64) -> bool {
         len == 0 || len > Self::MIN_LEN && len % Self::SECTOR_LEN == 1
@@ -147,7 +147,7 @@ fn is_unfinished(file: &File) -> io::Result<bool> {
     }
 }
 
-/// Fills a file with zeros. It is one byte too long until they are durable, so a crash cannot leave an outbox with holes.
+/// Fills a file with zeros. The file is one byte too long until they are durable, so a crash cannot leave an outbox with holes.
 fn create(file: &File, path: &Path, len: u64) -> io::Result<()> {
     if len < FileStorage::MIN_LEN {
         let message = format!("an outbox needs at least {} bytes, not {len}", FileStorage::MIN_LEN);

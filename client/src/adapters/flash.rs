@@ -40,7 +40,7 @@ impl<E: fmt::Debug> core::error::Error for FlashError<E> {}
 #[derive(Clone, Copy, Debug)]
 struct Region {
     start: u32,
-    /// Their number, or what is wrong with the range.
+    /// The number of sectors, or what is wrong with the range.
     sectors: Result<u32, Invalid>,
     sector_len: u32,
 }
@@ -115,7 +115,7 @@ macro_rules! flash {
                 if self.geometry().is_valid() { Ok(self) } else { Err(Invalid::Geometry.into()) }
             }
 
-            /// Reads up to `len` bytes at any address, also if the driver reads only whole words.
+            /// Reads up to `len` bytes at any address, even if the driver reads only whole words.
             async fn read_piece<'p>(
                 &mut self,
                 address: u32,
@@ -191,8 +191,8 @@ macro_rules! flash {
 flash! {
     /// A range of NOR flash with an async driver, as the storage of an outbox.
     ///
-    /// Canceling a call of the outbox drops the driver's future, which some drivers cannot survive. Do not cancel calls
-    /// with that of `nrf-softdevice`, which panics, or the async one of `embassy-stm32`.
+    /// Canceling a call of the outbox drops the driver's future, which not every driver supports. Do not cancel calls
+    /// if you use the driver of `nrf-softdevice`, which panics, or the async driver of `embassy-stm32`.
     Flash, asynchronous, await
 }
 

@@ -174,7 +174,7 @@ impl<'m> Brokers<'m> {
         }
     }
 
-    /// Asks at once for the leaders of partitions that have just got their slots. Nothing is wrong with the old metadata.
+    /// Asks at once for the leaders of partitions that have just been given slots. The old metadata stays valid.
     pub fn ask_for_leaders(&mut self) {
         if !self.is_refreshing() {
             self.refresh.repeat();

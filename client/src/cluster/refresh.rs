@@ -74,7 +74,7 @@ impl Refresh {
         (self.is_starting, self.done) = (true, 0);
     }
 
-    /// Asks for all topics again. Unlike a new refresh, that waits for no pause.
+    /// Asks for all topics again. Unlike a new refresh, this does not wait for the backoff.
     pub fn repeat(&mut self) {
         self.done = 0;
     }

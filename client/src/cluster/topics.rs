@@ -22,7 +22,7 @@ pub(crate) struct Topics<'m> {
     partitions: List<'m, Option<Partition>>,
     /// Whether a whole topic that does not fit gets its slots on demand, instead of an error.
     allows_sparse: bool,
-    /// No topic is idle for too long before this uptime.
+    /// The earliest uptime at which an idle topic can expire.
     next_expiry: u64,
     revision: OnHeap<u64>,
     /// The row that `add` has found last. The next record is likely to be for the same topic.

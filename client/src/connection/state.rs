@@ -142,7 +142,7 @@ impl<'m> Connection<'m> {
     }
 
     /// The received bytes, for reading an [arriving](Status::Arriving) response of any size with `ChunkedEvents`.
-    /// Allow trailing bytes there. No timeout runs while the window is full.
+    /// Call its `allow_trailing_bytes`, because some brokers send them. No timeout runs while the window is full.
     pub fn window(&mut self) -> &mut Window<'m> {
         self.pipeline.incoming.window()
     }

@@ -70,7 +70,7 @@ impl Timers {
         self.distance = OnHeap::NONE;
     }
 
-    /// Stops the timeout of a connection that has just been opened. That of a canceled connect keeps running.
+    /// Suspends the timeout until the connect starts. The timeout of a canceled connect keeps running.
     pub fn queue_connect(&mut self) {
         if self.progress == Progress::Moved {
             self.progress = Progress::Queued;

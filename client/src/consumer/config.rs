@@ -16,7 +16,7 @@ pub struct ConsumerConfig<'a> {
     /// Where to continue without a committed offset, or when the position is out of range. Default: the earliest offset.
     pub reset: Reset,
     /// Whether to return an error once when retention or truncation moves the position. If the group's offset is invalid
-    /// too, the new position is committed first, so that a restart reads on. Default: `true`.
+    /// too, the new position is committed first, so that a restart continues from there. Default: `true`.
     pub report_resets: bool,
     /// Whether to leave out open and aborted transactions. Default: `false`.
     pub read_committed: bool,

@@ -1,6 +1,6 @@
-//! Commits resets before they are reported. An application that exits at the error would otherwise meet it at every start.
+//! Commits resets before they are reported. An application that exits on the error would otherwise get it at every start.
 //!
-//! A reset replaces only a group's offset that the log lacks, so it never commits a record that could be read again.
+//! The group's offset is replaced only if it is no longer in the log. So a reset never commits a record that could be read again.
 
 use super::config::Reset;
 use super::positions::Positions;

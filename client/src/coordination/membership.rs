@@ -14,7 +14,7 @@ pub(crate) const MAX_TOPICS: usize = if IS_HOST { crate::limits::TOPICS } else {
 
 const LEAVE_EPOCH: i32 = -1;
 
-/// On a microcontroller, Kafka's list of its assignors just fits.
+/// The most bytes kept of a broker's error message. On a microcontroller, that just fits Kafka's list of supported assignors.
 const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 80 };
 
 /// How many heartbeats are sent early while the assignment is empty, as it is until the group has set up its partitions.

@@ -138,7 +138,7 @@ impl<'m> Offsets<'m> {
         self.partitions[slot].wanted = Some(position);
     }
 
-    /// Commits the position after a reset, apart from the application's commits.
+    /// Commits the position after a reset, independently of the application's commits.
     pub fn commit_reset(&mut self, slot: PartitionSlot, position: Position) {
         self.has_reset = true;
         self.commit(slot, position);

@@ -212,7 +212,7 @@ impl Cursor {
         is_reported
     }
 
-    /// Stops fetching until the problem has been taken. It does not replace a reset, which no retry would find again.
+    /// Stops fetching until the problem has been taken. An unreported reset is kept, because no retry would raise it again.
     pub fn raise(&mut self, problem: Problem) {
         if self.unreported_reset().is_none() {
             self.progress.problem = Some(problem);

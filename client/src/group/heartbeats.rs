@@ -42,7 +42,7 @@ enum Urgency {
     Unanswered,
 }
 
-/// The longest time by which the application has delayed a round, until a later heartbeat is accepted.
+/// The longest time by which the application has delayed a round. It is cleared once a later heartbeat is accepted.
 #[derive(Clone, Copy, Default)]
 struct Absence {
     ms: u64,
@@ -96,7 +96,7 @@ impl<'m> Heartbeats<'m> {
         self.member.abandon_heartbeat(brokers);
     }
 
-    /// Notes how late a round is that was `due_at` a time.
+    /// Notes the delay of a round that should have run at `due_at`.
     pub fn note_delay(&mut self, due_at: u64, now: u64) {
         let ms = now.saturating_sub(due_at);
         if ms >= u64::from(PATIENCE_MS) {

@@ -8,12 +8,12 @@ use crate::slot::{PartitionSlot, TopicSlot};
 /// The record of the latest job that has outlasted a session.
 pub(super) struct Overruns(Option<Record>);
 
-/// It outlives the slot of its partition.
+/// Identifies a record without a `PartitionSlot`, because the member loses its slots with the session.
 #[derive(Clone, Copy)]
 struct Record {
     topic: TopicSlot,
     partition: i32,
-    /// The position before it.
+    /// The consumer's position before the record.
     offset: i64,
 }
 
@@ -22,7 +22,7 @@ impl Overruns {
 
     /// Notes that the session has ended while the application was away. `latest` is the position before its latest record.
     ///
-    /// That is an error if the member has not got past the record of the previous overrun.
+    /// Reports `JobTooLong` if the member has not moved past the record of the previous overrun.
     pub fn note(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, Position)>) {
         let Some((slot, Position { offset, .. })) = latest else { return };
         if is_committed(consumer, slot, offset) {

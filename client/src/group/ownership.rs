@@ -127,7 +127,7 @@ impl<'m> Ownership<'m> {
         self.loss == Loss::Unseen
     }
 
-    /// Whether the application may still take a lost partition for its own. That ends at the poll after the last event.
+    /// Whether the application may still believe that it owns a lost partition. That ends at the poll after the last event.
     pub fn is_reporting_loss(&self) -> bool {
         self.loss != Loss::None
     }

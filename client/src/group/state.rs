@@ -32,7 +32,7 @@ pub struct GroupConsumer<'m> {
     /// Whether the application has polled since it last started to wait for something else.
     wants_records: bool,
     intent: Intent,
-    /// When the latest round has asked for the next.
+    /// The uptime at which the next round is due.
     due_at: u64,
     overruns: Overruns,
     commits: Commits,
@@ -101,7 +101,7 @@ impl<'m> GroupConsumer<'m> {
 
     /// The coordinator's explanation for the latest heartbeat that it refused, such as one with an unsupported assignor.
     ///
-    /// It has the first 1,024 bytes on a host, and 80 on a microcontroller.
+    /// The text is truncated to 1,024 bytes on a host, and to 80 on a microcontroller.
     #[must_use]
     pub fn error_message(&self) -> Option<Str<'_>> {
         self.heartbeats.member().error_message()
@@ -350,8 +350,8 @@ impl<'m> GroupConsumer<'m> {
     ///
     /// # Errors
     ///
-    /// The offset is negative, the member does not own the partition, or the consumer is closed. A partition that is not owned
-    /// gives [`Error::PartitionsLost`] from a loss until the poll after its last [`Event::Lost`].
+    /// The offset is negative, the member does not own the partition, or the consumer is closed. After a loss, the error for a
+    /// partition that is not owned is [`Error::PartitionsLost`], until the poll that follows the last [`Event::Lost`].
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.check_open()?;
         let found = self.find(topic, partition, Ownership::owns);

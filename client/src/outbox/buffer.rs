@@ -9,7 +9,7 @@ use core::num::NonZeroU32;
 /// The most bytes in one read or write, unless an entry is longer. The rest of a large buffer then stays untouched.
 const CHUNK_LEN: u32 = 128 << 10;
 
-/// The most bytes in a read that does not go on from the previous one. Each further read doubles.
+/// The most bytes in a read that does not continue the previous one. The read-ahead doubles with each sequential read.
 const FIRST_READ_LEN: u32 = 4 << 10;
 
 /// The DMA of some flash controllers needs this.
@@ -74,7 +74,7 @@ impl<'m, S: Storage> Buffer<'m, S> {
         self.storage.geometry()
     }
 
-    /// The geometry in the headers. They keep the unit of the driver that created the outbox.
+    /// The geometry in the headers, which keep the unit of the driver that created the outbox.
     pub fn stored_geometry(&self) -> Geometry {
         let geometry = self.geometry();
         Geometry { unit_len: self.stored_unit_len.map_or(geometry.unit_len, NonZeroU32::get), ..geometry }

@@ -107,7 +107,7 @@ impl Checkpoint {
         write(&fields);
         layouts.iter().for_each(|layout| write(&[layout.hash.into(), layout.partitions.into(), layout.keyless.into()]));
         lanes.iter().for_each(|lane| write(&[lane.topic.into(), lane.partition.into()]));
-        // The last lane has its attempt above.
+        // The last lane's attempt is among the fields above.
         if let Some(whole) = in_doubt.filter(|_| lanes.len() > 1) {
             write(&[whole.producer_id, whole.epoch.into(), whole.started_at]);
         }

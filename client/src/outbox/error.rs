@@ -37,8 +37,9 @@ pub enum OutboxError<E> {
         /// The reason for the last of them.
         cause: Error,
     },
-    /// The storage lacks entries that were synced while this outbox was open. It does not answer, or is damaged at the end
-    /// of its log. Nothing is written, and the next call reads it again. A new outbox accepts the storage as it is.
+    /// The storage lacks entries that were synced while this outbox was open. Either the storage is not responding, or the
+    /// end of its log is damaged. Nothing is written, and the next call reads the storage again. An outbox that is opened
+    /// afterwards continues with the entries that remain.
     RolledBack,
 }
 

@@ -61,8 +61,9 @@ struct Flight {
     is_repeat: bool,
     /// The number of its first record.
     first: u64,
-    /// Its records, and how many of them are in batches that are certainly not stored and have to be split.
+    /// The number of its records.
     count: usize,
+    /// How many of those records are in batches that are certainly not stored and have to be split.
     to_split: usize,
     /// The latest batch that failed.
     failure: Option<Failure>,
@@ -269,7 +270,7 @@ impl Forwarder<'_> {
         }
         match (&round.stage, failure) {
             (Stage::Closed | Stage::Whole, _) => round.repair_lane(*cursor),
-            // The attempt goes on with a smaller piece. If there were none, the round would have been counted.
+            // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
             (Stage::Repair(_), Some(failure)) if failure.is_in_doubt && !round.is_counted => {}
             (Stage::Repair(piece), Some(_)) => round.repair_from(piece.start),
             (Stage::Repair(piece), None) if piece.end < round.end => round.repair_from(piece.end),
@@ -437,7 +438,7 @@ impl Forwarder<'_> {
             checkpoint.round.missing = missing;
         }
         match fill.purpose {
-            // The piece is gone, and cannot show any more whether the records after it are stored.
+            // The piece's records are gone, so it can no longer show whether the records after it are stored.
             Purpose::Repeat(_) if fill.count == 0 && checkpoint.round.attempt_end() < checkpoint.round.end => {
                 checkpoint.count_round();
                 self.due_at = 0;
@@ -516,7 +517,7 @@ impl Forwarder<'_> {
             return;
         }
         self.due_at = 0;
-        // The age of such batches comes from the date at which they were built, which the pause may have corrected.
+        // A repeated batch's age was computed from the wall clock, which may have been corrected during the pause.
         let is_repeat = matches!(self.phase, Phase::Sending(Flight { is_repeat: true, .. }));
         if !is_paused && is_repeat && self.courier.config().log_append_time && !self.courier.is_empty() {
             self.restart();
@@ -582,7 +583,7 @@ fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
 }
 
 impl Flight {
-    /// A batch in doubt that has failed is either split within its epoch, or counted.
+    /// Notes a failed batch. A batch in doubt is either split within its epoch, or its round counts as possible duplicates.
     fn note_failure(&mut self, checkpoint: &mut Checkpoint, failure: &Failure) {
         self.failure = Some(*failure);
         let round = &mut checkpoint.round;

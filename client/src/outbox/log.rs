@@ -14,7 +14,7 @@ use kafka_view::records::crc32c;
 /// The free sectors that take no records.
 const RESERVE: u32 = 2;
 
-/// How often a copy reads the same bytes at most. A torn unit may never read the same twice.
+/// The most times that a copy reads the same bytes. A torn unit may return different bytes at every read.
 const MAX_COPY_READS: u32 = 8;
 
 pub(super) struct Log<'m, S: Storage> {

@@ -7,7 +7,7 @@ use super::error::LogError;
 use super::header::{HEADER_LEN, Header};
 use super::storage::{Medium, Storage};
 
-/// One wrong read in the second search takes two more to agree.
+/// The most searches for one entry. If the second search has a wrong read, two more are needed before two in a row agree.
 const MAX_SEARCHES: u32 = 4;
 
 /// The last entry of a disk's sector is followed by stale bytes. Only this many of them are read again.
@@ -84,7 +84,7 @@ pub(super) async fn next_entry(
         if skipped_nothing || offset == previous_offset || searches == MAX_SEARCHES {
             return Ok(found);
         }
-        // Each start searches the unused rest of the head, so reading all of that twice would double its cost.
+        // Recovery searches the unused rest of the head sector. Reading all of it twice would double the cost of a start.
         last_start = match found {
             None if scan.is_blank_from(next_unit) => next_unit,
             None if buffer.geometry().medium == Medium::Disk => next_unit + STALE_RECHECK_LEN,

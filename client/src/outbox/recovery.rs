@@ -65,7 +65,7 @@ pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Ch
     let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
     // What a crashed process has left in a cache must not be taken for durable.
     buffer.sync().await?;
-    // Busy flash reads as blank, until its canceled write or erase has ended. So all other reads wait for a header.
+    // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
     let is_known = durable != Extent::EMPTY;
     if !has_header(buffer, if is_known && is_flash { BUSY_POLLS } else { 0 }).await? {
         if is_known {
@@ -144,7 +144,7 @@ pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl H
     Ok(())
 }
 
-/// Whether a sector has a header. It goes around the ring once, or further to try `polls` sectors.
+/// Whether any sector has a header. It tries every sector once, and goes on around the ring until it has tried `polls`.
 async fn has_header(buffer: &mut Buffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
     let sectors = buffer.geometry().sectors;
     for poll in 0..polls.max(sectors) {

@@ -9,12 +9,12 @@
 //! but itself and the round's `Layout`s: if one is damaged, no other takes its place.
 //!
 //! A lane whose batch is refused is *repaired* after the others are stored: its records are sent in pieces, which halve
-//! until the culprit is alone. If all of several lanes are refused, and none may be stored, the round itself is halved.
+//! until the culprit is alone. If a round has several lanes, all are refused and none is in doubt, the round is halved instead.
 //!
 //! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
-//! A broker that remembers the producer takes only one batch with these numbers. So if it takes the piece, it does not have
-//! the original, and will refuse a late one. Any other end of the piece proves nothing, and the round is counted as possible
-//! duplicates. A piece only ever shrinks within an epoch, so an equal count of records means the same records.
+//! A broker that remembers the producer takes only one batch with these numbers. So if it accepts the piece, it has not
+//! stored the original, and will refuse the original if that arrives late. Any other outcome of the piece proves nothing, and the
+//! round is counted as possible duplicates. A piece only ever shrinks within an epoch, so an equal count means the same records.
 
 use crate::config::IS_HOST;
 use crate::producer::Numbers;
@@ -84,7 +84,7 @@ pub(super) struct Layout {
     pub keyless: i32,
     /// The producer's slot for the topic, once a record has shown its name.
     pub slot: Option<TopicSlot>,
-    /// The highest partition that it has chosen for a record of the attempt, or -1. It is not stored.
+    /// The highest partition that the outbox has chosen for a record of the attempt, or -1. It is not stored.
     pub highest_chosen: i32,
 }
 

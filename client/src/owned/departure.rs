@@ -13,8 +13,8 @@ const ROUNDS: usize = 4;
 
 /// What dropping an owned member does with its cell `C`.
 ///
-/// `Drop` cannot ask for more traits than its type does. So the constructor supplies `leave`, and the blocking methods show
-/// that the network may block.
+/// A `Drop` impl cannot have stricter bounds than its type. So the constructor supplies `leave`, and each blocking method
+/// records that the drop may block too.
 pub(super) struct Departure<C> {
     leave: fn(&mut C, Patience),
     patience: Patience,
@@ -24,7 +24,7 @@ pub(super) struct Departure<C> {
 #[derive(Clone, Copy)]
 pub(super) enum Patience {
     Block,
-    /// A task is no alternative, because it would not run at the end of `main`.
+    /// The drop only writes the request. Spawning a task would not help, because it would not run at the end of `main`.
     NoWait,
 }
 
@@ -68,7 +68,7 @@ pub(super) fn finish<'m, M: Machine<'m>>(
     }
 }
 
-/// A round on the connections that are in use. Tokio would panic at a new one, or at a timer, if its runtime is gone.
+/// Runs a round on the connections that are logged in. A new connection or a timer would panic if the tokio runtime is gone.
 async fn round_without_connecting<'m>(network: &mut impl Network, member: &mut impl Machine<'m>) {
     for index in 0.. {
         let Some(mut socket) = member.socket(index) else { break };

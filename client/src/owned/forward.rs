@@ -13,7 +13,7 @@ pub(super) fn erase<'a, T>(
 
 /// Forwards each `fn` for every network, and each `async fn` in two forms: blocking, and async for tokio.
 /// After `=>` comes a function for a result that names the lifetime of the memory.
-/// A `member` of a group has a `Departure` in the field that it names.
+/// For a member of a group, `member.FIELD` names the field that holds its `Departure`.
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {

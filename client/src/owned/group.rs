@@ -13,8 +13,8 @@ use kafka_view::Str;
 ///
 /// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
 ///
-/// Dropping it commits nothing, but asks to leave the group. After a blocking call, that blocks for up to a second. Otherwise
-/// it only writes the request to the open connection, without waiting.
+/// Dropping it commits nothing, but asks to leave the group. If you have used its blocking methods, the drop blocks for up to a
+/// second. Otherwise it only writes the request to the open connection, without waiting.
 pub struct GroupConsumer<N: 'static>(Cell<N>, Departure<Cell<N>>);
 
 #[ouroboros::self_referencing]

@@ -13,8 +13,8 @@ use kafka_view::Str;
 ///
 /// It works only during its calls. Wait with `run_for` instead of sleeping, and `close` it before you drop it.
 ///
-/// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. After a
-/// blocking call, that blocks for up to a second. Otherwise it only writes to the open connections, without waiting.
+/// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. If you have
+/// used its blocking methods, the drop blocks for up to a second. Otherwise it only writes to the open connections.
 pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)>(Cell<N, H>, Departure<Cell<N, H>>);
 
 #[ouroboros::self_referencing]

@@ -136,7 +136,7 @@ impl State {
         match place {
             Some(place) => self.line.admits(place),
             None if self.line.is_empty() => true,
-            // It need not wait for its error.
+            // A record that can never fit gets its error without waiting.
             None if record.content_len() >= self.memory_len => true,
             None => {
                 let lane = self.lane(record);
@@ -145,7 +145,7 @@ impl State {
         }
     }
 
-    /// The records of a topic whose partition is still open share a lane.
+    /// The lane of a record. Within a topic, all records whose partition is not known yet share one lane.
     fn lane(&mut self, record: &Record<'_>) -> LaneId {
         let count = self.machine.with_client_mut(|machine| {
             let topics = &machine.brokers().topics;

@@ -33,9 +33,9 @@ pub struct ProducerConfig<'a> {
     /// The most bytes in a batch of several records, before compression. A small [`Memory`](super::Memory) has a
     /// tighter limit, and so does a small `max_request_size`. Default: 1,000,000.
     pub batch_size: usize,
-    /// The most bytes in a Produce request of several records, with all framing and before compression. As in Java, `send`
-    /// refuses a record that exceeds it with its batch header. Default: `None`, which means 1,000,000 and sends a larger
-    /// record alone.
+    /// The most bytes in a Produce request of several records, with all framing and before compression. If it is set, `send`
+    /// refuses a record that exceeds it together with a batch header, as in Java. Default: `None`, which limits such requests
+    /// to 1,000,000 bytes, and sends a larger record alone.
     pub max_request_size: Option<usize>,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,

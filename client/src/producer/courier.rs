@@ -34,7 +34,7 @@ pub(crate) struct Courier<'m> {
     numbering: Numbering,
     /// What the batches are sealed with.
     numbers: Numbers,
-    /// Whether a partition has got its slot since the latest metadata, which therefore left out its leader.
+    /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     lacks_leaders: bool,
 }
 
@@ -240,7 +240,7 @@ impl Courier<'_> {
         Some(numbers)
     }
 
-    /// Seals batches whose numbers have been in use from the date `started_at` on. That has an uptime if no restart came between.
+    /// Seals batches whose numbers have been in use since the date `started_at`. `started_uptime` is `None` after a restart.
     pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, started_uptime: Option<u64>, now: Time) {
         let by_date = now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
         let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(by_date);

@@ -12,8 +12,7 @@ const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 pub(super) struct Identity {
     state: State,
     call: Call,
-    /// The first epoch that no partition has sent with the known ID. `None` if only another ID is safe for a partition whose
-    /// history is forgotten.
+    /// The first epoch that no partition has used with the known ID. `None` means that a forgotten partition needs a new ID.
     unused_epoch: Option<i16>,
 }
 
@@ -70,8 +69,8 @@ impl Identity {
         }
     }
 
-    /// Makes new partitions start with numbers that have never been sent. A partition that was forgotten may be among them,
-    /// and its broker would take its records for duplicates.
+    /// Makes new partitions start with numbers that have never been sent. A new partition may be one that was forgotten,
+    /// and its broker would drop records with used numbers as duplicates.
     pub fn skip_used_numbers(&mut self) {
         match (&mut self.state, self.unused_epoch) {
             (State::Known(id), Some(epoch)) => id.first_epoch = epoch,

@@ -210,8 +210,8 @@ impl Partitions<'_> {
         self.pool.has_overflow(&self.sequencers[slot].queue)
     }
 
-    /// A partition's last block, if batches may be parked after it. Parking moves memory, so in a large pool a record rather
-    /// waits for an answer that is imminent.
+    /// A partition's last block, if batches may be parked after it. Parking moves memory, so in a large pool a record waits
+    /// instead if a response is imminent.
     fn parking_block(&self, slot: PartitionSlot, origin: &Origin) -> Option<BlockSlot> {
         let queue = &self.sequencers[slot].queue;
         let is_stalled = self.pool[queue.first()?].since() + FLOWING_MS < origin.now;

@@ -100,8 +100,8 @@ impl<'m> Pool<'m> {
         self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
     }
 
-    /// The bytes that stay free for `spare` batches: a share for each, up to a quarter. It is at least one share, and an
-    /// eighth.
+    /// The bytes that stay free for `spare` batches: a share for each, up to a quarter of the pool. The reserve is never less
+    /// than one share, or than an eighth of the pool.
     pub fn reserve(&self, spare: usize) -> usize {
         let (len, share) = (self.bytes().len(), self.share());
         if spare == 0 || self.is_empty() { 0 } else { spare.saturating_mul(share).min(len / 4).max(share).max(len / 8) }

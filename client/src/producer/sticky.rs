@@ -10,7 +10,7 @@ use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
 
-/// In a larger topic, only the next so many partitions are compared, unless all of them are in trouble.
+/// In a larger topic, only this many partitions are compared, starting with the next one, unless all of them are in trouble.
 const SAMPLE: usize = 16;
 
 /// The current partition of one topic.
@@ -28,7 +28,7 @@ pub(super) struct Sticky {
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Health {
     Good,
-    /// Its leader has not taken its newest batch after lingering.
+    /// Its newest batch is still unsent after the linger time, or it has parked batches.
     Backlogged,
     Slow,
     /// Its leader or its latest batch has failed.

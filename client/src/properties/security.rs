@@ -111,7 +111,7 @@ fn refuse_unsupported(pairs: &Pairs) -> Result<(), PropertyError> {
     for pair in pairs.iter() {
         match keys::find(pair.name) {
             None if !keys::is_about_security(pair.name, pair.value) => {}
-            // Templates leave the settings empty that they do not use.
+            // Templates leave unused settings empty.
             None if pair.value.is_empty() && (pair.name.starts_with("ssl.") || pair.name.starts_with("sasl.")) => {}
             None if pair.name.starts_with("ssl.") && pair.name.ends_with(".password") => {
                 return Err(pair.error(ONLY_PEM));

@@ -101,7 +101,7 @@ impl<'m> ShareConsumer<'m> {
 
     /// The coordinator's explanation for the latest heartbeat that it refused, such as one for a group that is full.
     ///
-    /// It has the first 1,024 bytes on a host, and 80 on a microcontroller.
+    /// The text is truncated to 1,024 bytes on a host, and to 80 on a microcontroller.
     #[must_use]
     pub fn error_message(&self) -> Option<Str<'_>> {
         self.member.error_message()

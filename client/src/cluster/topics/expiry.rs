@@ -1,12 +1,12 @@
 //! Forgets idle topics: after a time, or when another topic needs their slots.
 //!
-//! It is for the clients whose topics come with each record or request. They all use whole topics.
+//! This applies to the clients that are given a topic with each record or request. They all use `Coverage::Whole`.
 
 use super::{Coverage, Topics};
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
-/// What a client keeps for its topics and partitions.
+/// The state that a client keeps for its topics and partitions.
 pub(crate) trait TopicUser {
     /// Whether nothing waits for a topic.
     fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool;
@@ -15,7 +15,7 @@ pub(crate) trait TopicUser {
     fn forget(&mut self, partition: PartitionSlot);
 }
 
-/// A client that keeps nothing.
+/// A client without such state.
 impl TopicUser for () {
     fn is_idle(&self, _: &Topics<'_>, _: TopicSlot) -> bool {
         true
