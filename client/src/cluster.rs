@@ -41,4 +41,4 @@ pub(crate) use queue::Lane;
 pub(crate) use refusal::Refusal;
 pub use routing::{Route, Target};
 pub use state::Cluster;
-pub(crate) use topics::{Coverage, MAX_NAME_LEN, Partition, TopicUser, Topics};
+pub(crate) use topics::{Coverage, MAX_NAME_LEN, Partition, TopicState, Topics};

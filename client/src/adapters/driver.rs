@@ -30,12 +30,12 @@ pub async fn drive<'m, M: Machine<'m>, T>(
     deadline_ms: u64,
     check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    drive_within(network, machine, deadline_ms, Turn::First, |_| NEVER, check).await
+    drive_within(network, machine, deadline_ms, CallPhase::First, |_| NEVER, check).await
 }
 
 /// Whether the application's call has driven the client before. Only its first turn may connect after the deadline.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Turn {
+pub(super) enum CallPhase {
     First,
     Later,
 }
@@ -45,11 +45,11 @@ pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
-    turn: Turn,
+    phase: CallPhase,
     limit: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    let mut cutoff = Cutoff::new(network.now().uptime_ms, deadline_ms, turn);
+    let mut cutoff = Cutoff::new(network.now().uptime_ms, deadline_ms, phase);
     let mut extra_rounds = 0;
     loop {
         let round = round(network, machine, &mut cutoff, limit).await;
@@ -89,9 +89,9 @@ struct Cutoff {
 }
 
 impl Cutoff {
-    fn new(now: u64, deadline_ms: u64, turn: Turn) -> Self {
+    fn new(now: u64, deadline_ms: u64, phase: CallPhase) -> Self {
         let earliest = now.saturating_add(MIN_CALL_MS);
-        let is_brief = turn == Turn::First && deadline_ms < earliest;
+        let is_brief = phase == CallPhase::First && deadline_ms < earliest;
         Cutoff { at: if is_brief { earliest } else { deadline_ms }, owes_connect: is_brief }
     }
 

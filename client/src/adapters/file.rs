@@ -75,11 +75,10 @@ impl FileStorage {
         open().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
     }
 
-    /// Whether a file of `len` bytes still has to be filled: it is empty, or has the extra byte that marks an unfinished
-    /// creation. [`open`](Self::open) fills such a file again if it contains only zeros.
+    /// Whether the file has been created: it exists, is not empty, and no crash has interrupted its creation.
     #[must_use]
-    pub const fn is_unfinished_len(len: u64) -> bool {
-        len == 0 || len > Self::MIN_LEN && len % Self::SECTOR_LEN == 1
+    pub fn is_created(path: impl AsRef<Path>) -> bool {
+        path.as_ref().metadata().is_ok_and(|file| !is_unfinished_len(file.len()))
     }
 
     /// The bytes of the file.
@@ -128,9 +127,14 @@ fn lock(path: &Path) -> io::Result<File> {
     }
 }
 
+/// Whether a file of `len` bytes is empty, or has the extra byte that marks an unfinished creation.
+fn is_unfinished_len(len: u64) -> bool {
+    len == 0 || len > FileStorage::MIN_LEN && len % FileStorage::SECTOR_LEN == 1
+}
+
 /// Whether a file is empty, or a crash has interrupted its creation.
 fn is_unfinished(file: &File) -> io::Result<bool> {
-    if !FileStorage::is_unfinished_len(file.metadata()?.len()) {
+    if !is_unfinished_len(file.metadata()?.len()) {
         return Ok(false);
     }
     let mut chunk = vec![0; FILL_LEN];

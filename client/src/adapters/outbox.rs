@@ -1,6 +1,6 @@
 //! The async outbox.
 
-use super::driver::{Turn, drive_within};
+use super::driver::{CallPhase, drive_within};
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
@@ -219,7 +219,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     async fn run(&mut self, goal: Goal, deadline: u64, held_since: &mut u64) -> Result<(), OutboxError<S::Error>> {
         self.machine.set_settling(goal == Goal::Settled);
         let watches_holds = matches!(goal, Goal::Work | Goal::Empty);
-        let mut turn = Turn::First;
+        let mut phase = CallPhase::First;
         loop {
             let now = self.network.now();
             let is_due = self.machine.is_due(now);
@@ -250,8 +250,9 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 let has_changed = watches_holds && self::hold(machine).is_some() != hold.is_some();
                 (has_changed || machine.was_due()).then_some(())
             };
-            drive_within(&mut self.network, &mut self.machine, deadline.min(gives_up_at), turn, |_| NEVER, check).await;
-            turn = Turn::Later;
+            drive_within(&mut self.network, &mut self.machine, deadline.min(gives_up_at), phase, |_| NEVER, check)
+                .await;
+            phase = CallPhase::Later;
             // The time is that before the work, so each call ends with a turn of both.
             if now.uptime_ms >= deadline {
                 return Ok(());

@@ -1,6 +1,6 @@
 //! The async producer.
 
-use super::driver::{Turn, drive_within};
+use super::driver::{CallPhase, drive_within};
 use super::network::Network;
 use crate::error::Error;
 use crate::producer::{self, Delivery, Memory, Outcome, ProduceError, ProducerConfig, Record};
@@ -235,7 +235,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         };
         // Other calls let a slow connect finish, because later records need it.
         let limit = move |machine: &producer::Producer<'m>| if is_flush { machine.expires_at() } else { NEVER };
-        drive_within(network, machine, deadline, Turn::First, limit, check).await.unwrap_or(Ok(()))
+        drive_within(network, machine, deadline, CallPhase::First, limit, check).await.unwrap_or(Ok(()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The async share consumer.
 
-use super::driver::{Turn, drive, drive_within};
+use super::driver::{CallPhase, drive, drive_within};
 use super::network::Network;
 use crate::error::{Error, Invalid};
 use crate::share::{
@@ -226,14 +226,14 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
             return false;
         }
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        let mut turn = Turn::First;
+        let mut phase = CallPhase::First;
         if self.needs_round() {
             self.machine.set_wants_records(true);
             self.run(0, |_| false).await;
-            turn = Turn::Later;
+            phase = CallPhase::Later;
         }
         let is_ready: Goal<'m> = |machine| machine.poll_ready().is_ready();
-        is_ready(&mut self.machine) || self.run_until(deadline, turn, is_ready).await.is_some()
+        is_ready(&mut self.machine) || self.run_until(deadline, phase, is_ready).await.is_some()
     }
 
     fn await_results(&mut self) -> impl Future<Output = Option<()>> {
@@ -243,16 +243,16 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
 
     fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        self.run_until(deadline, Turn::First, goal)
+        self.run_until(deadline, CallPhase::First, goal)
     }
 
-    fn run_until(&mut self, deadline: u64, turn: Turn, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
+    fn run_until(&mut self, deadline: u64, phase: CallPhase, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
         let ShareConsumer { machine, network, handler, failures } = self;
         let check = move |machine: &mut share::ShareConsumer<'m>| {
             take_results(machine, handler, failures);
             goal(machine).then_some(())
         };
-        drive_within(network, machine, deadline, turn, |_| NEVER, check)
+        drive_within(network, machine, deadline, phase, |_| NEVER, check)
     }
 }
 

@@ -2,7 +2,7 @@
 
 mod expiry;
 
-pub(crate) use expiry::TopicUser;
+pub(crate) use expiry::TopicState;
 
 use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};

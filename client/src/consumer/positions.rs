@@ -367,7 +367,8 @@ impl<'m> Positions<'m> {
             return;
         }
         if self.config.group.is_none() {
-            return self.fetcher.next_error.set(error);
+            self.fetcher.next_error.set(error);
+            return;
         }
         self.fetcher.cursors[slot].raise(Problem::Reset { cause, from: offset, has_commit: false });
         let context = &mut brokers.context;

@@ -51,7 +51,7 @@ struct Absence {
 
 /// What has become of the member's session in a step.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Session {
+pub(super) enum SessionChange {
     Unchanged,
     Lost,
     /// It was lost because the application stayed away.
@@ -123,7 +123,12 @@ impl<'m> Heartbeats<'m> {
 
     /// Reads the response, if it has arrived, and notes its changes in `ownership`.
     #[inline(never)]
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>, intent: Intent) -> Session {
+    pub fn receive(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ownership: &mut Ownership<'_>,
+        intent: Intent,
+    ) -> SessionChange {
         let (was_joining, sent_at) = (self.member.epoch() == 0, self.member.sent_at());
         let mut code = ErrorCode::NONE;
         let change = self.member.receive::<ConsumerGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
@@ -157,23 +162,23 @@ impl<'m> Heartbeats<'m> {
             // The group's session may be much shorter than the settings say.
             return self.lose_session(ownership, PATIENCE_MS);
         }
-        Session::Unchanged
+        SessionChange::Unchanged
     }
 
     /// Loses the partitions and joins again, once the coordinator may have ended the session.
-    pub fn check_session(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>) -> Session {
+    pub fn check_session(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>) -> SessionChange {
         if self.member.epoch() > 0 && self.has_passed(&mut brokers.context, self.config.session_timeout_ms) {
             warn!("member {:?} has had no heartbeat answered for a whole session", self.member.id());
             self.member.start_over(brokers);
             return self.lose_session(ownership, self.config.session_timeout_ms / 2);
         }
-        Session::Unchanged
+        SessionChange::Unchanged
     }
 
     /// Blames the application if it has been away for `min_absence_ms`. Otherwise the cause is an outage, or the group.
-    fn lose_session(&self, ownership: &mut Ownership<'_>, min_absence_ms: u32) -> Session {
+    fn lose_session(&self, ownership: &mut Ownership<'_>, min_absence_ms: u32) -> SessionChange {
         ownership.lose_all();
-        if self.absence.ms >= u64::from(min_absence_ms) { Session::Overrun } else { Session::Lost }
+        if self.absence.ms >= u64::from(min_absence_ms) { SessionChange::Overrun } else { SessionChange::Lost }
     }
 
     /// Sends a heartbeat if one is due.

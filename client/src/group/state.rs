@@ -3,7 +3,7 @@
 use super::commits::Commits;
 use super::config::GroupConfig;
 use super::event::Event;
-use super::heartbeats::{Health, Heartbeats, Session};
+use super::heartbeats::{Health, Heartbeats, SessionChange};
 use super::memory::Memory;
 use super::overruns::Overruns;
 use super::ownership::Ownership;
@@ -403,11 +403,11 @@ impl GroupConsumer<'_> {
         ownership.apply(consumer);
         commits.forget_record_if(|slot| !ownership.owns(slot));
         heartbeats.note_delay(self.due_at, consumer.context().now());
-        if heartbeats.receive(consumer.brokers(), ownership, self.intent) == Session::Overrun {
+        if heartbeats.receive(consumer.brokers(), ownership, self.intent) == SessionChange::Overrun {
             overruns.note(consumer, commits.latest());
         }
         ownership.apply(consumer);
-        if heartbeats.check_session(consumer.brokers(), ownership) == Session::Overrun {
+        if heartbeats.check_session(consumer.brokers(), ownership) == SessionChange::Overrun {
             overruns.note(consumer, commits.latest());
         }
         ownership.apply(consumer);

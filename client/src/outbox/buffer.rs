@@ -169,7 +169,8 @@ impl<'m, S: Storage> Buffer<'m, S> {
         debug_assert!(self.mode == Mode::Reading && offset + len <= limit);
         let start = self.geometry().round_down(offset);
         let goes_on = sector == self.sector && (self.offset..=self.offset + self.len).contains(&offset);
-        let read_ahead = if goes_on { self.len.saturating_mul(2) } else { 0 }.clamp(FIRST_READ_LEN, CHUNK_LEN);
+        let read_ahead = if goes_on { self.len.saturating_mul(2) } else { 0 };
+        let read_ahead = read_ahead.clamp(FIRST_READ_LEN, CHUNK_LEN);
         let end = self.geometry().round_up(limit.min(start + read_ahead.min(self.capacity())).max(offset + len));
         let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.too_small(len)) };
         self.len = 0;

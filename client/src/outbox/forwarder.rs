@@ -578,8 +578,9 @@ impl Forwarder<'_> {
 
 /// Whether the attempt waits for a missing partition that the outbox may have chosen itself.
 fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
-    let lacks_chosen = |layout: &Layout| Some(courier.waits_for_missing_partition(layout.slot?, layout.highest_chosen));
-    round.layouts.iter().any(|layout| lacks_chosen(layout) == Some(true))
+    round.layouts.iter().any(|layout| {
+        layout.slot.is_some_and(|topic| courier.waits_for_missing_partition(topic, layout.highest_chosen))
+    })
 }
 
 impl Flight {

@@ -16,29 +16,29 @@ const ROUNDS: usize = 4;
 /// A `Drop` impl cannot have stricter bounds than its type. So the constructor supplies `leave`, and each blocking method
 /// records that the drop may block too.
 pub(super) struct Departure<C> {
-    leave: fn(&mut C, Patience),
-    patience: Patience,
+    leave: fn(&mut C, DropMode),
+    mode: DropMode,
 }
 
 /// Whether a drop may wait for the coordinator.
 #[derive(Clone, Copy)]
-pub(super) enum Patience {
+pub(super) enum DropMode {
     Block,
     /// The drop only writes the request. Spawning a task would not help, because it would not run at the end of `main`.
     NoWait,
 }
 
 impl<C> Departure<C> {
-    pub fn new(leave: fn(&mut C, Patience)) -> Self {
-        Departure { leave, patience: Patience::NoWait }
+    pub fn new(leave: fn(&mut C, DropMode)) -> Self {
+        Departure { leave, mode: DropMode::NoWait }
     }
 
     pub fn allow_blocking(&mut self) {
-        self.patience = Patience::Block;
+        self.mode = DropMode::Block;
     }
 
     pub fn run(&self, cell: &mut C) {
-        (self.leave)(cell, self.patience);
+        (self.leave)(cell, self.mode);
     }
 }
 
@@ -46,18 +46,18 @@ impl<C> Departure<C> {
 pub(super) fn finish<'m, M: Machine<'m>>(
     network: &mut impl Network,
     member: &mut M,
-    patience: Patience,
+    mode: DropMode,
     mut is_closed: impl FnMut(&mut M) -> bool,
 ) {
     if is_closed(member) {
         return;
     }
-    match patience {
-        Patience::Block => {
+    match mode {
+        DropMode::Block => {
             let deadline_ms = network.now().uptime_ms.saturating_add(TIMEOUT_MS);
             block_on(drive(network, member, deadline_ms, |member| is_closed(member).then_some(())));
         }
-        Patience::NoWait => {
+        DropMode::NoWait => {
             for _ in 0..ROUNDS {
                 poll_briefly(round_without_connecting(network, member));
                 if is_closed(member) {

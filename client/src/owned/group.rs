@@ -1,6 +1,6 @@
 //! The owned group consumer.
 
-use super::departure::{self, Departure, Patience};
+use super::departure::{self, Departure, DropMode};
 use super::strings::Strings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
@@ -65,10 +65,10 @@ impl<N> Drop for GroupConsumer<N> {
     }
 }
 
-fn leave<N: Network>(cell: &mut Cell<N>, patience: Patience) {
+fn leave<N: Network>(cell: &mut Cell<N>, mode: DropMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
-        departure::finish(&mut client.network, &mut client.machine, patience, |member| member.is_closed());
+        departure::finish(&mut client.network, &mut client.machine, mode, |member| member.is_closed());
     });
 }
 

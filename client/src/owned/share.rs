@@ -1,6 +1,6 @@
 //! The owned share consumer.
 
-use super::departure::{self, Departure, Patience};
+use super::departure::{self, Departure, DropMode};
 use super::strings::Strings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
@@ -70,10 +70,10 @@ impl<N, H> Drop for ShareConsumer<N, H> {
     }
 }
 
-fn leave<N: Network, H>(cell: &mut Cell<N, H>, patience: Patience) {
+fn leave<N: Network, H>(cell: &mut Cell<N, H>, mode: DropMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
-        departure::finish(&mut client.network, &mut client.machine, patience, |member| {
+        departure::finish(&mut client.network, &mut client.machine, mode, |member| {
             // The handler is left out, because its panic may be the cause of this drop.
             while member.acknowledged().is_some() {}
             member.is_closed()

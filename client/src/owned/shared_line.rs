@@ -13,8 +13,8 @@ use std::vec::Vec;
 const GIVE_WAY_MS: u64 = 100;
 
 #[derive(Default)]
-pub(super) struct Line {
-    lanes: HashMap<LaneId, Lane>,
+pub(super) struct WaitQueue {
+    lanes: HashMap<PartitionHash, PartitionWaiters>,
     next_ticket: u64,
     /// The tickets of the large records that are first in their lane, and have found the memory full.
     large: BTreeSet<u64>,
@@ -22,17 +22,17 @@ pub(super) struct Line {
 }
 
 /// A hash of the topic and the partition.
-pub(super) type LaneId = u64;
+pub(super) type PartitionHash = u64;
 
 /// A sender's place in the line.
 #[derive(Clone, Copy)]
-pub(super) struct Place {
-    lane: LaneId,
+pub(super) struct WaiterId {
+    lane: PartitionHash,
     ticket: u64,
 }
 
 #[derive(Default)]
-struct Lane {
+struct PartitionWaiters {
     /// By ticket.
     senders: BTreeMap<u64, Waker>,
     /// A new sender cannot pass the tickets below this one, which have waited for memory.
@@ -59,36 +59,36 @@ impl Default for Hold {
     }
 }
 
-impl Line {
+impl WaitQueue {
     pub fn is_empty(&self) -> bool {
         self.lanes.is_empty()
     }
 
     /// Whether a sender without a place may try.
-    pub fn admits_new(&self, lane: LaneId) -> bool {
-        self.barrier().is_none() && !self.lanes.get(&lane).is_some_and(Lane::is_owed)
+    pub fn admits_new(&self, lane: PartitionHash) -> bool {
+        self.barrier().is_none() && !self.lanes.get(&lane).is_some_and(PartitionWaiters::is_owed)
     }
 
     /// Whether a waiting sender may try.
-    pub fn admits(&self, place: Place) -> bool {
+    pub fn admits(&self, place: WaiterId) -> bool {
         let is_held_back = self.barrier().is_some_and(|barrier| place.ticket > barrier);
         self.is_first(place) && (!is_held_back || self.large.contains(&place.ticket))
     }
 
     /// The place at the end of a lane. It is taken by [`wait`](Self::wait).
-    pub fn next_place(&mut self, lane: LaneId) -> Place {
+    pub fn next_place(&mut self, lane: PartitionHash) -> WaiterId {
         let ticket = self.next_ticket;
         self.next_ticket += 1;
-        Place { lane, ticket }
+        WaiterId { lane, ticket }
     }
 
     /// Takes or keeps a place.
-    pub fn wait(&mut self, place: Place, waker: &Waker) {
+    pub fn wait(&mut self, place: WaiterId, waker: &Waker) {
         self.lanes.entry(place.lane).or_default().senders.insert(place.ticket, waker.clone());
     }
 
     /// Notes that a waiting sender has found the memory full.
-    pub fn found_full(&mut self, place: Place, is_large: bool, now: u64) {
+    pub fn found_full(&mut self, place: WaiterId, is_large: bool, now: u64) {
         if let Some(lane) = self.lanes.get_mut(&place.lane) {
             lane.owed_below = u64::MAX;
         }
@@ -102,7 +102,7 @@ impl Line {
     }
 
     /// Gives up a place, and wakes the senders that have waited for that.
-    pub fn leave(&mut self, place: Place) {
+    pub fn leave(&mut self, place: WaiterId) {
         let was_first = self.is_first(place);
         let was_barrier = self.barrier() == Some(place.ticket);
         self.large.remove(&place.ticket);
@@ -161,12 +161,12 @@ impl Line {
         }
     }
 
-    fn is_first(&self, place: Place) -> bool {
-        self.lanes.get(&place.lane).and_then(Lane::first) == Some(place.ticket)
+    fn is_first(&self, place: WaiterId) -> bool {
+        self.lanes.get(&place.lane).and_then(PartitionWaiters::first) == Some(place.ticket)
     }
 }
 
-impl Lane {
+impl PartitionWaiters {
     fn first(&self) -> Option<u64> {
         self.senders.keys().next().copied()
     }
@@ -180,7 +180,7 @@ impl Lane {
 mod tests {
     use super::*;
 
-    fn join(line: &mut Line, lane: LaneId) -> Place {
+    fn join(line: &mut WaitQueue, lane: PartitionHash) -> WaiterId {
         let place = line.next_place(lane);
         line.wait(place, Waker::noop());
         place
@@ -188,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_new_sender_passes_only_those_that_have_not_waited_for_memory() {
-        let mut line = Line::default();
+        let mut line = WaitQueue::default();
         let [first, second] = [(); 2].map(|()| join(&mut line, 0));
         line.found_full(first, false, 0);
         assert!(!line.admits_new(0) && line.admits_new(1));
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_large_record_holds_back_later_senders_again_after_giving_way() {
-        let mut line = Line::default();
+        let mut line = WaitQueue::default();
         let [earlier, large, later] = [0, 1, 2].map(|lane| join(&mut line, lane));
         line.found_full(large, true, 0);
         assert!(line.admits(earlier) && !line.admits(later) && !line.admits_new(3));

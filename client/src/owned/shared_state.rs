@@ -5,7 +5,7 @@
 
 use super::connect_error::ConnectError;
 use super::outcomes::{Outcomes, Queued, lock};
-use super::shared_line::{LaneId, Line, Place};
+use super::shared_line::{PartitionHash, WaitQueue, WaiterId};
 use super::strings::Strings;
 use crate::adapters::{HostClock, Network, RETRY_MS, TokioNetwork, drive};
 use crate::address::Address;
@@ -39,7 +39,7 @@ pub(super) struct State {
     /// Whether the latest call of a sender has started with a yield.
     has_yielded: bool,
     memory_len: usize,
-    line: Line,
+    line: WaitQueue,
     /// When the senders in the line try again at the latest.
     retry_at: u64,
 }
@@ -86,7 +86,7 @@ impl State {
             task: Task::Woken(0),
             has_yielded: false,
             memory_len: len,
-            line: Line::default(),
+            line: WaitQueue::default(),
             retry_at: NEVER,
         })
     }
@@ -105,7 +105,7 @@ impl State {
     fn poll_send(
         &mut self,
         record: &Record<'_>,
-        place: &mut Option<Place>,
+        place: &mut Option<WaiterId>,
         now: Time,
         context: &Context<'_>,
     ) -> Poll<Result<Queued, Error>> {
@@ -132,7 +132,7 @@ impl State {
         Poll::Pending
     }
 
-    fn may_try(&mut self, record: &Record<'_>, place: Option<Place>) -> bool {
+    fn may_try(&mut self, record: &Record<'_>, place: Option<WaiterId>) -> bool {
         match place {
             Some(place) => self.line.admits(place),
             None if self.line.is_empty() => true,
@@ -146,7 +146,7 @@ impl State {
     }
 
     /// The lane of a record. Within a topic, all records whose partition is not known yet share one lane.
-    fn lane(&mut self, record: &Record<'_>) -> LaneId {
+    fn lane(&mut self, record: &Record<'_>) -> PartitionHash {
         let count = self.machine.with_client_mut(|machine| {
             let topics = &machine.brokers().topics;
             topics.find(record.topic.as_bytes()).map_or(0, |topic| topics.partition_count(topic))
@@ -248,7 +248,7 @@ fn is_draining(machine: &mut Producer<'_>) -> bool {
 /// One call of `send`. Dropping it gives up its place in the line.
 pub(super) struct Sender<'a> {
     state: &'a Mutex<State>,
-    place: Option<Place>,
+    place: Option<WaiterId>,
     is_new: bool,
 }
 

@@ -8,7 +8,7 @@ use super::pool::{Pool, Queue};
 use super::sequencer::Sequencer;
 use super::sticky::Sticky;
 use crate::bytes::shift;
-use crate::cluster::{Brokers, Coverage, TopicUser, Topics};
+use crate::cluster::{Brokers, Coverage, TopicState, Topics};
 use crate::config::IS_HOST;
 use crate::error::{Error, Invalid};
 use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot};
@@ -375,7 +375,7 @@ pub(super) struct Queues<'a, 'm, 'p> {
     partitions: &'a mut Partitions<'p>,
 }
 
-impl TopicUser for Queues<'_, '_, '_> {
+impl TopicState for Queues<'_, '_, '_> {
     fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool {
         self.partitioner.topics[topic].unassigned.is_empty()
             && topics.partitions_of(topic).all(|(slot, _)| self.partitions.sequencers[slot].queue.is_empty())

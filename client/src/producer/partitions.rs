@@ -230,9 +230,9 @@ impl Partitions<'_> {
         let free = self.pool.capacity() - self.pool.len();
         let count = brokers.topics.partition_len();
         let idle = || brokers.topics.partitions().filter(|(other, _)| self.sequencers[*other].queue.is_empty()).count();
-        self.has_overflow(slot)
-            || free <= terms.spare
-            || (free..self.pool.capacity()).contains(&count) && free <= idle()
+        let has_row_per_partition = count < self.pool.capacity();
+        let takes_first_row = || has_row_per_partition && free <= count && free <= idle();
+        self.has_overflow(slot) || free <= terms.spare || takes_first_row()
     }
 
     /// Makes room for a record in a partition's overflow, if it belongs there. Returns the block that has the overflow.

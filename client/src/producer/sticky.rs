@@ -89,7 +89,11 @@ impl Sticky {
         };
         let sample = (start..count).chain(0..start).take(if IS_HOST && count > SAMPLE { SAMPLE } else { 0 });
         let sample = sample.filter_map(|index| topics.find_partition(topic, index.try_into().ok()?));
-        if !sample.fold(false, |has_fit, slot| consider(slot) || has_fit) {
+        let mut has_fit = false;
+        for slot in sample {
+            has_fit |= consider(slot);
+        }
+        if !has_fit {
             topics.partitions_of(topic).for_each(|(slot, _)| _ = consider(slot));
         }
         Some(self.index)

@@ -67,7 +67,7 @@ impl Folder {
     }
 
     pub fn has_outbox(&self) -> bool {
-        self.outbox().metadata().is_ok_and(|file| !FileStorage::is_unfinished_len(file.len()))
+        FileStorage::is_created(self.outbox())
     }
 
     /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow its next write.

@@ -7,7 +7,7 @@ use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
 /// The state that a client keeps for its topics and partitions.
-pub(crate) trait TopicUser {
+pub(crate) trait TopicState {
     /// Whether nothing waits for a topic.
     fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool;
 
@@ -16,7 +16,7 @@ pub(crate) trait TopicUser {
 }
 
 /// A client without such state.
-impl TopicUser for () {
+impl TopicState for () {
     fn is_idle(&self, _: &Topics<'_>, _: TopicSlot) -> bool {
         true
     }
@@ -34,7 +34,7 @@ impl Topics<'_> {
 
     /// Forgets the idle topics that have been unused for `max_idle_ms`. It needs no timer, because a topic matters only
     /// when the client asks for metadata.
-    pub fn forget_idle(&mut self, now: u64, max_idle_ms: u64, user: &mut dyn TopicUser) {
+    pub fn forget_idle(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn TopicState) {
         if now < self.next_expiry {
             return;
         }
@@ -43,19 +43,19 @@ impl Topics<'_> {
             match self.used_at(slot).map(|used_at| used_at + max_idle_ms) {
                 None => {}
                 Some(expiry) if expiry > now => self.next_expiry = self.next_expiry.min(expiry),
-                Some(_) if user.is_idle(self, slot) => self.forget(slot, user),
+                Some(_) if state.is_idle(self, slot) => self.forget(slot, state),
                 Some(_) => self.touch(slot, now),
             }
         }
     }
 
     /// Finds or adds a topic. In a full table, it takes the place of an idle one.
-    pub fn add_evicting(&mut self, name: &str, user: &mut dyn TopicUser) -> Result<TopicSlot, Error> {
+    pub fn add_evicting(&mut self, name: &str, state: &mut dyn TopicState) -> Result<TopicSlot, Error> {
         loop {
             match self.add(name, Coverage::Whole) {
                 Err(error @ Error::TooSmall { .. }) => {
-                    let oldest = self.least_recently_used(&|slot| user.is_idle(self, slot)).ok_or(error)?;
-                    self.forget(oldest, user);
+                    let oldest = self.least_recently_used(&|slot| state.is_idle(self, slot)).ok_or(error)?;
+                    self.forget(oldest, state);
                 }
                 result => return result,
             }
@@ -67,11 +67,11 @@ impl Topics<'_> {
         &mut self,
         topic: TopicSlot,
         index: i32,
-        user: &mut dyn TopicUser,
+        state: &mut dyn TopicState,
     ) -> Result<PartitionSlot, Error> {
         loop {
             match self.add_partition(topic, index) {
-                Err(Error::TooSmall { .. }) if self.evict_for(topic, user) > 0 => {}
+                Err(Error::TooSmall { .. }) if self.evict_for(topic, state) > 0 => {}
                 result => return result,
             }
         }
@@ -79,11 +79,11 @@ impl Topics<'_> {
 
     /// Forgets idle topics if the latest metadata had more partitions for a topic than fit. Returns whether a refresh may
     /// find enough room.
-    pub fn make_room_for_partitions(&mut self, topic: TopicSlot, user: &mut dyn TopicUser) -> bool {
+    pub fn make_room_for_partitions(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> bool {
         let Some(Error::TooSmall { resource: Resource::Partitions, needed }) = self.error(topic) else { return false };
         let mut freed = 0;
         while freed + self.partition_capacity() < needed {
-            match self.evict_for(topic, user) {
+            match self.evict_for(topic, state) {
                 0 => break,
                 count => freed += count,
             }
@@ -95,11 +95,11 @@ impl Topics<'_> {
     }
 
     /// Forgets another idle topic that has partitions, and returns their number.
-    fn evict_for(&mut self, topic: TopicSlot, user: &mut dyn TopicUser) -> usize {
-        let can_go = |slot| slot != topic && self.has_partitions(slot) && user.is_idle(self, slot);
+    fn evict_for(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> usize {
+        let can_go = |slot| slot != topic && self.has_partitions(slot) && state.is_idle(self, slot);
         let Some(oldest) = self.least_recently_used(&can_go) else { return 0 };
         let count = self.partitions_of(oldest).count();
-        self.forget(oldest, user);
+        self.forget(oldest, state);
         count
     }
 
@@ -121,11 +121,11 @@ impl Topics<'_> {
     }
 
     /// Retires a topic, and frees the slots of its partitions. If it is added again, it starts without metadata.
-    fn forget(&mut self, slot: TopicSlot, user: &mut dyn TopicUser) {
+    fn forget(&mut self, slot: TopicSlot, state: &mut dyn TopicState) {
         debug!("forgetting the idle topic {}", self.name(slot));
         while let Some(partition) = self.first_partition(slot) {
             self.remove_partition(partition);
-            user.forget(partition);
+            state.forget(partition);
         }
         self.update_use(slot, Coverage::Chosen);
         self.change(slot, |topic| topic.coverage = Coverage::Whole);
