@@ -213,7 +213,7 @@ impl<'m> Dispatcher<'m> {
         pool.close(next);
         let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
         let numbers = sequencer.number(block, memory, clock);
-        identity.note_sent(&numbers, block.is_in_doubt());
+        identity.note_sent(&numbers, sequencer.has_repeated());
         block.batch.seal(memory, &numbers);
         let batch = block.batch;
         let mut splice = Splice { after: 0, start: range.start, len: batch.front.len };

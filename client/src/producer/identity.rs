@@ -60,11 +60,11 @@ impl Identity {
         }
     }
 
-    /// Notes the numbers of a batch that is sent, and whether it is in doubt.
-    pub fn note_sent(&mut self, numbers: &Numbers, is_repeated: bool) {
+    /// Notes the numbers of a batch that is sent, and whether its partition has repeated a batch.
+    pub fn note_sent(&mut self, numbers: &Numbers, has_repeated: bool) {
         if self.current().is_some_and(|current| current.id == numbers.producer_id) {
             // The first attempt of a repeated batch may still arrive, and only its partition's `Numbering` guards against that.
-            let next = numbers.epoch.checked_add(1).filter(|_| !is_repeated);
+            let next = numbers.epoch.checked_add(1).filter(|_| !has_repeated);
             self.unused_epoch = self.unused_epoch.zip(next).map(|(unused, next)| unused.max(next));
         }
     }

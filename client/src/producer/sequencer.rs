@@ -184,6 +184,11 @@ impl Sequencer {
         self.numbering.needs_renewal()
     }
 
+    /// Whether records have been sent again with this producer ID while their first attempt may still arrive.
+    pub fn has_repeated(&self) -> bool {
+        self.numbering.has_repeated()
+    }
+
     /// Uses the epoch that an outbox has chosen. A pause and its cause carry over only to another attempt at the same batch.
     pub fn pin(&mut self, numbers: Numbers, is_new: bool) {
         self.numbering = Numbering::of(numbers);
