@@ -171,9 +171,10 @@ impl Sequencer {
     fn clear_doubts_after_gap(&mut self, pool: &mut Pool<'_>, head: BlockSlot) {
         let block = &pool[head];
         let is_gap = block.sequence().is_some() && block.is_queued() && !block.is_in_doubt();
-        // Only a broker that forgot the producer too early has let a later batch pass.
-        let is_passed = find_sent(pool, Some(head), &Block::is_stored).is_some();
-        if is_gap && !is_passed && find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
+        // A broker that forgot the producer too early lets a later batch pass, and then expects other numbers.
+        let may_be_passed =
+            find_sent(pool, Some(head), &Block::is_stored).is_some() || self.error.is_some_and(refuses_numbers);
+        if is_gap && !may_be_passed && find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
             self.numbering.repeat();
             for_each_sent(pool, head, &Block::clear_doubt);
         }
@@ -299,6 +300,19 @@ fn for_each_sent(pool: &mut Pool<'_>, head: BlockSlot, change: &dyn Fn(&mut Bloc
     }
 }
 
+/// Whether the broker's state of the producer does not match a batch's numbers.
+fn refuses_numbers(error: Error) -> bool {
+    matches!(
+        error,
+        Error::Broker(
+            _,
+            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+                | ErrorCode::UNKNOWN_PRODUCER_ID
+                | ErrorCode::INVALID_PRODUCER_EPOCH
+        )
+    )
+}
+
 /// Whether a broker returns this error only before it appends.
 ///
 /// `KAFKA_STORAGE_ERROR` can interrupt an append.
@@ -390,6 +404,25 @@ mod tests {
             assert_eq!([NOW, NOW + 86_400_000].map(|now| Sequencer::is_safe(pool, first, &clock(now))), [true, false]);
             assert_eq!(send(&mut sequencer, pool), Some((0, 0)));
         });
+    }
+
+    #[test]
+    fn a_gap_clears_later_doubts_unless_the_broker_expects_other_numbers() {
+        for (code, stays_in_doubt) in
+            [(ErrorCode::INVALID_RECORD, false), (ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, true)]
+        {
+            with_pool(|pool| {
+                let (mut sequencer, [first, second, third]) = sequencer(pool);
+                send(&mut sequencer, pool);
+                sequencer.stored(pool, first, Some(0));
+                send(&mut sequencer, pool);
+                send(&mut sequencer, pool);
+                sequencer.failed(pool, third, Err(Error::TimedOut), Acks::All);
+                sequencer.failed(pool, second, Ok(Refusal::new(ApiKey::PRODUCE, code)), Acks::All);
+                send(&mut sequencer, pool);
+                assert_eq!(pool[third].is_in_doubt(), stays_in_doubt);
+            });
+        }
     }
 
     #[test]
