@@ -593,7 +593,10 @@ impl Flight {
             round.add_repair(failure.topic, failure.partition);
         }
         if !failure.is_in_doubt {
-            self.to_split += if failure.calls_for_split() { failure.count } else { 0 };
+            // Single records cannot shrink, so smaller rounds would not help them.
+            if failure.is_too_large() && failure.count > 1 {
+                self.to_split += failure.count;
+            }
         } else if !failure.calls_for_split() || failure.count == 1 {
             checkpoint.count_round();
         } else if is_whole && !round.is_counted {

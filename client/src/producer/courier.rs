@@ -64,6 +64,11 @@ impl Failure {
     pub fn calls_for_split(&self) -> bool {
         self.refusal.is_some()
     }
+
+    /// Whether its size is to blame, and not one of its records.
+    pub fn is_too_large(&self) -> bool {
+        matches!(self.refusal, Some(Error::Broker(_, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)))
+    }
 }
 
 /// What has to change before a batch with some error can be stored.

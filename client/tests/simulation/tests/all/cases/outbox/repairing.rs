@@ -61,3 +61,20 @@ fn a_large_buffer_is_not_filled_for_each_piece() {
     let amplification = read_amplification(&mut rig, 1000);
     assert!(amplification < 60, "{amplification}");
 }
+
+#[test]
+fn invalid_records_are_not_sent_with_a_whole_round_each() {
+    const COUNT: usize = 90;
+    let mut rig = Rig::new(Geometry::new(Medium::Disk, 8, 16_384, 1));
+    // A compacted topic refuses records without a key.
+    rig.world.cluster.partitions.iter_mut().for_each(|partition| partition.topic.is_compacted = true);
+    rig.boot(|app| {
+        (0..COUNT).for_each(|number| app.send(&app.record(number % 3, 20)).unwrap());
+        app.sync().unwrap();
+        app.drain();
+    });
+    let produced = rig.world.cluster.partitions.iter().flat_map(|partition| &partition.produced);
+    let sent: usize = produced.map(|(batch, _)| batch.entries.len()).sum();
+    assert_eq!(rig.site.status.refused, COUNT as u64);
+    assert!(sent < 6 * COUNT, "{sent}");
+}
