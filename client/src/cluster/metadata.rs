@@ -178,7 +178,9 @@ impl Listing {
                 }
                 Ok((Next::Event(Event::MetadataResponseTopic(part)), _)) if part.is_start() => {
                     let name = part.name().flatten().filter(|_| is_refresh && has_brokers);
-                    self.topic = name.and_then(|name| brokers.topics.find(name.as_bytes()));
+                    let topic = name.and_then(|name| brokers.topics.find(name.as_bytes()));
+                    // The client may have stopped using the topic since its request.
+                    self.topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));
                     if let (Some(topic), Some(code), Some(id), Some(count)) =
                         (self.topic, part.error_code(), part.topic_id(), part.partitions())
                     {
