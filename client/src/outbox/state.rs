@@ -53,6 +53,8 @@ pub struct Outbox<'m, S: Storage, H = ()> {
 #[derive(Clone, Copy, PartialEq)]
 enum Health {
     Unread,
+    /// The storage has to be erased first, because a `format` has not ended.
+    Formatting,
     Sound,
     /// A call is at work, or has ended in the middle.
     Busy,
@@ -293,11 +295,11 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     ///
     /// # Errors
     ///
-    /// The storage has failed. Its contents are then undefined, so call this again.
+    /// The storage has failed. The next call then erases it again, as it does after a cancellation.
     pub async fn format(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.forwarder.restart();
-        (self.health, self.unconfirmed) = (Health::Unread, 0);
-        self.log.wipe().await.map_err(|fault| self.log.buffer.explain(fault))?;
+        self.health = Health::Formatting;
+        self.unconfirmed = 0;
         self.run(Task::Sync).await
     }
 
@@ -451,6 +453,9 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
     }
 
     async fn open(&mut self) -> Result<(), LogError> {
+        if self.health == Health::Formatting {
+            self.log.wipe().await?;
+        }
         if core::mem::replace(&mut self.health, Health::Unread) == Health::Busy {
             self.unconfirmed += self.log.unsynced();
         }

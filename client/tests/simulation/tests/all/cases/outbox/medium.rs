@@ -72,6 +72,28 @@ fn a_format_that_is_canceled_can_be_repeated_at_once() {
 }
 
 #[test]
+fn records_after_a_canceled_format_are_not_hidden_by_the_old_log() {
+    let mut drive = Drive::new(FLASH, 0);
+    let handle = drive.clone();
+    let mut memory = Memory::on_heap(100_000);
+    let mut outbox = Outbox::new(&mut drive, &CONFIG, &mut memory, [0; 32]).unwrap();
+    let now = Time::new(0, None);
+    for _ in 0..40 {
+        block_on(outbox.send(&Record::new("t", &[0; 20]), now)).unwrap();
+    }
+    block_on(outbox.sync()).unwrap();
+    handle.chip().plan = Some((0, Mishap::Hang));
+    assert!(is_canceled(outbox.format()));
+    block_on(outbox.send(&Record::new("t", b"new"), now)).unwrap();
+    block_on(outbox.sync()).unwrap();
+
+    let mut memory = Memory::on_heap(100_000);
+    let mut outbox = Outbox::new(handle, &CONFIG, &mut memory, [1; 32]).unwrap();
+    block_on(outbox.sync()).unwrap();
+    assert_eq!(outbox.status(now).records, 1);
+}
+
+#[test]
 fn a_canceled_copy_within_one_chip_loses_nothing() {
     let mut rig = Rig::new(FLASH);
     rig.boot(|app| {
