@@ -94,7 +94,7 @@ impl SharedProducer {
     /// The record is accepted if and only if this returns `Ok`, so a canceled call can be repeated.
     ///
     /// The senders that wait for a partition are served in order, and do not block those of other partitions. A record of
-    /// more than a 64th of the memory does hold back all later senders, while requests in flight can make room for it.
+    /// more than a 64th of the memory does hold back all later senders, while requests in flight keep making room for it.
     ///
     /// # Errors
     ///

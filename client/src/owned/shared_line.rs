@@ -5,12 +5,16 @@
 //! A large record needs the memory of many batches, which other lanes would take as soon as it is free. So it holds back
 //! the later senders of all lanes, for as long as waiting can free more.
 
+use crate::time::NEVER;
 use core::task::Waker;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::vec::Vec;
 
 /// How long the other lanes have the memory to themselves after a large record has held them back in vain.
-const GIVE_WAY_MS: u64 = 100;
+pub(super) const GIVE_WAY_MS: u64 = 100;
+
+/// How long a sender has to answer a roll call.
+const ROLL_CALL_MS: u64 = 250;
 
 #[derive(Default)]
 pub(super) struct WaitQueue {
@@ -19,6 +23,7 @@ pub(super) struct WaitQueue {
     /// The tickets of the large records that are first in their lane, and have found the memory full.
     large: BTreeSet<u64>,
     hold: Hold,
+    next_roll_call: u64,
 }
 
 /// A hash of the topic and the partition.
@@ -34,12 +39,18 @@ pub(super) struct WaiterId {
 #[derive(Default)]
 struct PartitionWaiters {
     /// By ticket.
-    senders: BTreeMap<u64, Waker>,
+    senders: BTreeMap<u64, Waiter>,
     /// A new sender cannot pass the tickets below this one, which have waited for memory.
     ///
     /// Later tickets have only waited for their turn. If they could not be passed either, busy senders would keep each
     /// other in the line forever, at one task switch per record.
     owed_below: u64,
+}
+
+struct Waiter {
+    waker: Waker,
+    /// Whether a roll call has woken the sender, and it has not been polled since.
+    is_called: bool,
 }
 
 /// Whether the first large record holds back the later senders.
@@ -84,7 +95,38 @@ impl WaitQueue {
 
     /// Takes or keeps a place.
     pub fn wait(&mut self, place: WaiterId, waker: &Waker) {
-        self.lanes.entry(place.lane).or_default().senders.insert(place.ticket, waker.clone());
+        let waiter = Waiter { waker: waker.clone(), is_called: false };
+        self.lanes.entry(place.lane).or_default().senders.insert(place.ticket, waiter);
+    }
+
+    /// Removes the senders that nothing polls, and returns when to check again. Their task may be awaiting another `send`,
+    /// which would wait for them forever. A removed sender gets its place back when it is polled.
+    pub fn call_roll(&mut self, now: u64) -> u64 {
+        if self.is_empty() {
+            return NEVER;
+        }
+        if now < self.next_roll_call {
+            return self.next_roll_call;
+        }
+        self.next_roll_call = now + ROLL_CALL_MS;
+        let mut absent = Vec::new();
+        for (hash, lane) in &mut self.lanes {
+            // While the first sender answers, the others hold up no one.
+            let is_stalled = lane.senders.first_key_value().is_some_and(|(_, first)| first.is_called);
+            let count = if is_stalled { usize::MAX } else { 1 };
+            for (ticket, waiter) in lane.senders.iter_mut().take(count) {
+                if waiter.is_called {
+                    absent.push(WaiterId { lane: *hash, ticket: *ticket });
+                } else {
+                    waiter.is_called = true;
+                    waiter.waker.wake_by_ref();
+                }
+            }
+        }
+        for place in absent {
+            self.leave(place);
+        }
+        self.next_roll_call
     }
 
     /// Notes that a waiting sender has found the memory full.
@@ -109,7 +151,7 @@ impl WaitQueue {
         let Some(lane) = self.lanes.get_mut(&place.lane) else { return };
         lane.senders.remove(&place.ticket);
         match lane.senders.first_key_value() {
-            Some((_, next)) if was_first => next.wake_by_ref(),
+            Some((_, next)) if was_first => next.waker.wake_by_ref(),
             Some(_) => {}
             None => drop(self.lanes.remove(&place.lane)),
         }
@@ -131,8 +173,8 @@ impl WaitQueue {
         }
         let mut firsts = Vec::from_iter(self.lanes.values().filter_map(|lane| lane.senders.first_key_value()));
         firsts.sort_unstable_by_key(|(ticket, _)| **ticket);
-        for (_, waker) in firsts {
-            waker.wake_by_ref();
+        for (_, first) in firsts {
+            first.waker.wake_by_ref();
         }
     }
 
@@ -141,15 +183,15 @@ impl WaitQueue {
         self.hold == Hold::Waiting
     }
 
-    /// Lets the other lanes pass the large records for a while.
-    pub fn give_way(&mut self, now: u64) {
-        self.hold = Hold::Off { until: now + GIVE_WAY_MS };
+    /// Lets the other lanes pass the large records until an uptime.
+    pub fn give_way(&mut self, until: u64) {
+        self.hold = Hold::Off { until };
         self.release();
     }
 
     pub fn wake_all(&self) {
-        for waker in self.lanes.values().flat_map(|lane| lane.senders.values()) {
-            waker.wake_by_ref();
+        for waiter in self.lanes.values().flat_map(|lane| lane.senders.values()) {
+            waiter.waker.wake_by_ref();
         }
     }
 
@@ -209,7 +251,7 @@ mod tests {
         let [earlier, large, later] = [0, 1, 2].map(|lane| join(&mut line, lane));
         line.found_full(large, true, 0);
         assert!(line.admits(earlier) && !line.admits(later) && !line.admits_new(3));
-        line.give_way(0);
+        line.give_way(GIVE_WAY_MS);
         for (now, is_admitted) in [(GIVE_WAY_MS - 1, true), (GIVE_WAY_MS, false)] {
             line.found_full(large, true, now);
             assert_eq!(line.admits(later), is_admitted);

@@ -5,7 +5,7 @@
 
 use super::connect_error::ConnectError;
 use super::outcomes::{Outcomes, Queued, lock};
-use super::shared_line::{PartitionHash, WaitQueue, WaiterId};
+use super::shared_line::{GIVE_WAY_MS, PartitionHash, WaitQueue, WaiterId};
 use super::strings::Strings;
 use crate::adapters::{HostClock, Network, RETRY_MS, TokioNetwork, drive};
 use crate::address::Address;
@@ -26,6 +26,10 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// A record is large if it takes more than this fraction of the memory. A smaller one fits into what the producer keeps
 /// free for partitions without a batch.
 const LARGE_DIVISOR: usize = 64;
+
+/// How long a large record gives way once the requests in flight have freed nothing for `RETRY_MS`. A silent broker would
+/// otherwise stop all partitions until its requests time out.
+const STALLED_GIVE_WAY_MS: u64 = 4 * RETRY_MS;
 
 pub(super) struct State {
     pub machine: Cell,
@@ -112,6 +116,9 @@ impl State {
         if self.is_closed {
             return Poll::Ready(Err(Invalid::Closed.into()));
         }
+        if let Some(place) = *place {
+            self.line.wait(place, context.waker());
+        }
         let may_try = self.may_try(record, *place);
         if may_try {
             match self.try_send(record, now) {
@@ -121,9 +128,10 @@ impl State {
         }
         let place = *place.get_or_insert_with(|| {
             let lane = self.lane(record);
-            self.line.next_place(lane)
+            let place = self.line.next_place(lane);
+            self.line.wait(place, context.waker());
+            place
         });
-        self.line.wait(place, context.waker());
         if may_try {
             let is_large = record.content_len() > self.memory_len / LARGE_DIVISOR;
             self.line.found_full(place, is_large, now.uptime());
@@ -225,15 +233,18 @@ impl State {
         }
         self.outcomes.wake();
         let now = network.now().uptime();
-        if has_room || now >= self.retry_at {
+        if !has_room && now >= self.retry_at && self.line.awaits_memory() {
+            self.line.give_way(now + STALLED_GIVE_WAY_MS);
+            self.retry_at = NEVER;
+        } else if has_room || now >= self.retry_at {
             self.line.release();
             self.retry_at = NEVER;
         } else if self.line.awaits_memory() && network.has_waited() && !self.machine.with_client_mut(is_draining) {
-            self.line.give_way(now);
+            self.line.give_way(now + GIVE_WAY_MS);
         }
         // While records keep coming, it returns by itself, so that they need not wake it one by one.
         let soon = if core::mem::take(&mut self.has_new_records) { now + 1 } else { NEVER };
-        let wake_at = network.wake_at.min(self.retry_at).min(soon);
+        let wake_at = network.wake_at.min(self.retry_at).min(self.line.call_roll(now)).min(soon);
         self.task = Task::Waiting(context.waker().clone(), wake_at);
         (!self.is_closed || !is_empty).then_some(wake_at)
     }

@@ -9,6 +9,7 @@ use kafka_view_client::producer::{Delivery, ProduceError, ProducerConfig, Record
 use kafka_view_client::share::{AcknowledgeType, ShareConfig};
 use kafka_view_client::{AuthError, Error, Invalid, Sasl, TokenSource};
 use std::io::ErrorKind;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
@@ -26,13 +27,22 @@ pub(super) fn shared(nodes: usize) -> Shared {
 
 /// A network to the model, on which the third broker refuses connections.
 pub(super) fn network(cluster: &Shared) -> TokioNetwork<DuplexStream> {
+    network_with_mute(cluster, Arc::default())
+}
+
+/// Like `network`. While `is_mute` is set, the second broker answers nothing.
+pub(super) fn network_with_mute(cluster: &Shared, is_mute: Arc<AtomicBool>) -> TokioNetwork<DuplexStream> {
     let cluster = Arc::clone(cluster);
     let network = TokioNetwork::with_connector(move |host, port| {
         let ((client, mut server), cluster) = (tokio::io::duplex(4096), Arc::clone(&cluster));
         let mut connection = Connection::new(0, cluster.lock().unwrap().node_at(&host, port).unwrap(), 0);
+        let is_mute = if host == "broker-1" { Arc::clone(&is_mute) } else { Arc::default() };
         tokio::spawn(async move {
             let mut buffer = [0; 4096];
             while let Ok(len @ 1..) = server.read(&mut buffer).await {
+                if is_mute.load(Ordering::Relaxed) {
+                    continue;
+                }
                 let responses = answer(&mut cluster.lock().unwrap(), &mut connection, &buffer[..len]);
                 let _ = server.write_all(&responses).await;
             }

@@ -1,10 +1,12 @@
 //! The order in which a full shared producer serves its senders.
 
-use super::owned::{config, network, record, shared};
+use super::owned::{config, network, network_with_mute, record, shared};
 use kafka_view_client::owned::SharedProducer;
 use kafka_view_client::producer::Record;
 use kafka_view_client::{Error, Invalid};
 use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Waker};
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -111,6 +113,41 @@ async fn a_large_record_gives_way_while_a_dead_leader_has_the_memory() {
         biased;
         _ = producer.send_record(&large) => panic!("the memory should be full"),
         result = timeout(PATIENCE, healthy) => result.unwrap(),
+    }
+}
+
+#[tokio::test]
+async fn a_large_record_gives_way_while_a_silent_leader_has_the_memory() {
+    let is_mute = Arc::new(AtomicBool::new(false));
+    let mut config = config();
+    config.client.request_timeout_ms = 10 * PATIENCE.as_millis() as u32;
+    let network = network_with_mute(&shared(2), Arc::clone(&is_mute));
+    let producer = SharedProducer::connect(network, &config, LEN).await.unwrap();
+    producer.send_record(&record(b"").partition(1)).await.unwrap().await.unwrap();
+    is_mute.store(true, Ordering::Relaxed);
+    fill(&producer, &record(&SMALL).partition(1));
+    let large = record(b"").key(&LARGE).partition(1);
+    let healthy = async {
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        producer.send_record(&record(b"healthy").partition(0)).await.unwrap().await.unwrap();
+    };
+    tokio::select! {
+        biased;
+        _ = producer.send_record(&large) => panic!("the memory should be full"),
+        result = timeout(PATIENCE, healthy) => result.unwrap(),
+    }
+}
+
+#[tokio::test]
+async fn senders_that_nothing_polls_hold_up_no_other() {
+    let small = record(&SMALL).partition(0);
+    for waiting in [small, record(b"").key(&LARGE).partition(0)] {
+        let producer = producer(1).await;
+        fill(&producer, &small);
+        let mut neglected = Vec::from_iter((0..300).map(|_| Box::pin(producer.send_record(&waiting))));
+        assert!(neglected.iter_mut().all(|send| is_pending(&mut *send) && is_pending(send)));
+        timeout(PATIENCE, producer.send_record(&small)).await.unwrap().unwrap().await.unwrap();
+        timeout(PATIENCE, neglected.pop().unwrap()).await.unwrap().unwrap().await.unwrap();
     }
 }
 
