@@ -10,6 +10,7 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
+use tracing::warn;
 
 /// The folder of a topic. Its name is the topic's in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,13 +93,19 @@ impl Folder {
 
     /// The bytes that a crash during the outbox's creation has left. The next attempt uses them again.
     fn leftover_len(&self) -> u64 {
-        self.outbox().metadata().map_or(0, |file| file.blocks() * 512)
+        [self.outbox(), self.old_leftover()].iter().flat_map(fs::metadata).map(|file| file.blocks() * 512).sum()
+    }
+
+    /// The file in which release `c303e06` creates an outbox.
+    fn old_leftover(&self) -> PathBuf {
+        self.0.join("outbox.creating")
     }
 
     /// Opens the outbox. If there is none, it creates one of `size` bytes.
     pub fn open(&self, size: u64) -> io::Result<FileStorage> {
         create_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
+        remove_if_present(&self.old_leftover())?;
         FileStorage::open(self.outbox(), size)
     }
 
@@ -115,11 +122,9 @@ impl Folder {
     }
 
     pub fn remove_draft(&self) -> io::Result<()> {
-        // A crash of an earlier release can leave the other two.
-        let leftovers = ["outbox.creating", "outbox.resized.creating"].map(|name| self.0.join(name));
-        [self.draft()].into_iter().chain(leftovers).try_for_each(|path| {
-            fs::remove_file(path).or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
-        })
+        // A crash of release `c303e06` can leave this one.
+        remove_if_present(&self.0.join("outbox.resized.creating"))?;
+        remove_if_present(&self.draft())
     }
 
     /// Puts the draft in the outbox's place.
@@ -134,14 +139,24 @@ impl Folder {
     }
 }
 
-/// Creates an empty file with the owner and mode of another.
+fn remove_if_present(path: &Path) -> io::Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+/// Creates an empty file with the mode of another, and with its owner and group as far as the process may set them.
 fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let own = file.metadata()?;
     if (own.uid(), own.gid()) != (other.uid(), other.gid()) {
-        fchown(&file, Some(other.uid()), Some(other.gid())).map_err(|error| {
-            io::Error::new(error.kind(), format!("the copy cannot get the outbox's owner: {error}"))
-        })?;
+        // Only root can give a file away, but a member of the group can keep that.
+        let group = fchown(&file, None, Some(other.gid()));
+        let owner = fchown(&file, Some(other.uid()), None);
+        if let Err(error) = group.and(owner) {
+            warn!(file = %path.display(), "the resized outbox cannot keep its owner: {error}");
+        }
     }
     // A file system without modes, such as FAT, refuses to change them.
     if own.mode() != other.mode() {
