@@ -1,6 +1,7 @@
 //! Commits resets before they are reported. An application that exits on the error would otherwise get it at every start.
 //!
-//! The group's offset is replaced only if it is no longer in the log. So a reset never commits a record that could be read again.
+//! The group's offset is replaced only if it is no longer in the log. The new offset is where the reset policy continues, so
+//! `Reset::Latest` also commits past the records that the log still has.
 
 use super::config::Reset;
 use super::positions::Positions;

@@ -14,7 +14,7 @@ pub struct PartitionStatus<'a> {
     /// The group's offset.
     pub committed: Option<i64>,
     /// The high watermark, or with `read_committed` the last stable offset. A paused partition is not fetched, so its end is
-    /// `None`. In a partition consumer, `offsets` and `query_offsets` look it up.
+    /// `None`. In a partition consumer, `offsets` and `query_offsets` look it up, and it then has the value of that moment.
     pub end: Option<i64>,
 }
 
