@@ -20,7 +20,7 @@ pub fn world(seed: u64) -> World {
     }
     cluster.profile = rng.choose(&[Profile::Current, Profile::Current, Profile::EventHubs, Profile::FlexibleOnly]);
     cluster.sasl_lifetime_ms = rng.one_in(4).then(|| rng.choose(&[0, 8000, 60_000]));
-    cluster.rejects_reauthentication = seed % 3 == 0;
+    cluster.rejects_reauthentication = seed.is_multiple_of(3);
     cluster.trailing_len = [0, 1, 0, 0, 20][seed as usize % 5];
     network.latency_ms = rng.choose(&[1, 5, 40]);
     network.max_chunk = if rng.one_in(6) { rng.choose(&[8, 50, 50, 300]) } else { usize::MAX };
