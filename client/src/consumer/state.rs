@@ -325,7 +325,7 @@ impl Consumer<'_> {
         self.topics().partitions().map(|(slot, found)| PartitionStatus {
             topic: self.topics().name(found.topic),
             partition: found.index,
-            position: self.positions.partitions[slot].position().map(|position| position.offset),
+            position: self.positions.visible_offset(self.topics(), slot),
             committed: self.offsets.committed(slot),
             end: self.positions.fetcher.cursors[slot].end().filter(|_| !self.positions.partitions[slot].is_end_stale()),
         })

@@ -3,7 +3,7 @@
 use super::consume_error::{ConsumeError, Problem};
 use crate::cluster::{Brokers, Context, Topics};
 use crate::config::IS_HOST;
-use crate::slot::{OnHeap, TopicSlot};
+use crate::slot::{OnHeap, PartitionSlot, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
 use kafka_view::ErrorCode;
@@ -53,6 +53,12 @@ impl NextError {
     /// Takes the error, or else the best explanation for the lack of a record.
     pub fn take(&mut self, context: &Context<'_>) -> ConsumeError {
         self.error.take().unwrap_or(context.cause().into())
+    }
+
+    /// Whether the error says that a partition's position was out of range.
+    pub fn is_out_of_range(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
+        let Some(ConsumeError::OutOfRange { topic, partition, .. }) = &self.error else { return false };
+        topic.slot(topics) == Some(topics[slot].topic) && *partition == topics[slot].index
     }
 
     /// Drops an error about the position of a partition, or of any in the topic. Acting on it would undo a seek.

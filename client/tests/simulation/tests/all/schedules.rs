@@ -31,6 +31,12 @@ fn partition_consumer() {
     run(Client::Consumer, &[&events[..], &streaming, sessions].concat());
 }
 
+/// In this schedule, retention passes a streamed batch after the application has taken damaged records from it.
+#[test]
+fn a_reset_does_not_confirm_provisional_records() {
+    schedule::run_all(Client::Consumer, 809..810).unwrap_or_else(|failure| panic!("{failure}"));
+}
+
 #[test]
 fn share_consumer() {
     run(
