@@ -35,7 +35,7 @@ pub struct ProducerConfig<'a> {
     pub batch_size: usize,
     /// The most bytes in a Produce request of several records, with all framing and before compression. If it is set, `send`
     /// refuses a record that exceeds it together with a batch header, as in Java. Default: `None`, which limits such requests
-    /// to 1,000,000 bytes, and sends a larger record alone.
+    /// to 1,000,000 bytes, and sends a larger record alone, as well as the batches of a larger `batch_size`.
     pub max_request_size: Option<usize>,
     /// The most requests in flight on a connection, from 1 to 5. Default: 5.
     pub max_in_flight: usize,
@@ -87,7 +87,12 @@ impl<'a> ProducerConfig<'a> {
     }
 
     /// The most bytes in a batch of several records. It leaves room for the rest of a request, with any topic name.
+    ///
+    /// A `batch_size` above the default request limit is the application's choice, so that limit does not apply to it.
     pub(super) fn batch_limit(&self) -> usize {
+        if self.max_request_size.is_none() && self.batch_size > DEFAULT_MAX_REQUEST_SIZE {
+            return self.batch_size;
+        }
         let framing =
             MESSAGE_OVERHEAD + self.client.client_id.len() + TOPIC_OVERHEAD + MAX_NAME_LEN + PARTITION_OVERHEAD;
         self.batch_size.min(self.request_limit().saturating_sub(framing))
