@@ -150,7 +150,8 @@ impl Sequencer {
         if pool[head].is_in_doubt() {
             return;
         }
-        if self.numbering.has_repeated() || find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
+        let will_repeat = |block: &Block| block.is_in_doubt() && block.sequence().is_some();
+        if self.numbering.has_repeated() || find_sent(pool, Some(head), &will_repeat).is_some() {
             let mut batch = pool[head].batch;
             batch.shorten(pool.memory(head), self.max_len);
             if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {

@@ -185,6 +185,18 @@ fn a_later_part_with_old_timestamps_gets_a_new_producer_id() {
     });
 }
 
+/// The batches behind the one that is sent again stay in doubt, but lose their numbers.
+#[test]
+fn old_timestamps_before_a_batch_in_doubt_need_only_one_new_producer_id() {
+    established(&[Fault::Silence], |app| {
+        app.repeats = 1;
+        send_three_batches(app);
+        await_batches(app, 3);
+        app.world.sleep(DAY as u64);
+        assert_eq!(outcomes(app), format!("{}UU", "S".repeat(9)));
+    });
+}
+
 #[test]
 fn sending_an_unknown_batch_again_covers_all_its_records() {
     established(&[Fault::LoseResponse], |app| {
