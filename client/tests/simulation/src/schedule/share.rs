@@ -11,6 +11,8 @@ use kafka_view_client::share::ShareConfig;
 
 pub fn run(world: &mut World) {
     let is_stormy = setting::is_stormy(world);
+    // That closes the connection, and so ends its share session.
+    world.cluster.rejects_reauthentication &= is_stormy;
     let mut verdicts = vec![AcknowledgeType::ACCEPT, AcknowledgeType::RELEASE, AcknowledgeType::REJECT];
     match world.cluster.profile {
         Profile::EventHubs => world.cluster.profile = Profile::EarlyShareGroups,

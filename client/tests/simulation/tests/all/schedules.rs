@@ -34,7 +34,10 @@ fn partition_consumer() {
 /// In this schedule, retention passes a streamed batch after the application has taken damaged records from it.
 #[test]
 fn a_reset_does_not_confirm_provisional_records() {
-    schedule::run_all(Client::Consumer, 809..810).unwrap_or_else(|failure| panic!("{failure}"));
+    let tally = schedule::run_all(Client::Consumer, 809..810).unwrap_or_else(|failure| panic!("{failure}"));
+    for event in ["provisional record", "batch corrupted", "out of range"] {
+        assert!(tally.contains_key(event), "the schedule lacks the event '{event}', so choose another seed");
+    }
 }
 
 #[test]
