@@ -7,8 +7,11 @@ use super::error::LogError;
 use super::header::{HEADER_LEN, Header};
 use super::storage::{Medium, Storage};
 
-/// The most searches for one entry. If the second search has a wrong read, two more are needed before two in a row agree.
-const MAX_SEARCHES: u32 = 4;
+/// How many searches in a row must agree before bytes count as damaged. Blank bytes need one less.
+const AGREEING_SEARCHES: u32 = 3;
+
+/// The most searches for one entry. That leaves room to start over after a wrong read in the last agreeing search.
+const MAX_SEARCHES: u32 = 2 * AGREEING_SEARCHES;
 
 /// The last entry of a disk's sector is followed by stale bytes. Only this many of them are read again.
 const STALE_RECHECK_LEN: u32 = 4096;
@@ -45,7 +48,7 @@ pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u3
 
 /// Finds the next entry of a scan, and loads it if it fits into the buffer.
 ///
-/// A search that skips more than padding is repeated with new reads, until two in a row agree.
+/// A search that skips more than padding is repeated with new reads, until several in a row agree.
 pub(super) async fn next_entry(
     buffer: &mut Buffer<'_, impl Storage>,
     sector: &Header,
@@ -57,6 +60,7 @@ pub(super) async fn next_entry(
     let mut last_start = limit;
     let mut previous_offset = u32::MAX;
     let mut searches = 0;
+    let mut agreeing = 0;
     loop {
         *scan = Scan::at(start);
         let found = loop {
@@ -81,7 +85,9 @@ pub(super) async fn next_entry(
         let offset = found.map_or(limit, |entry| entry.offset);
         let skipped_nothing = offset < start + FRAME_LEN || offset <= next_unit && !scan.has_garbage;
         searches += 1;
-        if skipped_nothing || offset == previous_offset || searches == MAX_SEARCHES {
+        agreeing = if offset == previous_offset { agreeing + 1 } else { 1 };
+        let needed = if scan.has_garbage { AGREEING_SEARCHES } else { AGREEING_SEARCHES - 1 };
+        if skipped_nothing || agreeing >= needed || searches == MAX_SEARCHES {
             return Ok(found);
         }
         // Recovery searches the unused rest of the head sector. Reading all of it twice would double the cost of a start.
