@@ -219,6 +219,7 @@ impl<'m> Brokers<'m> {
     /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
     pub(super) fn bind(&mut self, id: u32) {
         debug_assert!(self.cluster_id().is_none_or(|bound| bound == id), "another cluster needs a new bootstrap");
+        self.probes.use_nodes();
         if matches!(self.binding, Binding::Left(previous) if previous != id) {
             warn!("the bootstrap list leads to another cluster now, which the client follows");
             self.is_replaced = true;
@@ -321,7 +322,7 @@ impl<'m> Brokers<'m> {
         self.links.for_each(|link| link.connection.close());
         self.nodes.clear();
         self.binding = self.cluster_id().map_or(self.binding, Binding::Left);
-        self.probes.forget_asked();
+        self.probes.restart();
         self.context.note(reason);
         self.refresh.start();
     }

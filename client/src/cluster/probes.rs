@@ -21,6 +21,8 @@ pub(super) struct Probes {
     /// When the latest probe has been silent for so long that others are tried.
     late_at: u64,
     candidate: Candidate,
+    /// Whether the known brokers may be probed. Without a cluster ID, nothing would show that an address has changed hands.
+    uses_nodes: bool,
 }
 
 /// Which broker may get the next request.
@@ -34,7 +36,15 @@ enum Choice {
 impl Probes {
     pub fn new(bootstrap_len: usize, random: u32) -> Self {
         let (count, candidate) = (random as usize, Candidate::NEW);
-        Probes { choice: Choice::Any, asked: Peer::Retired, count, bootstrap_len, late_at: 0, candidate }
+        Probes {
+            choice: Choice::Any,
+            asked: Peer::Retired,
+            count,
+            bootstrap_len,
+            late_at: 0,
+            candidate,
+            uses_nodes: false,
+        }
     }
 
     pub fn candidate(&mut self) -> &mut Candidate {
@@ -46,8 +56,15 @@ impl Probes {
         self.asked
     }
 
-    pub fn forget_asked(&mut self) {
+    /// Probes the known brokers too, because the cluster ID is known.
+    pub fn use_nodes(&mut self) {
+        self.uses_nodes = true;
+    }
+
+    /// Starts again from the bootstrap list.
+    pub fn restart(&mut self) {
         self.asked = Peer::Retired;
+        self.uses_nodes = false;
     }
 
     /// The least busy socket that can take a request. Ask in every round until there is one.
@@ -113,8 +130,8 @@ impl Probes {
     fn next(&self, links: &Links<'_>, nodes: &Nodes<'_>, config: &Config<'_>) -> (Option<Peer>, usize) {
         let mut count = self.count;
         for _ in 0..CHOICES {
-            count = count.wrapping_add(if nodes.len() == 0 { 2 } else { 1 });
-            let (peer, is_dialed) = match nodes.nth(count / 2).filter(|_| count % 2 == 1) {
+            count = count.wrapping_add(if self.uses_nodes && nodes.len() > 0 { 1 } else { 2 });
+            let (peer, is_dialed) = match nodes.nth(count / 2).filter(|_| self.uses_nodes && count % 2 == 1) {
                 Some((id, candidate)) => {
                     (Peer::Node(id, Lane::Data), candidate.is_waiting() || links.to_node(id, Lane::Data).is_some())
                 }
