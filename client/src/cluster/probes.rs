@@ -187,6 +187,9 @@ mod tests {
         let found = FoundNode { id: 7, host: "a".into(), port: 9092 };
         nodes.store(&found, &Topics::new(&mut Vec::<_, 0>::new(), &mut Vec::<_, 0>::new())).unwrap();
         let (mut probes, node) = (Probes::new(2, 0), Peer::Node(7, Lane::Data));
+        let peers = [(); 2].map(|()| probes.start(&links, &nodes, &mut context).unwrap());
+        assert_eq!(peers, [Peer::Bootstrap(1), Peer::Bootstrap(0)], "the cluster ID is unknown");
+        probes.use_nodes();
         let peers = [(); 4].map(|()| probes.start(&links, &nodes, &mut context).unwrap());
         assert_eq!(peers, [node, Peer::Bootstrap(1), node, Peer::Bootstrap(0)]);
 
