@@ -36,6 +36,8 @@ enum Doubt {
     Front,
     /// The batch was split while it was in doubt, so held-back records may be stored too.
     All,
+    /// None, even if a response is lost, because its sequence numbers follow a gap.
+    Impossible,
 }
 
 /// An `i32` that is not negative. An `Option` of it takes half as much, which saves a device eight bytes per batch.
@@ -164,11 +166,14 @@ impl Block {
 
     pub fn forget_sequence(&mut self) {
         self.sequence = None;
+        if self.doubt == Doubt::Impossible {
+            self.doubt = Doubt::None;
+        }
     }
 
     /// Whether an attempt may have stored the batch.
     pub fn is_in_doubt(&self) -> bool {
-        self.doubt != Doubt::None
+        matches!(self.doubt, Doubt::Front | Doubt::All)
     }
 
     /// Notes that the numbered batch may have been stored before a restart.
@@ -177,9 +182,16 @@ impl Block {
         self.doubt = self.doubt.max(Doubt::Front);
     }
 
-    /// Notes that no attempt has stored the batch, and that none can store it later.
-    pub fn clear_doubt(&mut self) {
-        self.doubt = Doubt::None;
+    /// Whether an attempt with its current numbers is in doubt or in flight.
+    pub fn has_open_attempt(&self) -> bool {
+        self.sequence.is_some() && (self.is_in_doubt() || self.ticket().is_some())
+    }
+
+    /// Notes a gap before its sequence numbers. That says nothing about a batch whose doubt is from an earlier epoch.
+    pub fn follow_gap(&mut self) {
+        if self.has_open_attempt() {
+            self.doubt = Doubt::Impossible;
+        }
     }
 
     /// Holds back the records beyond `limit`. Every record keeps its sequence number.

@@ -150,8 +150,7 @@ impl Sequencer {
         if pool[head].is_in_doubt() {
             return;
         }
-        let will_repeat = |block: &Block| block.is_in_doubt() && block.sequence().is_some();
-        if self.numbering.has_repeated() || find_sent(pool, Some(head), &will_repeat).is_some() {
+        if self.numbering.has_repeated() || find_sent(pool, Some(head), &Block::has_open_attempt).is_some() {
             let mut batch = pool[head].batch;
             batch.shorten(pool.memory(head), self.max_len);
             if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
@@ -175,9 +174,9 @@ impl Sequencer {
         // A broker that forgot the producer too early lets a later batch pass, and then expects other numbers.
         let may_be_passed =
             find_sent(pool, Some(head), &Block::is_stored).is_some() || self.error.is_some_and(refuses_numbers);
-        if is_gap && !may_be_passed && find_sent(pool, Some(head), &Block::is_in_doubt).is_some() {
+        if is_gap && !may_be_passed && find_sent(pool, Some(head), &Block::has_open_attempt).is_some() {
             self.numbering.repeat();
-            for_each_sent(pool, head, &Block::clear_doubt);
+            for_each_sent(pool, head, &Block::follow_gap);
         }
     }
 

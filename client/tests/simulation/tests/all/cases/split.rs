@@ -84,6 +84,29 @@ fn a_large_record_takes_no_batch_in_doubt_with_it() {
 }
 
 #[test]
+fn a_refused_record_takes_no_batch_with_it_whose_response_is_lost() {
+    established(&[Fault::None, Fault::LoseResponse], |app| {
+        limit_to(app, 1);
+        for count in [2, 1, 1] {
+            app.try_send_batch(0, count).unwrap();
+        }
+        assert_eq!(outcomes(app), "SRRSS");
+    });
+}
+
+#[test]
+fn a_gap_says_nothing_about_a_batch_in_doubt_from_an_earlier_epoch() {
+    established(&[Fault::Silence], |app| {
+        app.repeats = 1;
+        (0..2).for_each(|_| app.try_send_batch(0, 1).unwrap());
+        await_batches(app, 2);
+        let refusals = [ErrorCode::TOPIC_AUTHORIZATION_FAILED; 2].map(Fault::Error);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, refusals);
+        assert_eq!(outcomes(app), "SRU");
+    });
+}
+
+#[test]
 fn a_stored_original_ends_as_unknown_and_the_batches_after_it_are_confirmed() {
     established(&[Fault::Silence], |app| {
         send_three_batches(app);
