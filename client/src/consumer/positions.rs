@@ -75,12 +75,13 @@ impl<'m> Positions<'m> {
     }
 
     /// Continues a partition at a known position.
-    /// The position as the application may see it. After a reset it is unknown until the error has been taken, because a
-    /// position beyond a streamed batch tells the application that the batch's checksum has matched.
+    /// The position as the application may see it. With streamed batches, it is unknown after a reset until the error has been
+    /// taken, because a position beyond such a batch tells the application that the batch's checksum has matched.
     pub fn visible_offset(&self, topics: &Topics<'_>, slot: PartitionSlot) -> Option<i64> {
         let is_reset = self.fetcher.cursors[slot].unreported_reset().is_some()
             || self.config.reset != Reset::Fail && self.fetcher.next_error.is_out_of_range(topics, slot);
-        self.partitions[slot].position().filter(|_| !is_reset).map(|position| position.offset)
+        let is_hidden = is_reset && self.config.batch_mode.is_streamed();
+        self.partitions[slot].position().filter(|_| !is_hidden).map(|position| position.offset)
     }
 
     pub fn move_to(&mut self, slot: PartitionSlot, position: Position) {
