@@ -7,6 +7,7 @@
 pub mod trace;
 
 pub mod app;
+mod bottleneck;
 mod choose;
 pub mod image;
 mod incident;
@@ -20,5 +21,6 @@ mod world;
 pub mod writer;
 
 pub use app::App;
+pub use bottleneck::Bottleneck;
 pub use incident::Incident;
 pub use world::{BOOTSTRAP, World};

@@ -1,5 +1,6 @@
 //! TCP connections between a client's sockets and the model cluster. A host named `silent…` never says anything.
 
+use crate::bottleneck::{Bottleneck, Pipe, Transmitter};
 use crate::model::{Cluster, Connection, Fault, Served};
 use crate::tamper::Tamper;
 use crate::transcript;
@@ -21,6 +22,11 @@ pub struct Network {
     pub write_budget: usize,
     /// The percentage of writes that pause or break in the middle.
     pub cut_percent: usize,
+    /// A link with limited bandwidth. It can be replaced by another, but not removed.
+    pub bottleneck: Option<Bottleneck>,
+    /// The two directions of the bottleneck.
+    pub uplink: Transmitter,
+    pub downlink: Transmitter,
     /// The time of every attempt to connect.
     pub attempts: Vec<u64>,
     /// The clusters that have taken over the addresses of retired brokers.
@@ -28,6 +34,8 @@ pub struct Network {
     pub(crate) tamper: Option<Tamper>,
     rng: Rng,
     links: Vec<Link>,
+    /// When the bottleneck last had its turn.
+    served_at: u64,
 }
 
 struct Link {
@@ -38,6 +46,9 @@ struct Link {
     other_cluster: Option<usize>,
     is_closed_by_broker: bool,
     is_silent: bool,
+    /// What the bottleneck holds of each direction.
+    requests: Pipe,
+    responses: Pipe,
     to_client: VecDeque<u8>,
     /// Of `to_client`, only this many bytes arrive before this time.
     stall: (usize, u64),
@@ -52,50 +63,98 @@ impl Network {
             latency_ms: 2,
             write_budget: usize::MAX,
             cut_percent: 0,
+            bottleneck: None,
+            uplink: Transmitter::default(),
+            downlink: Transmitter::default(),
             attempts: Vec::new(),
             other_clusters: Vec::new(),
             tamper: None,
             rng: Rng::new(seed.rotate_left(32)),
             links: Vec::new(),
+            served_at: 0,
         }
     }
 
     /// Closes the sockets of a client that is gone.
     pub fn forget_sockets(&mut self) {
-        self.links.iter_mut().for_each(|link| link.socket = None);
+        for link in &mut self.links {
+            link.close_socket(self.bottleneck);
+        }
+    }
+
+    /// The bytes that the bottleneck has carried in both directions.
+    pub fn carried(&self) -> usize {
+        self.uplink.carried + self.downlink.carried
     }
 
     /// Resets the connections to a node, or drops them silently.
     pub(crate) fn cut(&mut self, cluster: &mut Cluster, node: i32, silently: bool) {
         for link in self.links.iter_mut().filter(|link| link.broker.node == node && link.other_cluster.is_none()) {
-            link.to_client.clear();
             link.is_silent |= silently;
-            link.close(cluster);
+            link.reset(cluster);
         }
     }
 
     /// Lets the brokers work, and returns when something happens next.
     pub(crate) fn serve(&mut self, cluster: &mut Cluster) -> u64 {
         let (now, changes) = (cluster.now, cluster.changes);
+        self.carry(cluster);
         let mut next = u64::MAX;
+        let is_narrow = self.bottleneck.is_some();
         for link in &mut self.links {
             let cluster = match link.other_cluster {
                 Some(other) => &mut self.other_clusters[other],
                 None => &mut *cluster,
             };
             cluster.now = now;
-            let times = [link.serve(cluster, &mut self.rng, &mut self.tamper), link.stall.1, link.writable_at];
+            let served = link.serve(cluster, &mut self.rng, &mut self.tamper, is_narrow);
+            let times = [served, link.stall.1, link.writable_at];
             next = times.into_iter().filter(|time| *time > now).fold(next, u64::min);
         }
         self.links.retain(|link| link.socket.is_some() || !link.is_closed_by_broker);
-        if cluster.changes == changes { next } else { self.serve(cluster) }
+        if cluster.changes == changes { next.min(self.transmit(now)) } else { self.serve(cluster) }
+    }
+
+    /// Breaks the bottleneck if that is due, and delivers the segments that have passed it.
+    fn carry(&mut self, cluster: &mut Cluster) {
+        let now = cluster.now;
+        let served_at = std::mem::replace(&mut self.served_at, now);
+        let Some(bottleneck) = self.bottleneck else { return };
+        for link in &mut self.links {
+            if bottleneck.next_break(served_at) <= now && !link.is_closed_by_broker {
+                event!("link broken", "c{}", link.broker.id);
+                link.reset(cluster);
+            }
+            while let Some(segment) = link.requests.pop_arrived(now) {
+                link.broker.input.extend(segment);
+                link.used_at = now;
+            }
+            while let Some(segment) = link.responses.pop_arrived(now) {
+                link.to_client.extend(segment);
+                link.used_at = now;
+            }
+        }
+    }
+
+    /// Lets the bottleneck send, and returns when it has something to do again.
+    fn transmit(&mut self, now: u64) -> u64 {
+        let Some(bottleneck) = self.bottleneck.filter(|_| !self.links.is_empty()) else { return u64::MAX };
+        let mut requests: Vec<_> = self.links.iter_mut().map(|link| &mut link.requests).collect();
+        let uplink_at = self.uplink.transmit(&bottleneck, &mut requests, now);
+        let mut responses: Vec<_> = self.links.iter_mut().map(|link| &mut link.responses).collect();
+        let downlink_at = self.downlink.transmit(&bottleneck, &mut responses, now);
+        let arrivals = self.links.iter().map(|link| link.requests.next_arrival().min(link.responses.next_arrival()));
+        let is_open = self.links.iter().any(|link| !link.is_closed_by_broker);
+        let break_at = if is_open { bottleneck.next_break(now) } else { u64::MAX };
+        arrivals.fold(uplink_at.min(downlink_at).min(break_at), u64::min).max(now + 1)
     }
 
     /// Reads into a socket, and returns whether anything happened.
     pub(crate) fn read(&mut self, now: u64, index: usize, socket: &mut Socket<'_, '_>) -> bool {
         let Some(link) = self.links.iter_mut().find(|link| link.socket == Some(index)) else { return false };
         let input = socket.input();
-        if link.to_client.is_empty() && link.is_closed_by_broker && !link.is_silent && !input.is_empty() {
+        let is_drained = link.to_client.is_empty() && link.responses.is_empty();
+        if is_drained && link.is_closed_by_broker && !link.is_silent && !input.is_empty() {
             socket.failed(NetworkError::Closed);
             return true;
         }
@@ -131,7 +190,8 @@ impl Network {
                         if other_cluster.is_some() {
                             event!("other cluster reached", "c{id}");
                         }
-                        let link = Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now);
+                        let mut link = Link::new(index, Connection::new(id, node, self.latency_ms), cluster.now);
+                        link.writable_at += self.bottleneck.map_or(0, |bottleneck| bottleneck.round_trip_ms);
                         self.links.push(Link { other_cluster, is_silent, is_closed_by_broker: is_silent, ..link });
                         socket.connected();
                     }
@@ -145,7 +205,7 @@ impl Network {
                 transcript::record((cluster.now, index, "close"));
                 if let Some(link) = link {
                     trace!("c{}: the client closes", self.links[link].broker.id);
-                    self.links[link].socket = None;
+                    self.links[link].close_socket(self.bottleneck);
                 }
                 socket.closed();
             }
@@ -180,6 +240,9 @@ impl Network {
         }
         link.broker.input.truncate(start + len);
         transcript::record((cluster.now, link.socket, "write", &link.broker.input[start..]));
+        if self.bottleneck.is_some() {
+            link.requests.push(&link.broker.input.split_off(start));
+        }
         link.used_at = cluster.now;
         self.write_budget -= len;
         socket.written(len);
@@ -195,6 +258,8 @@ impl Link {
             other_cluster: None,
             is_closed_by_broker: false,
             is_silent: false,
+            requests: Pipe::default(),
+            responses: Pipe::default(),
             to_client: VecDeque::new(),
             stall: (0, 0),
             writable_at: now + 1,
@@ -208,12 +273,28 @@ impl Link {
         cluster.disconnect(self.broker.id);
     }
 
-    fn serve(&mut self, cluster: &mut Cluster, rng: &mut Rng, tamper: &mut Option<Tamper>) -> u64 {
+    /// Ends the connection, and discards what is on its way.
+    fn reset(&mut self, cluster: &mut Cluster) {
+        self.requests.clear();
+        self.responses.clear();
+        self.to_client.clear();
+        self.close(cluster);
+    }
+
+    fn close_socket(&mut self, bottleneck: Option<Bottleneck>) {
+        self.socket = None;
+        self.responses.clear();
+        if bottleneck.is_some_and(|bottleneck| !bottleneck.sends_after_close) {
+            self.requests.clear();
+        }
+    }
+
+    fn serve(&mut self, cluster: &mut Cluster, rng: &mut Rng, tamper: &mut Option<Tamper>, is_narrow: bool) -> u64 {
         while !self.is_closed_by_broker {
             match self.broker.serve(cluster) {
                 Served::BusyUntil(time) => return time,
                 // The broker does not learn that the client has closed a silent connection.
-                Served::Idle if self.socket.is_some() || self.is_silent => {
+                Served::Idle if self.socket.is_some() || self.is_silent || !self.requests.is_empty() => {
                     if cluster.now < self.used_at + BROKER_IDLE_MS {
                         return self.used_at + BROKER_IDLE_MS;
                     }
@@ -231,11 +312,15 @@ impl Link {
                             frame.truncate(middle);
                             self.close(cluster);
                         }
-                        Fault::Stall(ms) => self.stall = (self.to_client.len() + middle, cluster.now + ms),
+                        Fault::Stall(ms) => {
+                            self.stall = (self.to_client.len() + self.responses.len() + middle, cluster.now + ms);
+                        }
                         _ => self.is_silent |= fault == Fault::Silence,
                     }
-                    if !self.is_silent {
-                        self.to_client.extend(&frame);
+                    match (self.is_silent, is_narrow) {
+                        (true, _) => {}
+                        (false, true) => self.responses.push(&frame),
+                        (false, false) => self.to_client.extend(&frame),
                     }
                     self.used_at = cluster.now;
                 }
