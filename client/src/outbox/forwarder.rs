@@ -4,7 +4,7 @@ use super::checkpoint::Checkpoint;
 use super::log::Place;
 use super::obstacle::Obstacle;
 use super::record::Body;
-use super::round::{Attempt, Lane, Layout, Limits, Round, Stage};
+use super::round::{Attempt, Lane, Layout, Limits, Stage};
 use crate::error::{Error, ProtocolError};
 use crate::producer::{Courier, Failure, Fit};
 use crate::time::{NEVER, Time};
@@ -31,6 +31,8 @@ pub(super) struct Forwarder<'m> {
     bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
     ordered_refusal: Option<Error>,
+    /// The records before this number are partitioned again if they name a missing partition.
+    repartition_end: u64,
     /// No batch is built or sent.
     is_paused: bool,
     /// No new round starts.
@@ -127,6 +129,7 @@ impl<'m> Forwarder<'m> {
             round_len: usize::MAX,
             bookmark: None,
             ordered_refusal: None,
+            repartition_end: 0,
             is_paused: false,
             is_settling: false,
             bootstrap_at: None,
@@ -208,7 +211,7 @@ impl Forwarder<'_> {
                     self.due_at = self.due_at.min(flight.next_at);
                 } else if self.is_paused {
                     // The clock may be wrong, so it cannot tell yet whether the round has to be counted.
-                } else if flight.cause.is_some() && has_shrunk(&self.checkpoint.round, &self.courier) {
+                } else if flight.cause.is_some() && has_shrunk(&self.checkpoint, &self.courier, self.repartition_end) {
                     warn!("a topic has fewer partitions than before, so its waiting records are partitioned again");
                     self.abandon_round();
                 } else if flight.gate == Gate::Open && self.courier.may_duplicate(now) {
@@ -356,7 +359,7 @@ impl Forwarder<'_> {
         self.bookmark
     }
 
-    /// Takes the next readable record before the [end of the attempt](Round::attempt_end).
+    /// Takes the next readable record before the [end of the attempt](super::round::Round::attempt_end).
     pub fn offer(&mut self, fill: &mut Fill, number: u64, place: Place, body: &Body<'_>) -> ControlFlow<()> {
         if matches!(&self.checkpoint.round.stage, Stage::Repair(piece) if number <= piece.start) {
             self.bookmark = Some(Bookmark { number, place, readable: fill.readable });
@@ -377,7 +380,7 @@ impl Forwarder<'_> {
 
     fn add(&mut self, fill: &mut Fill, number: u64, body: &Body<'_>) -> Result<(), Error> {
         // Without a layout, the record was unreadable when its round began.
-        let Some(lane) = self.lane(fill.purpose, body)? else { return Ok(()) };
+        let Some(lane) = self.lane(fill.purpose, number, body)? else { return Ok(()) };
         let round = &mut self.checkpoint.round;
         let max_count = if matches!(round.stage, Stage::Repair(_)) { self.piece_len } else { self.round_len };
         if let Some(layout) =
@@ -391,7 +394,7 @@ impl Forwarder<'_> {
             };
             let topic = *layout.slot.insert(self.courier.topic(body.topic)?);
             self.courier.add(topic, lane.partition, body.timestamp, body.content, fit)?;
-            if body.partition.is_none() {
+            if body.partition != Some(lane.partition) {
                 layout.highest_chosen = layout.highest_chosen.max(lane.partition);
             }
             fill.first = if fill.count == 0 { number } else { fill.first };
@@ -401,7 +404,7 @@ impl Forwarder<'_> {
         Ok(())
     }
 
-    fn lane(&mut self, purpose: Purpose, body: &Body<'_>) -> Result<Option<Lane>, Error> {
+    fn lane(&mut self, purpose: Purpose, number: u64, body: &Body<'_>) -> Result<Option<Lane>, Error> {
         let (layouts, hash) = (&mut self.checkpoint.round.layouts, crc32c(body.topic.as_bytes()));
         let index = layouts.iter().position(|layout| layout.hash == hash).unwrap_or(layouts.len());
         if purpose == Purpose::NewRound {
@@ -418,11 +421,13 @@ impl Forwarder<'_> {
             }
         }
         let (Some(layout), Ok(topic)) = (layouts.get(index), u8::try_from(index)) else { return Ok(None) };
-        let by_key = || partition_for_key(body.key()?, layout.partitions as usize);
-        let partition = body.partition.or_else(by_key).unwrap_or(layout.keyless);
-        if partition >= layout.partitions && purpose == Purpose::NewRound {
+        // `repartition_end` is not stored, so it only decides whether a record joins a round, and never its lane.
+        let named = body.partition.filter(|partition| *partition < layout.partitions);
+        if named != body.partition && purpose == Purpose::NewRound && number >= self.repartition_end {
             return Err(Courier::NO_SUCH_PARTITION);
         }
+        let by_key = || partition_for_key(body.key()?, layout.partitions as usize);
+        let partition = named.or_else(by_key).unwrap_or(layout.keyless);
         Ok(Some(Lane { topic, partition }))
     }
 
@@ -553,6 +558,12 @@ impl Forwarder<'_> {
         }
     }
 
+    /// Lets the records before a number leave a partition that their topic lacks.
+    pub fn repartition_before(&mut self, number: u64) {
+        self.repartition_end = number;
+        self.due_at = 0;
+    }
+
     /// Refuses the record that a fault holds back. Returns whether the fault belongs to a record.
     pub fn refuse_next(&mut self) -> bool {
         let (Phase::Waiting(Some(cause)) | Phase::Sending(Flight { cause: Some(cause), .. })) = self.phase else {
@@ -576,10 +587,11 @@ impl Forwarder<'_> {
     }
 }
 
-/// Whether the attempt waits for a missing partition that the outbox may have chosen itself.
-fn has_shrunk(round: &Round, courier: &Courier<'_>) -> bool {
-    round.layouts.iter().any(|layout| {
-        layout.slot.is_some_and(|topic| courier.waits_for_missing_partition(topic, layout.highest_chosen))
+/// Whether the attempt waits for a missing partition that the outbox may have chosen itself, or is allowed to replace.
+fn has_shrunk(checkpoint: &Checkpoint, courier: &Courier<'_>, repartition_end: u64) -> bool {
+    checkpoint.round.layouts.iter().any(|layout| {
+        let highest = if checkpoint.cursor < repartition_end { i32::MAX } else { layout.highest_chosen };
+        layout.slot.is_some_and(|topic| courier.waits_for_missing_partition(topic, highest))
     })
 }
 

@@ -291,6 +291,15 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
         self.health == Health::Sound && self.forwarder.refuse_next()
     }
 
+    /// Frees a backlog that is held by a missing partition. Each waiting record that names a partition which its topic lacks
+    /// is forwarded as if it named none: by its key, as in Java, or else to any partition. Other records keep their partitions.
+    ///
+    /// It applies to the records that [`status`](Self::status) counts at this call, and is not stored. If the open round waits
+    /// for a missing partition, that round is sent again, and counts as possible duplicates.
+    pub fn repartition(&mut self) {
+        self.forwarder.repartition_before(self.log.end());
+    }
+
     /// Erases the storage, whatever it holds, and starts an empty outbox.
     ///
     /// # Errors
@@ -298,6 +307,7 @@ impl<'m, S: Storage, H: Handler> Outbox<'m, S, H> {
     /// The storage has failed. The next call then erases it again, as it does after a cancellation.
     pub async fn format(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.forwarder.restart();
+        self.forwarder.repartition_before(0);
         self.health = Health::Formatting;
         self.unconfirmed = 0;
         self.run(Task::Sync).await

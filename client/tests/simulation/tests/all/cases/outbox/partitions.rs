@@ -106,6 +106,67 @@ fn of_a_missing_partitions_records_only_the_one_that_names_it_is_given_up() {
     assert_eq!((refusals, rig.stored()), (vec![None, None, Some(MISSING), None], 3));
 }
 
+/// Confirms a record that names the last of three partitions, and is expected in the partition of its key instead.
+fn store_misplaced(app: &mut OutboxApp<'_, '_>, partition_of_two: Option<i32>) {
+    let mut sent = Sent { partition: Some(2), ..app.record(0, 20) };
+    let key_for = |partition| (0..).map(|byte| vec![byte]).find(|key| partition_for_key(key, 2) == Some(partition));
+    sent.entry.key = partition_of_two.and_then(key_for);
+    app.send(&sent).unwrap();
+    app.sync().unwrap();
+    app.site.records.last_mut().unwrap().0.partition = partition_of_two;
+}
+
+#[test]
+fn repartition_moves_the_waiting_records_of_a_missing_partition_and_no_later_ones() {
+    let mut rig = Rig::new(FLASH);
+    remove_last_partition(&mut rig.world.cluster);
+    rig.boot(|app| {
+        for partition in [Some(1), Some(0), None, Some(1)] {
+            store_misplaced(app, partition);
+            app.store(1, 1);
+        }
+        run_into(app, Obstacle::Fault(MISSING));
+        app.outbox.repartition();
+        store_in_last_partition(app);
+        run_into(app, Obstacle::Fault(MISSING));
+        assert_eq!(app.site.status.records, 1);
+    });
+    restore_last_partition(&mut rig.world.cluster);
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (9, 0));
+}
+
+#[test]
+fn a_repartitioned_round_is_recognized_after_a_start_even_if_the_partition_has_been_added() {
+    let mut rig = Rig::new(DISK);
+    remove_last_partition(&mut rig.world.cluster);
+    rig.boot(|app| {
+        app.store(0, 1);
+        store_misplaced(app, Some(0));
+        store_misplaced(app, Some(1));
+        app.outbox.repartition();
+        send_unanswered(app);
+    });
+    restore_last_partition(&mut rig.world.cluster);
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (3, 0));
+}
+
+#[test]
+fn repartition_counts_an_open_round_that_waits_for_a_missing_partition() {
+    let mut rig = Rig::new(FLASH);
+    rig.boot(|app| {
+        app.store(0, 1);
+        app.drain();
+        remove_last_partition(&mut app.world.cluster);
+        app.store(0, 1);
+        store_misplaced(app, Some(1));
+        run_into(app, Obstacle::Fault(MISSING));
+        app.outbox.repartition();
+        app.drain();
+    });
+    restore_last_partition(&mut rig.world.cluster);
+    assert_eq!((rig.finish(), rig.site.status.possible_duplicates), (4, 2));
+}
+
 /// Drains 60 records to twelve partitions of one broker, through a table of two. Returns the milliseconds that it takes.
 fn drain_through_a_small_table(mut check: impl FnMut(&OutboxApp<'_, '_>)) -> u64 {
     let mut rig = Rig::new(Geometry::new(Medium::Flash, 8, 4096, 4));
