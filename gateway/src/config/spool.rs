@@ -45,6 +45,14 @@ impl Spool {
         let state = std::env::var_os("STATE_DIRECTORY").and_then(|all| std::env::split_paths(&all).next());
         state.unwrap_or_default().join(&self.dir)
     }
+
+    /// Whether `dir` has something that a shell would expand: a leading `~`, or a variable.
+    pub fn expects_expansion(&self) -> bool {
+        let dir = self.dir.to_string_lossy();
+        let is_variable =
+            |rest: &str| rest.starts_with(|char: char| char.is_ascii_alphabetic() || "_{(".contains(char));
+        dir.starts_with('~') || dir.split('$').skip(1).any(is_variable)
+    }
 }
 
 /// Whether Kafka allows a name. Such a name is also safe as that of a folder, and as a label.

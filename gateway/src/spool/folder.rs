@@ -25,6 +25,8 @@ pub enum DiskError {
         dir.display(), ByteSize(*needed), ByteSize(*free)
     )]
     TooSmall { dir: PathBuf, needed: u64, free: u64 },
+    #[error("spool.dir {}: the gateway expands neither ~ nor variables: write the full path", .0.display())]
+    Unexpanded(PathBuf),
 }
 
 impl Folder {
@@ -181,6 +183,17 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
     for listener in &config.listeners {
         let Some(spool) = &listener.spool else { continue };
         let dir = spool.path();
+        if spool.expects_expansion() {
+            // Release `c303e06` takes such a name literally, and its backlog has to drain.
+            if Folder::topics_in(&dir).next().is_none() {
+                return Err(DiskError::Unexpanded(spool.dir.clone()));
+            }
+            let path = std::path::absolute(&dir).map_err(|error| DiskError::Io(dir.clone(), error))?;
+            warn!(
+                "spool.dir is not expanded, so the spool is in {}: move it while the gateway is stopped",
+                path.display()
+            );
+        }
         let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
         let (disk, free) = inspect(existing).map_err(|error| DiskError::Io(dir.clone(), error))?;
         let needed = needed_by_disk.entry(disk).or_default();

@@ -59,6 +59,28 @@ fn it_finds_a_disk_that_cannot_take_the_files() {
 }
 
 #[test]
+fn a_dir_that_only_a_shell_would_expand_is_refused_unless_it_has_a_spool() {
+    let scratch = Scratch::new();
+    let check = |dir: &str| scratch.check(&SPOOL.replace("'spool'", &format!("'{dir}'")));
+    for dir in ["~/spool", "~", "~kafka/spool", "$HOME/spool", "${HOME}/spool", "data/spool-$USER"] {
+        let expected = format!("spool.dir {dir}: the gateway expands neither ~ nor variables");
+        assert!(check(dir).unwrap_err().contains(&expected), "{dir}");
+        assert!(scratch.try_sh("gateway --config gateway.toml").unwrap_err().contains(&expected), "{dir}");
+        assert!(!scratch.path(dir).exists());
+
+        let folder = scratch.path(dir).join("old-topic");
+        std::fs::create_dir_all(&folder).unwrap();
+        assert!(check(dir).is_err(), "{dir}");
+        std::fs::write(folder.join("outbox"), "backlog").unwrap();
+        assert!(check(dir).unwrap().1.contains("spool.dir is not expanded, so the spool is in /"), "{dir}");
+        std::fs::remove_dir_all(scratch.path(dir.split('/').next().unwrap())).unwrap();
+    }
+    for dir in ["./~/spool", "spool~", "share$/spool"] {
+        assert_eq!(check(dir).unwrap().1, "", "{dir}");
+    }
+}
+
+#[test]
 fn it_warns_of_a_listener_that_anyone_can_write_to() {
     let scratch = Scratch::new();
     let log = |listen: &str, tls: &str| {
