@@ -22,7 +22,8 @@ pub const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 pub const FIRST_WITH_AUTO_CREATE_FLAG: i16 = 4;
 
 /// What a listener with a spool answers.
-const SPOOL_APIS: [ApiKey; 4] = [ApiKey::API_VERSIONS, ApiKey::METADATA, ApiKey::INIT_PRODUCER_ID, ApiKey::PRODUCE];
+const SPOOL_APIS: [ApiKey; 5] =
+    [ApiKey::API_VERSIONS, ApiKey::METADATA, ApiKey::DESCRIBE_CLUSTER, ApiKey::INIT_PRODUCER_ID, ApiKey::PRODUCE];
 
 /// Whether a listener limits what its clients may do.
 pub fn is_restricted(listener: &Listener) -> bool {

@@ -8,6 +8,7 @@ use crate::failure::{Failure, Side, Violation};
 use crate::transport::connection::{Connection, wrapped};
 use crate::transport::memory::{Pool, Share, transfer};
 use kafka_view::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use kafka_view::messages::describe_cluster::*;
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::init_producer_id::{InitProducerIdRequestView, InitProducerIdResponse};
 use kafka_view::messages::metadata::*;
@@ -25,6 +26,10 @@ const NODE: i32 = 1;
 
 /// It never changes, because some clients stop when it does.
 const CLUSTER_ID: &str = "kafka-view-gateway-spool";
+
+/// The endpoint types of DescribeCluster.
+const BROKERS: i8 = 1;
+const CONTROLLERS: i8 = 2;
 
 /// The bytes on their way in each direction.
 const PIPE_LEN: usize = 32 << 10;
@@ -98,6 +103,7 @@ impl LocalBroker {
                 }
                 ApiKey::API_VERSIONS => requests.body().await.and_then(|_| api_versions(request))?,
                 ApiKey::INIT_PRODUCER_ID => init_producer_id(request, &requests.body().await?.bytes)?,
+                ApiKey::DESCRIBE_CLUSTER => self.describe_cluster(request, &requests.body().await?.bytes)?,
                 ApiKey::METADATA => self.metadata(request, &requests.body().await?.bytes, &topics).await?,
                 _ => return Err(Violation::Version(request).into()),
             };
@@ -161,6 +167,29 @@ impl LocalBroker {
         };
         answer(request, &response)
     }
+
+    /// Kafka Connect does not start without the cluster's ID.
+    fn describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<Answer, Failure> {
+        let (view, _) = DescribeClusterRequestView::decode_prefix(body, request.api_version)?;
+        if view.endpoint_type != BROKERS {
+            let error_code = match view.endpoint_type {
+                CONTROLLERS => ErrorCode::MISMATCHED_ENDPOINT_TYPE,
+                _ => ErrorCode::UNSUPPORTED_ENDPOINT_TYPE,
+            };
+            let error_message = Some("The gateway's spool is a broker.".into());
+            return answer(request, &DescribeClusterResponse { error_code, error_message, ..Default::default() });
+        }
+        let host = self.advertised.host.as_str().into();
+        let port = self.advertised.port.into();
+        let brokers = [DescribeClusterBroker { broker_id: NODE, host, port, ..Default::default() }];
+        let response = DescribeClusterResponse {
+            brokers: (&brokers).into(),
+            cluster_id: CLUSTER_ID.into(),
+            controller_id: NODE,
+            ..Default::default()
+        };
+        answer(request, &response)
+    }
 }
 
 /// Sends the responses in the order of their requests.
@@ -186,6 +215,8 @@ fn api_versions(request: RequestPreamble) -> Result<Answer, Failure> {
         let (min_version, max_version) = match (api_key, api_key.versions()?.into_inner()) {
             // Clients would send these by themselves.
             (ApiKey::GET_TELEMETRY_SUBSCRIPTIONS | ApiKey::PUSH_TELEMETRY, _) => return None,
+            // Clients then describe topics with Metadata.
+            (ApiKey::DESCRIBE_TOPIC_PARTITIONS, _) => return None,
             (ApiKey::PRODUCE | ApiKey::FETCH, (first, _)) => (first, MAX_VERSION_WITH_NAMES),
             (_, versions) => versions,
         };
@@ -197,6 +228,7 @@ fn api_versions(request: RequestPreamble) -> Result<Answer, Failure> {
 
 fn init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<Answer, Failure> {
     if InitProducerIdRequestView::decode_prefix(body, request.api_version)?.0.transactional_id.is_some() {
+        warn!("the spool refuses a transactional producer");
         let error_code = produce::NO_TRANSACTIONS.code;
         return answer(request, &InitProducerIdResponse { error_code, producer_epoch: -1, ..Default::default() });
     }

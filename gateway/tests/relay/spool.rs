@@ -1,5 +1,6 @@
 //! Listeners with a spool. `cluster`, `records` and `site` support the tests in the other modules.
 
+mod apis;
 mod check;
 mod cluster;
 mod golden;
