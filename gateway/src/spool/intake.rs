@@ -17,7 +17,7 @@ use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::OutboxError;
 use memmap2::MmapMut;
 use std::io;
-use std::time::{Instant, SystemTime};
+use std::time::Instant;
 
 pub type Outbox<'m> = adapters::Outbox<'m, FileStorage, Network, Ledger>;
 
@@ -34,8 +34,14 @@ const KEPT_LEN: usize = 256 << 10;
 const RECORD_OVERHEAD: usize = 40;
 const SECTOR_OVERHEAD: usize = 16 << 10;
 
-/// A wall clock that shows an earlier time (September 2001) has not been set.
-const MIN_UNIX_MS: i64 = 1_000_000_000_000;
+const DAMAGED: Refusal = Refusal::new(ErrorCode::CORRUPT_MESSAGE, "The batch is damaged.");
+const UNREADABLE: Refusal = Refusal::new(ErrorCode::INVALID_RECORD, "The records cannot be read.");
+const WRONG_OFFSET: Refusal = Refusal::new(ErrorCode::INVALID_RECORD, "The offsets are not consecutive.");
+const NO_KEY: Refusal = Refusal::new(ErrorCode::INVALID_RECORD, "A compacted topic needs a key in each record.");
+const NEGATIVE_TIMESTAMP: Refusal = Refusal::new(ErrorCode::INVALID_TIMESTAMP, "A timestamp is below -1.");
+const LARGE_RECORD: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "A record is too large.");
+const LARGE_PLAIN: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch decompresses to more than 8 MiB.");
+const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's spool.");
 
 /// What outlives an outbox that is opened again.
 pub struct Intake {
@@ -77,8 +83,23 @@ impl Intake {
 
     /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
     pub async fn take(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, job: &Job) -> Result<(), NotTaken> {
+        let result = self.check_and_append(outbox, facts, job).await;
+        // This cannot wait for the answer, because the producer's next batch may share the sync.
+        if let (Some(stamp), Err(NotTaken::Refused(refusal))) = (&job.stamp, &result)
+            && !refusal.is_delay()
+        {
+            self.stragglers.forget(stamp);
+        }
+        result
+    }
+
+    async fn check_and_append(
+        &mut self,
+        outbox: &mut Outbox<'_>,
+        facts: &TopicFacts,
+        job: &Job,
+    ) -> Result<(), NotTaken> {
         let (stamp, sequences) = (job.stamp, &outbox.machine().handler().sequences);
-        // An unknown producer's first batch is noted whatever becomes of it.
         let as_first =
             stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.stragglers.check_unknown(&stamp));
         let batch = whole_batch(job)?;
@@ -103,11 +124,7 @@ impl Intake {
         let needed = len + (len / (FileStorage::SECTOR_LEN - waste) + 1) * waste;
         match status.records {
             _ if needed <= status.free_bytes => {}
-            0 => {
-                return Err(
-                    too_large(format!("The batch needs {needed} bytes, more than the gateway's spool has.")).into()
-                );
-            }
+            0 => return Err(LARGER_THAN_SPOOL.with_detail(format!("It needs {needed} bytes.")).into()),
             _ => return Err(NotTaken::Full(needed)),
         }
         match stamp {
@@ -139,34 +156,34 @@ impl Intake {
     }
 
     /// Applies the rules of Kafka's `LogValidator`. Returns the size of the largest record.
+    ///
+    /// The topic's limits for timestamps are left to the cluster, because the gateway's clock may be wrong.
     fn check_records(
         &self,
         batch: &RecordBatch<'_>,
         records: RecordIter<'_>,
         facts: &TopicFacts,
     ) -> Result<usize, Refusal> {
-        let now = SystemTime::UNIX_EPOCH.elapsed().ok().and_then(|time| i64::try_from(time.as_millis()).ok());
-        let now = now.filter(|now| *now >= MIN_UNIX_MS && !facts.has_append_time);
-        let allowed = now.map_or(0..=i64::MAX, |now| {
-            now.saturating_sub(facts.max_ms_before).max(0)..=now.saturating_add(facts.max_ms_after)
-        });
         // The gateway builds batches of its own, so only a single record can be too large for the topic.
         let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
         let may_shrink = self.compresses && batch.size() <= limit;
         let max_len = if may_shrink { MAX_RECORD_LEN } else { limit.saturating_sub(HEADER_LEN).min(MAX_RECORD_LEN) };
         let mut largest = 0;
         for (record, index) in records.zip(0..) {
-            let record = record.map_err(|error| invalid(format!("Record {index} cannot be read: {error}")))?;
+            let record = record.map_err(|error| UNREADABLE.with_detail(format!("Record {index}: {error}")))?;
             let len = len_alone(record);
             if record.offset_delta != index {
-                return Err(invalid(format!("Record {index} has the offset delta {}.", record.offset_delta)));
+                return Err(
+                    WRONG_OFFSET.with_detail(format!("Record {index} has the offset delta {}.", record.offset_delta))
+                );
             } else if len > max_len {
-                return Err(too_large(format!("Record {index} has {len} bytes, and the limit is {max_len}.")));
+                return Err(
+                    LARGE_RECORD.with_detail(format!("Record {index} has {len} bytes, and the limit is {max_len}."))
+                );
             } else if facts.is_compacted && record.key.is_none() {
-                return Err(invalid(format!("Record {index} has no key, which a compacted topic needs.")));
-            } else if record.timestamp != -1 && !allowed.contains(&record.timestamp) {
-                let reason = format!("Record {index} has the timestamp {}, outside {allowed:?}.", record.timestamp);
-                return Err(Refusal::with(ErrorCode::INVALID_TIMESTAMP, reason));
+                return Err(NO_KEY.with_detail(format!("Record {index} has none.")));
+            } else if record.timestamp < -1 {
+                return Err(NEGATIVE_TIMESTAMP.with_detail(format!("Record {index} has {}.", record.timestamp)));
             }
             largest = largest.max(len);
         }
@@ -191,9 +208,10 @@ fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
     let Some(held) = &job.batch else {
         return Err(Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's limits.buffer."));
     };
-    let corrupt = |error| Refusal::with(ErrorCode::CORRUPT_MESSAGE, format!("The batch is damaged: {error}"));
+    let corrupt = |error| DAMAGED.with_detail(format!("{error}"));
     let mut batches = Batches::new(&held.bytes);
-    let batch = batches.next().ok_or_else(|| invalid("The partition has no batch.".into()))?.map_err(corrupt)?;
+    let batch = batches.next().ok_or(Refusal::new(ErrorCode::INVALID_RECORD, "The partition has no batch."))?;
+    let batch = batch.map_err(corrupt)?;
     let count = batch.records_count().unwrap_or(0);
     let rules = [
         (batches.rest().is_empty(), "A partition takes one batch per request."),
@@ -217,15 +235,13 @@ fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
 
 /// The records of a batch, and their bytes.
 fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Result<(RecordIter<'a>, usize), Refusal> {
-    let unreadable = |error: &dyn std::fmt::Display| invalid(format!("The records cannot be read: {error}"));
+    let unreadable = |error: &dyn std::fmt::Display| UNREADABLE.with_detail(error.to_string());
     let bytes = match batch.codec() {
         Codec::None => batch.payload(),
         _ => {
             let memory = plain.take().map_or_else(|| MmapMut::map_anon(MAX_PLAIN_LEN), Ok);
             batch.decompress(plain.insert(memory.map_err(|_| Refusal::MEMORY)?)).map_err(|error| match error.kind {
-                DecompressErrorKind::TooLarge { .. } => {
-                    too_large(format!("The batch decompresses to more than {MAX_PLAIN_LEN} bytes."))
-                }
+                DecompressErrorKind::TooLarge { .. } => LARGE_PLAIN,
                 _ => unreadable(&error),
             })?
         }
@@ -237,12 +253,4 @@ fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Re
 fn len_alone(record: Record<'_>) -> usize {
     let alone = NewRecord { offset: None, timestamp: 0, ..record.into() };
     RecordBatchBuilder::size_of(BatchSettings::default(), [alone]).map_or(usize::MAX, |len| len - HEADER_LEN)
-}
-
-fn invalid(reason: String) -> Refusal {
-    Refusal::with(ErrorCode::INVALID_RECORD, reason)
-}
-
-fn too_large(reason: String) -> Refusal {
-    Refusal::with(ErrorCode::MESSAGE_TOO_LARGE, reason)
 }

@@ -11,7 +11,7 @@ use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::header::RequestPreamble;
 use kafka_view::messages::produce::*;
 use kafka_view::records::HEADER_LEN;
-use kafka_view::{DecodeError, DecodeErrorKind, ErrorCode, ReadError, Str, frame};
+use kafka_view::{ErrorCode, Str, frame};
 use tokio::sync::oneshot;
 use tracing::warn;
 
@@ -43,10 +43,26 @@ type Pending = (i32, oneshot::Receiver<Verdict>);
 
 pub fn find<'t>(topics: &'t Topics, name: Str<'_>) -> Result<&'t Topic, Refusal> {
     str::from_utf8(name.as_bytes()).ok().and_then(|name| topics.get(name)).ok_or_else(|| {
-        let topic = name.as_bytes().get(..250).map_or(name, Str::from);
-        warn!(?topic, "a client asks for a topic that spool.topics does not have");
+        // Clients can ask for any number of names, so the log counts all of them as one cause.
+        warn!(topic = ?shortened(name.as_bytes()), "a client asks for a topic that spool.topics does not have");
         OTHER_TOPIC
     })
+}
+
+/// A name for the log. No valid one is cut.
+fn shortened(name: &[u8]) -> Str<'_> {
+    name.get(..250).unwrap_or(name).into()
+}
+
+/// The log counts repeats by their message, so one topic or kind of refusal does not hide another.
+fn log_refusal(topic: &[u8], partition: i32, refusal: &Refusal) {
+    // `find` has logged it.
+    if *refusal == OTHER_TOPIC {
+        return;
+    }
+    let Refusal { code, reason, detail } = refusal;
+    let detail = Some(detail).filter(|detail| !detail.is_empty());
+    warn!(partition, detail, "the spool refuses a batch for {} with {code}: {reason}", shortened(topic));
 }
 
 /// Reads the body of a request.
@@ -55,7 +71,8 @@ pub async fn submit(
     request: RequestPreamble,
     topics: &Topics,
 ) -> Result<Receipt, Failure> {
-    let mut events = ChunkedEvents::<ProduceRequestView<'static>>::new(requests.body_len, request.api_version)?;
+    let events = ChunkedEvents::<ProduceRequestView<'static>>::new(requests.body_len, request.api_version)?;
+    let mut events = events.allow_trailing_bytes();
     let mut receipt = Receipt { request, acks: -1, len: 0, topics: Vec::new() };
     let (mut whole, mut topic) = (Ok(()), Err(OTHER_TOPIC));
     loop {
@@ -82,10 +99,7 @@ pub async fn submit(
                 requests.more().await?;
                 continue;
             }
-            // Kafka ignores bytes after the body.
-            Ok((Next::End, _)) | Err(ReadError::Decode(DecodeError { kind: DecodeErrorKind::TrailingBytes, .. })) => {
-                return requests.skip(events.left()).await.map(|()| receipt);
-            }
+            Ok((Next::End, _)) => return requests.skip(events.left()).await.map(|()| receipt),
             Ok(_) => continue,
             Err(error) => return Err(RefusalError::Read(error).into()),
         };
@@ -127,7 +141,11 @@ impl Receipt {
         for (name, partitions) in self.topics {
             let mut refusals = Vec::new();
             for (index, verdict) in partitions {
-                refusals.push((index, verdict.await.unwrap_or(Err(Refusal::STORAGE)).err()));
+                let refusal = verdict.await.unwrap_or(Err(Refusal::STORAGE)).err();
+                if let Some(refusal) = &refusal {
+                    log_refusal(&name, index, refusal);
+                }
+                refusals.push((index, refusal.map(|refusal| (refusal.code, refusal.message()))));
             }
             topics.push((name, refusals));
         }
@@ -135,7 +153,7 @@ impl Receipt {
         if self.acks == 0 {
             let refused =
                 topics.iter().flat_map(|(_, partitions)| partitions).find_map(|(_, refusal)| refusal.as_ref());
-            return refused.map_or(Ok(bytes), |refusal| Err(Violation::RefusedOneWay(refusal.code).into()));
+            return refused.map_or(Ok(bytes), |(code, _)| Err(Violation::RefusedOneWay(*code).into()));
         }
         let version = self.request.api_version;
         let partitions: Vec<Vec<_>> = (topics.iter())
@@ -156,12 +174,12 @@ impl Receipt {
     }
 }
 
-fn result(index: i32, refusal: Option<&Refusal>, version: i16) -> PartitionProduceResponse<'_> {
-    let error_code = match refusal.map_or(ErrorCode::NONE, |refusal| refusal.code) {
+fn result(index: i32, refusal: Option<&(ErrorCode, String)>, version: i16) -> PartitionProduceResponse<'_> {
+    let error_code = match refusal.map_or(ErrorCode::NONE, |(code, _)| *code) {
         // Clients of version 3 do not know it, so Kafka replaces it too.
         ErrorCode::KAFKA_STORAGE_ERROR if version < 4 => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         code => code,
     };
-    let error_message = refusal.map(|refusal| refusal.reason.as_ref().into());
+    let error_message = refusal.map(|(_, message)| message.as_str().into());
     PartitionProduceResponse { index, error_code, base_offset: -1, error_message, ..Default::default() }
 }

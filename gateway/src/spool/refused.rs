@@ -31,7 +31,7 @@ impl RefusedFile {
         let (topic, file) = (record.topic, self.path.display());
         let result = self.append(record, cause);
         match &result {
-            Ok(()) => warn!(topic, %file, "the cluster refuses a record, which is set aside: {cause}"),
+            Ok(()) => warn!(%file, "the cluster refuses a record for {topic}, which is set aside: {cause}"),
             Err(_) if self.is_failing => {}
             Err(OutboxError::Full) => {
                 error!(topic, %file, "the file of refused records is full: move it away")

@@ -12,7 +12,7 @@ const RETRY_LIMIT: Duration = Duration::from_secs(30);
 /// It is not stored: after a start, a client reconnects, and begins with its first batch that is not confirmed.
 #[derive(Default)]
 pub struct Stragglers {
-    /// The first batch of each producer that the log does not know, until one of them is synced.
+    /// The first batch of each producer that the log does not know, until one of them is synced or refused for good.
     ///
     /// Kafka takes any sequence from an unknown producer. But a spool that is full or failing refuses the first batch much
     /// more often than a broker does.
@@ -37,6 +37,14 @@ impl Stragglers {
             _ if stamp.epoch != first.epoch => Err(FENCED),
             _ if stamp.sequence != first.sequence => Err(GAP),
             _ => Ok(()),
+        }
+    }
+
+    /// Stops waiting for a batch that is refused for good. As with Kafka, its producer can then start at any sequence number.
+    pub fn forget(&mut self, stamp: &Stamp) {
+        let is_same = |first: &Stamp| first.epoch == stamp.epoch && first.sequence == stamp.sequence;
+        if self.first.get(&stamp.key()).is_some_and(is_same) {
+            self.first.remove(&stamp.key());
         }
     }
 
@@ -86,6 +94,17 @@ mod tests {
         let results = [(0, 40), (0, 45), (0, 40), (1, 5), (1, 0), (0, 40)];
         let results = results.map(|(epoch, sequence)| stragglers.check_unknown(&stamp(1, epoch, sequence, 5)));
         assert_eq!(results, [Ok(()), Err(GAP), Ok(()), Err(GAP), Ok(()), Err(FENCED)]);
+    }
+
+    #[test]
+    fn only_the_first_batch_itself_ends_the_wait_for_it() {
+        let mut stragglers = Stragglers::default();
+        assert_eq!(stragglers.check_unknown(&stamp(1, 1, 0, 5)), Ok(()));
+        stragglers.forget(&stamp(1, 1, 5, 5));
+        stragglers.forget(&stamp(1, 0, 0, 5));
+        assert_eq!(stragglers.check_unknown(&stamp(1, 1, 10, 5)), Err(GAP));
+        stragglers.forget(&stamp(1, 1, 0, 5));
+        assert_eq!(stragglers.check_unknown(&stamp(1, 1, 10, 5)), Ok(()));
     }
 
     #[test]

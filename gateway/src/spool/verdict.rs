@@ -1,7 +1,6 @@
 //! What a client is told about its batch.
 
 use kafka_view::ErrorCode;
-use std::borrow::Cow;
 
 /// `Ok` means that the batch is synced.
 pub type Verdict = Result<(), Refusal>;
@@ -10,7 +9,10 @@ pub type Verdict = Result<(), Refusal>;
 #[derive(Clone, Debug, PartialEq)]
 pub struct Refusal {
     pub code: ErrorCode,
-    pub reason: Cow<'static, str>,
+    /// The kind of refusal. The log counts repeats by it.
+    pub reason: &'static str,
+    /// What is particular to this batch, or nothing.
+    pub detail: String,
 }
 
 impl Refusal {
@@ -20,11 +22,16 @@ impl Refusal {
     pub const STORAGE: Self = Self::new(ErrorCode::KAFKA_STORAGE_ERROR, "The gateway cannot write to its spool.");
 
     pub const fn new(code: ErrorCode, reason: &'static str) -> Self {
-        Refusal { code, reason: Cow::Borrowed(reason) }
+        Refusal { code, reason, detail: String::new() }
     }
 
-    pub fn with(code: ErrorCode, reason: String) -> Self {
-        Refusal { code, reason: Cow::Owned(reason) }
+    pub fn with_detail(self, detail: String) -> Self {
+        Refusal { detail, ..self }
+    }
+
+    /// The error message for the client.
+    pub fn message(&self) -> String {
+        if self.detail.is_empty() { self.reason.into() } else { format!("{} {}", self.reason, self.detail) }
     }
 
     /// Whether the same batch will be taken later.

@@ -7,6 +7,7 @@ mod golden;
 mod intake;
 mod operations;
 mod records;
+mod refusals;
 mod reload;
 mod sequences;
 mod site;

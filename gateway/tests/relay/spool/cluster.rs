@@ -13,6 +13,7 @@ use kafka_view::{ApiKey, Decode, ErrorCode, frame};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
+use std::ops::Range;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 
@@ -36,6 +37,8 @@ pub struct State {
     pub withholds: bool,
     /// The records of each topic. It refuses a batch with a value that starts with "bad".
     pub topics: BTreeMap<String, Vec<Record>>,
+    /// If set, it refuses a batch with a timestamp outside this range.
+    pub timestamps: Option<Range<i64>>,
     /// The codec of the latest batch.
     pub codec: Option<Codec>,
     producers: i64,
@@ -168,6 +171,9 @@ impl State {
             return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         } else if records.iter().flat_map(|record| &record.value).any(|value| value.starts_with("bad")) {
             return ErrorCode::INVALID_RECORD;
+        } else if self.timestamps.as_ref().is_some_and(|range| records.iter().any(|it| !range.contains(&it.timestamp)))
+        {
+            return ErrorCode::INVALID_TIMESTAMP;
         }
         let key = (topic.clone(), data.index, batch.producer_id(), batch.producer_epoch(), batch.base_sequence());
         if self.batches.insert(key) {

@@ -3,7 +3,7 @@
 //! They are what `write` leaves, compressed with zstd. For another format, `NEW_GOLDEN_SPOOL=DIR` saves a new set.
 
 use super::cluster::Cluster;
-use super::records::{PLAIN, Record, TIMESTAMP, batch, in_file, large, record, records, varied, words};
+use super::records::{PLAIN, Record, batch, in_file, large, record, records, varied, words};
 use super::site::{BOTH, Site};
 use crate::relay::node::eventually;
 use crate::support::{NONE, Scratch};
@@ -80,8 +80,6 @@ fn verify(site: Site) {
         assert_eq!(site.partitions(topic), 3);
         for (record, error) in [
             (large("large", 900_000), ErrorCode::MESSAGE_TOO_LARGE),
-            (Record { timestamp: 0, ..record("early") }, ErrorCode::INVALID_TIMESTAMP),
-            (Record { timestamp: 2 * TIMESTAMP, ..record("late") }, ErrorCode::INVALID_TIMESTAMP),
             (Record { key: None, ..record("keyless") }, ErrorCode::INVALID_RECORD),
         ] {
             assert_eq!(site.send(topic, PLAIN, &[record]), error, "{topic}");

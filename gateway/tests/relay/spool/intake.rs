@@ -12,7 +12,6 @@ use kafka_view::messages::init_producer_id::InitProducerIdRequest;
 use kafka_view::messages::produce::*;
 use kafka_view::messages::sasl_handshake::SaslHandshakeRequest;
 use kafka_view::{ErrorCode, Uuid};
-use std::time::SystemTime;
 use test_support::rng::Rng;
 
 const TOO_LARGE: ErrorCode = ErrorCode::MESSAGE_TOO_LARGE;
@@ -29,38 +28,27 @@ fn records_of_each_codec_arrive_unchanged() {
 
 #[test]
 fn it_refuses_what_the_topic_would() {
-    let configs = [
-        ("cleanup.policy", "delete,compact"),
-        ("max.message.bytes", "1000"),
-        ("message.timestamp.before.max.ms", "7200000"),
-        ("message.timestamp.after.max.ms", "3600000"),
-    ];
-    let site = Site::online(READINGS, &configs);
-    let now = i64::try_from(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap();
-    let in_minutes = |minutes: i64, record| Record { timestamp: now + minutes * 60_000, ..record };
-    let largest = in_minutes(0, large("largest", 927));
+    let site = Site::online(READINGS, &[("cleanup.policy", "delete,compact"), ("max.message.bytes", "1000")]);
+    let largest = large("largest", 927);
     assert_eq!(batch(std::slice::from_ref(&largest), PLAIN, Codec::None).len(), 1000);
     for (record, error) in [
         (largest, NONE),
-        (in_minutes(0, large("larger", 928)), TOO_LARGE),
-        (in_minutes(-110, record("early")), NONE),
-        (in_minutes(-130, record("earlier")), ErrorCode::INVALID_TIMESTAMP),
-        (in_minutes(50, record("late")), NONE),
-        (in_minutes(70, record("later")), ErrorCode::INVALID_TIMESTAMP),
-        (in_minutes(0, Record { key: None, ..record("keyless") }), ErrorCode::INVALID_RECORD),
+        (large("larger", 928), TOO_LARGE),
+        (Record { timestamp: -2, ..record("negative") }, ErrorCode::INVALID_TIMESTAMP),
+        (Record { key: None, ..record("keyless") }, ErrorCode::INVALID_RECORD),
     ] {
         // A batch is refused whole.
-        let both = [in_minutes(0, self::record("+")), record];
+        let both = [self::record("+"), record];
         assert_eq!(site.send("readings", PLAIN, &both), error, "{}", words(&both));
     }
 
-    let mut bytes = batch(&[in_minutes(0, record("last"))], PLAIN, Codec::None);
+    let mut bytes = batch(&[record("last")], PLAIN, Codec::None);
     let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
     assert_eq!([-1, 3, 2].map(|partition| site.produce("readings", partition, &bytes)), [unknown, unknown, NONE]);
     assert_eq!(site.produce("readings", 0, &bytes.repeat(2)), ErrorCode::INVALID_RECORD);
     *bytes.last_mut().unwrap() ^= 1;
     assert_eq!(site.produce("readings", 0, &bytes), ErrorCode::CORRUPT_MESSAGE);
-    assert_eq!(words(&site.forward("readings", 7)), "+ largest + early + late last");
+    assert_eq!(words(&site.forward("readings", 3)), "+ largest last");
 }
 
 #[test]

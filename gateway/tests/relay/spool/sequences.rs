@@ -55,11 +55,13 @@ fn gaps_and_old_epochs_are_refused() {
         ((1, 1, 2), record("gap"), GAP),
         ((1, 1, 0), record("c"), NONE),
         ((1, 0, 2), record("fenced"), ErrorCode::INVALID_PRODUCER_EPOCH),
-        // The second batch must not pass a first one that was refused.
+        // After a first batch that is refused for good, a producer may use its numbers again, or go on.
         ((2, 0, 0), large("large", 1_100_000), ErrorCode::MESSAGE_TOO_LARGE),
-        ((2, 0, 1), record("gap"), GAP),
         ((2, 0, 0), record("d"), NONE),
         ((2, 0, 1), record("e"), NONE),
+        ((4, 0, 0), large("large", 1_100_000), ErrorCode::MESSAGE_TOO_LARGE),
+        ((4, 0, 1), record("next"), NONE),
+        ((4, 0, 3), record("gap"), GAP),
         // Sequence numbers wrap.
         ((3, 0, i32::MAX), record("f"), NONE),
         ((3, 0, 0), record("g"), NONE),
@@ -67,7 +69,7 @@ fn gaps_and_old_epochs_are_refused() {
     ] {
         assert_eq!(site.send("readings", stamp, &[record]), error, "{stamp:?}");
     }
-    assert_eq!(words(&site.forward("readings", 7)), "a b c d e f g");
+    assert_eq!(words(&site.forward("readings", 8)), "a b c d e next f g");
 }
 
 #[test]
