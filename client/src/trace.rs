@@ -49,3 +49,6 @@ macro_rules! trace {
 
 /// Whether log statements exist. It guards the work that only they need.
 pub(crate) const IS_TRACING: bool = cfg!(any(feature = "log", feature = "defmt"));
+
+/// How long the same trouble stays at the level `debug`.
+pub(crate) const QUIET_MS: u64 = 60_000;

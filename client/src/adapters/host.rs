@@ -30,6 +30,9 @@ pub(super) struct Host {
     entropy: [u8; 32],
     pub last_error: Option<io::Error>,
     pub suspects: Suspects,
+    /// The recent warnings, with their uptimes.
+    #[cfg(feature = "log")]
+    warnings: Vec<(String, u64)>,
 }
 
 /// The clocks of a network. A clone has the same uptime.
@@ -119,6 +122,8 @@ impl Host {
             entropy,
             last_error: None,
             suspects: Suspects::default(),
+            #[cfg(feature = "log")]
+            warnings: Vec::new(),
         })
     }
 
@@ -157,10 +162,24 @@ impl Host {
         // The client's own warning has only the kind.
         #[cfg(feature = "log")]
         if matches!(classify(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
-            log::warn!("{:?}", kafka_view::Str::from(std::format!("{error}").as_str()));
+            let text = std::format!("{error}");
+            let level = if self.take_warning(&text) { log::Level::Warn } else { log::Level::Debug };
+            log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
         }
         self.last_error = Some(io::Error::new(kind, error));
         classify(kind)
+    }
+
+    /// Returns whether to warn with this text. The same warning then pauses.
+    #[cfg(feature = "log")]
+    fn take_warning(&mut self, text: &str) -> bool {
+        let now = self.clock.now().uptime_ms;
+        self.warnings.retain(|(_, at)| now < at + crate::trace::QUIET_MS);
+        let is_news = self.warnings.iter().all(|(known, _)| known != text);
+        if is_news {
+            self.warnings.push((text.into(), now));
+        }
+        is_news
     }
 }
 
@@ -216,5 +235,16 @@ pub(super) fn put<T>(sockets: &mut Vec<Option<T>>, socket: usize, state: T) {
     sockets.resize_with(sockets.len().max(socket + 1), || None);
     if let Some(place) = sockets.get_mut(socket) {
         *place = Some(state);
+    }
+}
+
+#[cfg(all(test, feature = "log"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_details_of_a_failure_are_news_once() {
+        let mut host = Host::new().unwrap();
+        assert_eq!(["a", "b", "a", "b"].map(|text| host.take_warning(text)), [true, true, false, false]);
     }
 }

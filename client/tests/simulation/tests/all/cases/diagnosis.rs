@@ -96,6 +96,21 @@ fn an_outage_gives_few_warnings_and_its_end_is_logged() {
 }
 
 #[test]
+fn a_broker_that_answers_between_its_disconnects_gives_one_warning() {
+    ProducerApp::with(&mut world(1), &ProducerConfig::new("broker-0"), ROOMY, |app| {
+        for _ in 0..20 {
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseRequest]);
+            send(app, 0, 1);
+            app.settle();
+        }
+        assert!(app.world.now() < 60_000);
+        let log = take_client_log(Level::Info);
+        let count = |text| log.iter().filter(|line| line.contains(text)).count();
+        assert_eq!([count("closed the connection"), count("answers again")], [1, 1], "{log:#?}");
+    });
+}
+
+#[test]
 fn a_hint_needs_a_cluster_that_has_not_answered() {
     ProducerApp::with(&mut world(2), &ProducerConfig::new("broker-0"), ROOMY, |app| {
         send(app, 0, 1);
