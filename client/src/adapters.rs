@@ -32,6 +32,8 @@ mod group;
 mod host;
 #[cfg(feature = "tokio")]
 mod jobs;
+#[cfg(feature = "std")]
+mod keepalive;
 mod network;
 mod outbox;
 mod producer;
@@ -60,6 +62,8 @@ pub use flash::{BlockingFlash, Flash, FlashError};
 pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
 pub(crate) use host::HostClock;
+#[cfg(feature = "tokio")]
+pub use keepalive::enable_keepalive;
 pub use network::{Blocking, Network};
 pub use outbox::Outbox;
 pub use producer::Producer;

@@ -10,6 +10,8 @@ pub(crate) const IS_HOST: bool = !kafka_view::IS_MICROCONTROLLER;
 /// The smallest request buffer or window.
 pub(crate) const MIN_BUFFER_LEN: usize = 128;
 
+const DEFAULT_MAX_IDLE_MS: u32 = 180_000;
+
 /// How to reach a cluster. Start with [`Config::new`], and assign to the fields.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
@@ -27,6 +29,9 @@ pub struct Config<'a> {
     pub request_timeout_ms: u32,
     /// How long an unused connection stays open. Default: 3 minutes, because some NATs silently drop it after 4.
     pub max_idle_ms: u32,
+    /// Extends `max_idle_ms` on a network [with TCP keepalive](crate::adapters::Network::has_keepalive), unless that is below
+    /// its default. Default: 9 minutes, because brokers close a connection after 10.
+    pub max_idle_with_keepalive_ms: u32,
     /// The pause after a failure. It doubles with each further one, and jitter takes off up to half. Default: 100 ms.
     pub backoff_ms: u32,
     /// The longest pause after a failure. Default: 1 s.
@@ -53,7 +58,8 @@ impl<'a> Config<'a> {
             sasl: None,
             connect_timeout_ms: 10_000,
             request_timeout_ms: 30_000,
-            max_idle_ms: 180_000,
+            max_idle_ms: DEFAULT_MAX_IDLE_MS,
+            max_idle_with_keepalive_ms: 540_000,
             backoff_ms: 100,
             max_backoff_ms: 1000,
             metadata_max_age_ms: 300_000,
@@ -73,6 +79,11 @@ impl<'a> Config<'a> {
         Resource::RequestBuffer.check(self.request_buffer_len, MIN_BUFFER_LEN)?;
         Resource::Memory.check(len, self.request_buffer_len.saturating_add(MIN_BUFFER_LEN).saturating_mul(sockets))?;
         Ok(count)
+    }
+
+    /// How long an unused connection with TCP keepalive stays open at least.
+    pub(crate) fn keepalive_idle_ms(&self) -> u32 {
+        if self.max_idle_ms < DEFAULT_MAX_IDLE_MS { 0 } else { self.max_idle_with_keepalive_ms }
     }
 
     /// How long an unused topic is remembered. The minimum is Java's, and leaves time for the topic's metadata to arrive.

@@ -102,6 +102,15 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.written(len);
     }
 
+    /// Lets a socket with TCP keepalive stay open for longer after the request that it writes at the uptime `now`.
+    pub(crate) fn extend_idle_time(&mut self, now: u64) {
+        // A re-authentication does not count as use.
+        if self.connection.phase() == Phase::Ready {
+            let idle_ms = self.connection.config().keepalive_idle_ms();
+            self.connection.keep_open_until(now.saturating_add(idle_ms.into()));
+        }
+    }
+
     /// The room for received bytes. Do not read while it is empty.
     pub fn input(&mut self) -> &mut [u8] {
         self.connection.input()

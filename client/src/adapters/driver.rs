@@ -148,6 +148,9 @@ async fn round<'m, M: Machine<'m>>(
                 let pieces = pieces.get(..count).unwrap_or_default();
                 let result = network.write(index, pieces, if pauses { cutoff.at } else { deadline_ms }).await;
                 let ended_at = network.now().uptime_ms;
+                if network.has_keepalive() {
+                    socket.extend_idle_time(ended_at);
+                }
                 let is_late = ended_at >= cutoff.at;
                 has_overrun |= is_late && ended_at.saturating_sub(started_at) >= MIN_CALL_MS;
                 if !(pauses && is_late && result == Err(NetworkError::TimedOut)) {

@@ -44,6 +44,13 @@ pub trait Network {
         false
     }
 
+    /// Whether its connections send TCP keepalive probes, and so fail within three minutes if a NAT has dropped them.
+    ///
+    /// Idle connections then stay open for [`Config::max_idle_with_keepalive_ms`](crate::Config::max_idle_with_keepalive_ms).
+    fn has_keepalive(&self) -> bool {
+        false
+    }
+
     /// Reads what has arrived, without waiting. Returns 0 if there is nothing.
     ///
     /// # Errors
@@ -95,6 +102,10 @@ impl<N: Network> Network for &mut N {
 
     fn can_resume_writes(&self) -> bool {
         N::can_resume_writes(self)
+    }
+
+    fn has_keepalive(&self) -> bool {
+        N::has_keepalive(self)
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {

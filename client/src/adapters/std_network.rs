@@ -1,6 +1,7 @@
 //! Non-blocking `std` sockets, served by the calling thread.
 
 use super::host::{Host, Session, Trial, io_slices, nonzero, put, unresolved};
+use super::keepalive;
 use super::network::{Blocking, Network};
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
@@ -200,6 +201,7 @@ impl<S> Link<S> {
             None if tcp.peer_addr().is_ok() => {
                 self.trial.address = tcp.peer_addr().ok();
                 tcp.set_nodelay(true)?;
+                keepalive::enable(&(&tcp).into())?;
                 self.stream = Some(wrap(&self.name, StdStream(tcp))?);
                 return Ok(());
             }
@@ -249,6 +251,10 @@ impl<S: Read + Write> Network for StdNetwork<S> {
             *needs_flush = stream.flush().is_err(); // the next call repeats it, and reports the error
             Ok(len)
         })
+    }
+
+    fn has_keepalive(&self) -> bool {
+        keepalive::IS_SUPPORTED
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
@@ -368,6 +374,17 @@ mod tests {
             assert_eq!(stream.0.peer_addr().unwrap(), resolved[expected]);
             network.close(0);
         }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn connections_have_keepalive() {
+        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), StdNetwork::new().unwrap());
+        let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
+        block_on(network.connect(0, address, u64::MAX >> 2)).unwrap();
+        while block_on(network.write(0, &[b"?"], u64::MAX)).unwrap() == 0 {}
+        keepalive::assert_enabled(&(&network.take_stream(0).unwrap().0).into());
+        assert!(network.has_keepalive());
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Tokio streams, served by the calling task.
 
 use super::host::{Host, HostClock, Session, Suspects, Trial, io_slices, nonzero, put, unresolved};
+use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
 #[cfg(feature = "rustls")]
 use super::tls::Tls;
@@ -37,6 +38,7 @@ pub struct TokioNetwork<S = TcpStream> {
     yield_at: Option<u64>,
     /// Whether a yield may have used up the wake-up that `wait` needs.
     has_yielded: bool,
+    has_keepalive: bool,
 }
 
 struct Link<S> {
@@ -58,18 +60,19 @@ impl TokioNetwork {
     ///
     /// The system has no entropy.
     pub fn new() -> io::Result<Self> {
-        Self::with_boxed(Box::new(|address, limit, suspects| {
+        let network = Self::with_boxed(Box::new(|address, limit, suspects| {
             let (target, suspects) = ((String::from(address.host), address.port), suspects.clone());
             Box::pin(
                 async move { connect_tcp(suspects.sort(lookup_host(target).await.map_err(unresolved)?), limit).await },
             )
-        }))
+        }))?;
+        Ok(TokioNetwork { has_keepalive: keepalive::IS_SUPPORTED, ..network })
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     /// A network that calls `connect` with a host and a port for each stream, for a tunnel or your own TLS. Set `TCP_NODELAY`,
-    /// and if the host has several IP addresses, vary the one that you try first.
+    /// and if the host has several IP addresses, vary the one that you try first. See also [`enable_keepalive`].
     ///
     /// # Errors
     ///
@@ -98,7 +101,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     }
 
     fn with_boxed(connect: Connect<S>) -> io::Result<Self> {
-        Ok(TokioNetwork { host: Host::new()?, connect, links: Vec::new(), yield_at: Some(0), has_yielded: false })
+        Ok(TokioNetwork {
+            host: Host::new()?,
+            connect,
+            links: Vec::new(),
+            yield_at: Some(0),
+            has_yielded: false,
+            has_keepalive: false,
+        })
     }
 
     /// Encrypts the connections that it opens from now on. `None` turns TLS off, so that you can choose at run time.
@@ -205,6 +215,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
         .await
     }
 
+    fn has_keepalive(&self) -> bool {
+        self.has_keepalive
+    }
+
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
         self.yield_if_due().await;
         let len = self
@@ -291,7 +305,11 @@ async fn connect_tcp(addresses: Vec<SocketAddr>, limit: Duration) -> io::Result<
     let mut error = ErrorKind::NotFound.into();
     for address in addresses {
         match timeout(share, TcpStream::connect(address)).await.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-            Ok(tcp) => return tcp.set_nodelay(true).map(|()| (tcp, Some(address))),
+            Ok(tcp) => {
+                tcp.set_nodelay(true)?;
+                enable_keepalive(&tcp)?;
+                return Ok((tcp, Some(address)));
+            }
             Err(next) => error = next,
         }
     }
@@ -302,6 +320,20 @@ async fn connect_tcp(addresses: Vec<SocketAddr>, limit: Duration) -> io::Result<
 mod tests {
     use super::*;
     use std::net::TcpListener;
+
+    #[tokio::test]
+    #[cfg(target_os = "linux")]
+    async fn only_its_own_connections_have_keepalive() {
+        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), TokioNetwork::new().unwrap());
+        let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
+        network.connect(0, address, u64::MAX).await.unwrap();
+        while network.write(0, &[b"?"], u64::MAX).await.unwrap() == 0 {
+            network.wait(u64::MAX).await;
+        }
+        let stream = network.take_stream(0).unwrap();
+        keepalive::assert_enabled(&(&stream).into());
+        assert!(network.has_keepalive() && !TokioNetwork::with_stream(stream).unwrap().has_keepalive());
+    }
 
     #[test]
     fn an_address_that_accepts_connections_in_vain_goes_last() {

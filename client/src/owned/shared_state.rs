@@ -344,6 +344,10 @@ impl<N: Network> Network for NonWaiting<'_, N> {
         self.network.write(socket, pieces, deadline_ms).await
     }
 
+    fn has_keepalive(&self) -> bool {
+        self.network.has_keepalive()
+    }
+
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
         self.network.read(socket, buffer).await
     }

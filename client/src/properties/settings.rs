@@ -195,6 +195,7 @@ impl Properties {
         pairs.read(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, Pair::positive)?;
         pairs.read(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, Pair::positive)?;
         pairs.read(keys::MAX_IDLE, &mut config.max_idle_ms, or_never)?;
+        pairs.read(keys::MAX_IDLE, &mut config.max_idle_with_keepalive_ms, or_never)?;
         pairs.read(keys::BACKOFF, &mut config.backoff_ms, Pair::number)?;
         pairs.read(keys::MAX_BACKOFF, &mut config.max_backoff_ms, Pair::number)?;
         pairs.read(keys::METADATA_MAX_AGE, &mut config.metadata_max_age_ms, |pair| match pair.value {

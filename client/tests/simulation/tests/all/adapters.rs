@@ -5,6 +5,7 @@ mod embassy;
 mod embedded;
 mod group;
 mod host;
+mod keepalive;
 mod large_blocks;
 mod large_records;
 mod member_reports;
