@@ -9,8 +9,10 @@
 //! | `broker.rs`, `requests.rs`, `produce.rs` | answer a connection's requests |
 //! | `intake.rs` | checks a batch, and appends it |
 //! | `ledger.rs`, `sequences.rs` | what the outbox's notes say: the topic's settings, and the clients' sequence numbers |
+//! | `trouble.rs`, `report.rs`, `backoff.rs` | why a backlog does not move, what the operator sees of that, and when to try again |
 //! | `folder.rs`, `refused.rs` | the files |
 
+mod backoff;
 mod broker;
 mod folder;
 mod intake;
@@ -25,6 +27,7 @@ mod requests;
 mod sequences;
 mod stragglers;
 mod topic;
+mod trouble;
 mod verdict;
 mod worker;
 

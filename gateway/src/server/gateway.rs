@@ -115,5 +115,5 @@ async fn follow_cluster(shared: Arc<Shared>, listeners: Vec<Arc<Listener>>) {
             shared.process.changes.note();
         }
     };
-    tokio::join!(discover(shared.upstream.clone(), on_nodes), shared.process.spools.follow(&shared.upstream));
+    discover(shared.upstream.clone(), on_nodes, |description| shared.process.spools.learn(&description)).await;
 }

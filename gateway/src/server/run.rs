@@ -6,7 +6,7 @@ use super::gateway::Gateway;
 use super::prepared::Prepared;
 use crate::config::Config;
 use crate::listener::ProcessState;
-use crate::spool::Unready;
+use crate::spool::{Spools, Unready};
 use crate::telemetry::monitor::{self, Check};
 use crate::upstream::{self, Upstream};
 use std::path::Path;
@@ -30,7 +30,7 @@ pub async fn run(prepared: Prepared, path: Option<&Path>) -> Result<(), Error> {
     let (upstream, current) = watch::channel(Some(gateway.shared.upstream.clone()));
     if let Some(address) = metrics {
         let spools = process.spools.clone();
-        let health = move |check| health(current.borrow().clone(), spools.health().filter(|_| check == Check::Gateway));
+        let health = move |check| health(check, current.borrow().clone(), spools.clone());
         let served = monitor::serve(address, process.metrics.clone(), health);
         served.await.map_err(|error| Error::Metrics(address, error))?;
     }
@@ -86,15 +86,19 @@ enum Unhealthy {
     Cluster(#[from] upstream::Error),
     #[error(transparent)]
     Spool(#[from] Unready),
+    #[error("{0}")]
+    Forwarding(String),
     #[error("the gateway is shutting down")]
     Draining,
 }
 
-/// A gateway with `spools` serves its clients without the cluster.
-async fn health(upstream: Option<Upstream>, spools: Option<Result<(), Unready>>) -> Result<(), Unhealthy> {
+/// A gateway with a spool serves its clients without the cluster.
+async fn health(check: Check, upstream: Option<Upstream>, spools: Arc<Spools>) -> Result<(), Unhealthy> {
     let upstream = upstream.ok_or(Unhealthy::Draining)?;
-    match spools {
-        Some(result) => Ok(result?),
-        None => Ok(upstream.health().await?),
+    if let Some(result) = spools.health().filter(|_| check == Check::Gateway) {
+        return Ok(result?);
     }
+    upstream.health().await?;
+    // A topic's leader may be unreachable although another broker answers.
+    spools.outage().filter(|_| check == Check::Upstream).map_or(Ok(()), |outage| Err(Unhealthy::Forwarding(outage)))
 }

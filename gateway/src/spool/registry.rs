@@ -7,19 +7,15 @@ use super::worker;
 use crate::config::Config;
 use crate::sync::lock;
 use crate::telemetry::metrics::AllMetrics;
-use crate::upstream::Upstream;
+use crate::upstream::{Description, Upstream};
+use kafka_view::ErrorCode;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::sleep;
-
-/// The time between two questions about the topics' settings, and the longest while the cluster does not answer.
-const FOLLOW_INTERVAL: Duration = Duration::from_secs(60);
-const MAX_RETRY: Duration = Duration::from_secs(8);
+use tracing::warn;
 
 /// The topics of a listener, by their names in the cluster.
 pub type Topics = BTreeMap<String, Topic>;
@@ -34,6 +30,8 @@ struct Handle {
     name: String,
     topic: Topic,
     plan: watch::Sender<Plan>,
+    /// What the cluster has last said under the present configuration.
+    found_partitions: Option<Result<i32, ErrorCode>>,
 }
 
 /// Why a gateway cannot take records.
@@ -70,12 +68,13 @@ impl Spools {
                         };
                         let (plan, plans) = watch::channel(plan);
                         let topic = worker::spawn(&name, folder.clone(), plans, metrics.clone())?;
-                        entry.insert(Handle { name: name.clone(), topic, plan })
+                        entry.insert(Handle { name: name.clone(), topic, plan, found_partitions: None })
                     }
                 };
                 if role == Role::Retired {
                     wanted.entry(folder).or_insert((forwarding.clone(), role));
                 } else {
+                    upstream.spooled.add(&name);
                     topics.insert(name, handle.topic.clone());
                     wanted.insert(folder, (forwarding.clone(), role));
                 }
@@ -83,7 +82,8 @@ impl Spools {
             listeners.insert(listener.listen, Arc::new(topics));
         }
         *lock(&self.listeners) = listeners;
-        for (folder, handle) in workers.iter() {
+        for (folder, handle) in workers.iter_mut() {
+            handle.found_partitions = None;
             handle.plan.send_modify(|plan| {
                 (plan.forwarding, plan.role) =
                     wanted.remove(folder).unwrap_or((plan.forwarding.clone(), Role::Retired));
@@ -108,30 +108,29 @@ impl Spools {
         (!listeners.is_empty()).then(|| listeners.values().flat_map(|topics| topics.iter()).try_for_each(check))
     }
 
-    /// Keeps asking the cluster for the partitions and settings of the configured topics. It ends if there are none.
-    pub async fn follow(&self, upstream: &Upstream) {
-        let mut retry = Duration::ZERO;
-        loop {
-            let is_configured = |handle: &&Handle| matches!(handle.plan.borrow().role, Role::Configured(_));
-            let names: BTreeSet<_> =
-                lock(&self.workers).values().filter(is_configured).map(|it| it.name.clone()).collect();
-            if names.is_empty() {
-                return;
+    /// Why a topic's records do not reach the cluster, if the link or a broker is to blame.
+    pub fn outage(&self) -> Option<String> {
+        lock(&self.workers).values().find_map(|handle| {
+            let outage = handle.topic.state.borrow().outage.clone()?;
+            Some(format!("the spool of {} cannot forward its records: {outage}", handle.name))
+        })
+    }
+
+    /// Passes what the cluster has said about a configured topic to its workers.
+    pub fn learn(&self, description: &Description) {
+        let Description { topic, cluster_id, facts } = description;
+        for handle in lock(&self.workers).values_mut().filter(|handle| handle.name == *topic) {
+            let Role::Configured(settings) = handle.plan.borrow().role else { continue };
+            let partitions = facts.map(|facts| facts.partitions);
+            if handle.found_partitions.replace(partitions) != Some(partitions) {
+                warn_of_mismatch(topic, settings.partitions.into(), partitions);
             }
-            // Discovery reports an outage.
-            let found = upstream.describe(&names).await.ok();
-            if let Some(found) = &found {
-                // A change also wakes a worker whose backlog has drained, and makes it read its file again.
-                for handle in lock(&self.workers).values().filter(is_configured) {
-                    handle.plan.send_modify(|plan| {
-                        (plan.facts, plan.found_cluster) =
-                            (found.topics.get(&handle.name).copied(), found.cluster_id.clone());
-                    });
-                }
-            }
-            let is_complete = found.is_some_and(|found| found.topics.len() == names.len());
-            retry = if is_complete { Duration::ZERO } else { (retry * 2).clamp(Duration::from_secs(1), MAX_RETRY) };
-            sleep(if is_complete { FOLLOW_INTERVAL } else { retry }).await;
+            handle.plan.send_if_modified(|plan| {
+                let has_changed = plan.facts != facts.ok() || plan.found_cluster != *cluster_id;
+                plan.facts = facts.ok();
+                plan.found_cluster.clone_from(cluster_id);
+                has_changed
+            });
         }
     }
 
@@ -145,5 +144,23 @@ impl Spools {
         for mut state in states {
             while state.changed().await.is_ok() {}
         }
+    }
+}
+
+/// Warns if the cluster does not have a topic as it is configured.
+fn warn_of_mismatch(topic: &str, configured: i32, found: Result<i32, ErrorCode>) {
+    match found {
+        Ok(partitions) if partitions == configured => {}
+        Ok(partitions) => {
+            warn!(
+                topic,
+                configured, partitions, "the topic has another number of partitions: correct the spool's setting"
+            );
+        }
+        Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
+            warn!(topic, "the cluster does not have the spool's topic: create it, or correct its name");
+        }
+        Err(code) if code.is_retriable() => {}
+        Err(code) => warn!(topic, "the cluster does not show the spool's topic: {code}"),
     }
 }

@@ -21,6 +21,8 @@ pub struct State {
     /// The number that clients see. It is unknown until the file has been read.
     pub partitions: Option<i32>,
     pub readiness: Readiness,
+    /// Why its backlog does not reach the cluster, if the link or a broker is to blame.
+    pub outage: Option<String>,
 }
 
 /// Whether a topic takes records.

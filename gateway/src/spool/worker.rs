@@ -1,5 +1,6 @@
 //! The thread of one topic. It appends and syncs batches, and forwards them in between.
 
+use super::backoff::{Backoff, Fault, Turn};
 use super::folder::Folder;
 use super::intake::{self, Intake, NotTaken, Outbox};
 use super::ledger::{Ledger, facts_note};
@@ -8,11 +9,12 @@ use super::queue::{self, Job};
 use super::refused::RefusedFile;
 use super::report::Reporter;
 use super::topic::{Readiness, State, Topic};
+use super::trouble::Trouble;
 use super::verdict::{Refusal, Verdict};
 use crate::config::{Compression, SpoolTopic};
 use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
-use crate::upstream::{TopicFacts, Upstream};
+use crate::upstream::{Network, TopicFacts};
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::{OutboxConfig, OutboxError, Status};
@@ -169,7 +171,7 @@ impl Worker {
             Compression::Lz4 => producer::Compression::LZ4,
             Compression::Zstd => producer::Compression::ZSTD,
         });
-        let network = Upstream::network(move || plans.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
+        let network = Network::new(move || plans.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
         // The largest record may be within the topic's limit only as a compressed copy, which needs room beside it.
         let round_len = if plan.forwarding.compress.is_some() { 2 * ROUND_LEN } else { ROUND_LEN };
         let mut memory = Memory::on_heap(config.buffer_len + round_len);
@@ -193,6 +195,7 @@ impl Worker {
         }
         let mut reporter = Reporter::new(self.name.clone(), metrics, status);
         let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
+        let mut backoff = Backoff::default();
         self.announce(outbox, plan.role);
         loop {
             // A sync does not notice a file that has been moved away.
@@ -202,8 +205,23 @@ impl Worker {
             }
             let facts = self.learn(outbox, &plan).await?;
             status = outbox.status();
-            let is_taking = self.publish(&facts, &status);
-            reporter.report(&plan, status, is_taking);
+            if status.records > 0 {
+                plan.upstream.spooled.mark_used(&self.name);
+            }
+            if status.records == 0 || reporter.has_moved(&status) {
+                outbox.network().forget_failures();
+                backoff.reset();
+            }
+            let trouble = Trouble::of(&status, outbox.network().unanswered());
+            let fault = trouble.as_ref().and_then(|trouble| Fault::of(trouble, &self.name, &plan.upstream));
+            let turn = backoff.turn(fault, plan.upstream.latency());
+            if turn == Turn::Retry {
+                outbox.network().forget_failures();
+            }
+            let may_forward = turn != Turn::Pause;
+            let is_full = self.is_full(&status);
+            reporter.report(&plan, status, trouble, !is_full);
+            self.publish(&facts, is_full, reporter.outage());
 
             let is_outdated = plan.forwarding != opened_with.forwarding
                 || !plan.upstream.has_same_access(&opened_with.upstream)
@@ -237,16 +255,21 @@ impl Worker {
                 biased;
                 Ok(()) = self.plans.changed() => {
                     let old = std::mem::replace(&mut plan, self.plans.borrow_and_update().clone());
+                    backoff.reset();
                     if plan.role != old.role {
                         self.announce(outbox, plan.role);
                     }
                 }
                 Some(job) = self.jobs.recv() => {
+                    plan.upstream.spooled.mark_used(&self.name);
                     self.store(outbox, &facts, job).await?;
                     // However busy the clients are, forwarding gets its turn.
-                    self.forwarded(outbox.run_for(Duration::ZERO).await)?;
+                    if may_forward {
+                        self.forwarded(outbox.run_for(Duration::ZERO).await)?;
+                    }
                 }
-                result = outbox.run_for(TICK) => self.forwarded(result)?,
+                result = outbox.run_for(TICK), if may_forward => self.forwarded(result)?,
+                () = sleep(TICK), if !may_forward => {}
             }
         }
     }
@@ -354,21 +377,23 @@ impl Worker {
         }
     }
 
-    /// Updates the state that connections and `/health` see. Returns whether the topic takes records.
-    fn publish(&mut self, facts: &TopicFacts, status: &Status) -> bool {
+    fn is_full(&mut self, status: &Status) -> bool {
         if status.free_bytes >= self.needed_len || status.records == 0 {
             self.needed_len = 0;
         }
-        let is_full = status.free_bytes < self.needed_len.max(MIN_FREE_LEN);
+        status.free_bytes < self.needed_len.max(MIN_FREE_LEN)
+    }
+
+    /// Updates the state that connections and the health checks see.
+    fn publish(&self, facts: &TopicFacts, is_full: bool, outage: Option<String>) {
         let readiness = if is_full { Readiness::Full } else { Readiness::Open };
-        let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), readiness };
+        let state = State { partitions: Some(facts.partitions).filter(|count| *count > 0), readiness, outage };
         self.state.send_if_modified(|old| {
             if is_full && old.readiness != Readiness::Full {
                 warn!(topic = self.name, "the spool is full, and clients have to wait");
             }
             std::mem::replace(old, state.clone()) != state
         });
-        !is_full
     }
 }
 

@@ -1,6 +1,6 @@
 //! The metrics of the spools' topics.
 
-use kafka_view_client::outbox::{Obstacle, Status};
+use kafka_view_client::outbox::Status;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -82,8 +82,7 @@ impl SpoolFamilies {
 }
 
 impl SpoolMetrics {
-    pub fn set(&self, status: &Status, is_link_up: bool, takes_records: bool) {
-        let is_held = status.obstacle.is_some_and(|obstacle| !matches!(obstacle, Obstacle::Outage(_)));
+    pub fn set(&self, status: &Status, is_link_up: bool, is_held: bool, takes_records: bool) {
         let age_seconds = status.age_ms.unwrap_or(0) / 1000;
         let gauges: [u64; GAUGES.len()] = [
             takes_records.into(),

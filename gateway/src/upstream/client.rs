@@ -5,7 +5,7 @@ use super::nodes::MAX_NODES;
 use crate::config::Address;
 use crate::transport::connection::Connection;
 use crate::transport::tls;
-use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseView};
 use kafka_view_client::adapters::{self, TokioNetwork};
 use kafka_view_client::{Config, Error, NetworkError, ProtocolError};
 use std::collections::BTreeMap;
@@ -24,6 +24,7 @@ pub const CONFIG: Config<'static> = {
     config.client_id = "kafka-view-gateway";
     config.connect_timeout_ms = u32::MAX;
     config.request_timeout_ms = u32::MAX;
+    config.max_idle_ms = u32::MAX;
     config.request_buffer_len = BUFFER_LEN;
     config
 };
@@ -34,7 +35,7 @@ pub type Client<'m> = adapters::Connection<'m, TokioNetwork<Connection>>;
 pub enum Answer {
     /// Its versions. The connection can be used again.
     Versions(Connection),
-    Nodes(BTreeMap<i32, Address>),
+    Nodes(BTreeMap<i32, Address>, Connection),
     /// Its versions, and then it hung up, as brokers do when a client skips the login.
     LoginRequired,
 }
@@ -49,7 +50,7 @@ pub async fn ask_versions(connection: Connection) -> Result<Answer, Cause> {
 
 /// Asks for the nodes of the cluster.
 pub async fn ask_nodes(connection: Connection) -> Result<Answer, Cause> {
-    Ok(nodes(connection).await?.map_or(Answer::LoginRequired, |(nodes, _)| Answer::Nodes(nodes)))
+    Ok(nodes(connection).await?.map_or(Answer::LoginRequired, |(nodes, connection)| Answer::Nodes(nodes, connection)))
 }
 
 /// The nodes, asked for in a version that the broker supports, and the connection. `None` if the broker hangs up instead.
@@ -59,17 +60,19 @@ pub async fn nodes(connection: Connection) -> Result<Option<(BTreeMap<i32, Addre
     let mut client = new(connection, &CONFIG, &mut memory)?;
     client.ready().await.map_err(|error| cause(&client, error))?;
     let nodes = match client.call(&MetadataRequest::new(no_topics)).await {
-        Ok(metadata) => {
-            let nodes = metadata.brokers.iter().filter_map(|broker| {
-                let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
-                Some((broker.node_id, address))
-            });
-            nodes.take(MAX_NODES).collect()
-        }
+        Ok(metadata) => nodes_in(&metadata),
         Err(Error::Network(NetworkError::Closed)) => return Ok(None),
         Err(error) => return Err(cause(&client, error)),
     };
     Ok(Some((nodes, client.into_network().take_stream(0).ok_or(Cause::Closed)?)))
+}
+
+pub fn nodes_in(metadata: &MetadataResponseView<'_>) -> BTreeMap<i32, Address> {
+    let nodes = metadata.brokers.iter().filter_map(|broker| {
+        let address = Address { host: broker.host.to_string(), port: u16::try_from(broker.port).ok()? };
+        Some((broker.node_id, address))
+    });
+    nodes.take(MAX_NODES).collect()
 }
 
 pub fn new<'m>(connection: Connection, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Client<'m>, Cause> {

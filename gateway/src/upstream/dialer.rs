@@ -7,6 +7,7 @@ use crate::config::{self, Address, Limits};
 use crate::transport::connection::{Connection, plain, set_up, wrapped};
 use crate::transport::sockets::Sockets;
 use crate::transport::tls;
+use kafka_view_client::adapters::enable_keepalive;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +23,15 @@ pub struct Dialer {
     timeout: Duration,
 }
 
+/// Who uses a connection.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum User {
+    /// A client of the gateway, whose session has to end soon after the broker has vanished.
+    Session,
+    /// The gateway itself. The connection may be idle for long, so its keepalive probes are rarer.
+    Gateway,
+}
+
 impl Dialer {
     /// Reads the files that the settings name.
     pub fn new(config: &config::Upstream, limits: &Limits) -> Result<Self, SetupError> {
@@ -34,7 +44,13 @@ impl Dialer {
     }
 
     /// Connects to a broker, unless its address leads back to one of the gateway's `own` sockets.
-    pub(super) async fn dial(&self, address: &Address, stagger: Duration, own: &Sockets) -> Result<Connection, Cause> {
+    pub(super) async fn dial(
+        &self,
+        address: &Address,
+        user: User,
+        stagger: Duration,
+        own: &Sockets,
+    ) -> Result<Connection, Cause> {
         let target = self.config.mapped(address);
         let attempts = lookup_host((target.host.as_str(), target.port)).await?.map(TcpStream::connect).collect();
         let stream = race(attempts, stagger, ErrorKind::AddrNotAvailable.into()).await?;
@@ -42,6 +58,9 @@ impl Dialer {
             return Err(Cause::Loop);
         }
         set_up(&stream)?;
+        if user == User::Gateway {
+            enable_keepalive(&stream)?;
+        }
         let Some(tls) = &self.tls else { return Ok(plain(stream)) };
         // The certificate is the broker's, wherever a tunnel starts.
         let name = self.config.tls.as_ref().and_then(|tls| tls.server_name.as_ref()).unwrap_or(&address.host);

@@ -1,14 +1,18 @@
 //! Decides when to probe the cluster, and records what the probes find.
 
 use super::client::Answer;
+use super::facts::Description;
+use super::kept::keep;
+use super::login::Ready;
 use super::probe::{Question, probe};
 use super::router::Upstream;
+use super::spooled::REFRESH_INTERVAL;
 use crate::config::Address;
 use crate::sync::lock;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, sleep_until};
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
 /// The shortest time between probes, however many clients fail.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
@@ -19,11 +23,18 @@ const ROUTINE_INTERVAL: Duration = Duration::from_secs(60);
 /// The pauses after a cluster has refused to name its nodes without a login. The broker logs each refusal.
 const REFUSAL_PAUSES: [Duration; 3] = [MIN_INTERVAL, Duration::from_secs(30), Duration::from_secs(3600)];
 
-/// Follows the cluster forever. Calls `on_nodes` after each full list of nodes, with whether the list has changed.
-pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
-    let cluster = &upstream.cluster;
+/// Follows the cluster forever. Calls `on_nodes` after each full list of nodes, with whether the list has changed, and
+/// `on_topic` with each description of a spooled topic.
+///
+/// A gateway with a spool may be on a metered link. It keeps the connection of a probe, and probes again when that has ended.
+pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool), on_topic: impl Fn(Description)) {
+    let (cluster, has_spool) = (&upstream.cluster, !upstream.spooled.is_empty());
     let (mut schedule, mut reason) = (Schedule::new(), Reason::Routine);
     let (mut previous, mut is_down) = (None, false);
+    let learn_nodes = |nodes| {
+        let has_changed = lock(&cluster.nodes).learn_all(nodes);
+        on_nodes(has_changed);
+    };
     loop {
         let question = schedule.question(reason);
         // Only a new connection shows what a new client would meet. Before a login, a broker answers only once.
@@ -36,10 +47,19 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
                     info!("the cluster answers again");
                 }
                 match reply.answer {
-                    Answer::Nodes(nodes) => {
+                    Answer::Nodes(nodes, connection) => {
                         cluster.names_nodes.store(true, Relaxed);
-                        let has_changed = lock(&cluster.nodes).learn_all(nodes);
-                        on_nodes(has_changed);
+                        learn_nodes(nodes);
+                        if has_spool {
+                            let ready = Ready { connection, reauthenticate_at: reply.reauthenticate_at };
+                            let since = Instant::now();
+                            match Box::pin(keep(&upstream, &reply.address, ready, &learn_nodes, &on_topic)).await {
+                                // The doubt is the reason for the next probe.
+                                Ok(()) => cluster.doubted.notify_one(),
+                                Err(error) => debug!("the kept connection has failed: {error}"),
+                            }
+                            schedule.connection_ended(since.elapsed());
+                        }
                     }
                     Answer::LoginRequired if schedule.refusals == 2 => {
                         info!("the cluster answers only clients that log in, and the responses to them name its nodes");
@@ -50,7 +70,11 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
             }
             Err(error) => {
                 cluster.health.report(Err(error.clone()));
-                schedule.failed();
+                schedule.failed(if has_spool && upstream.needs_operator() {
+                    REFRESH_INTERVAL
+                } else {
+                    ROUTINE_INTERVAL
+                });
                 is_down = true;
                 warn!("the cluster cannot be reached: {error}");
             }
@@ -68,6 +92,11 @@ pub async fn discover(upstream: Upstream, on_nodes: impl Fn(bool)) {
 /// A routine probe starts at a bootstrap address even if all have failed, so that the gateway returns to them.
 fn addresses(upstream: &Upstream, reason: Reason) -> Vec<Address> {
     let mut addresses = upstream.candidates(None);
+    // Each refused login costs a handshake, so the addresses take turns.
+    if !upstream.spooled.is_empty() && upstream.needs_operator() {
+        addresses.truncate(1);
+        return addresses;
+    }
     let bootstrap = lock(&upstream.cluster.failover).rank(upstream.dialer.config.bootstrap.iter());
     if let (Reason::Routine, Some(first)) = (reason, bootstrap.into_iter().next()) {
         addresses.retain(|address| *address != first);
@@ -88,6 +117,8 @@ struct Schedule {
     routine_at: Instant,
     /// The pause after the latest failure. It is zero after an answer.
     backoff: Duration,
+    /// The pause after the latest kept connection. It grows while they end early.
+    reconnect_pause: Duration,
     /// How often in a row the cluster has refused to name its nodes, and when to ask again.
     refusals: usize,
     nodes_at: Instant,
@@ -95,7 +126,13 @@ struct Schedule {
 
 impl Schedule {
     fn new() -> Self {
-        Schedule { routine_at: Instant::now(), backoff: Duration::ZERO, refusals: 0, nodes_at: Instant::now() }
+        Schedule {
+            routine_at: Instant::now(),
+            backoff: Duration::ZERO,
+            reconnect_pause: Duration::ZERO,
+            refusals: 0,
+            nodes_at: Instant::now(),
+        }
     }
 
     fn question(&self, reason: Reason) -> Question {
@@ -106,7 +143,7 @@ impl Schedule {
     fn answered(&mut self, reason: Reason, answer: &Answer) {
         let now = Instant::now();
         match answer {
-            Answer::Nodes(_) => (self.refusals, self.routine_at) = (0, now + ROUTINE_INTERVAL),
+            Answer::Nodes(..) => (self.refusals, self.routine_at) = (0, now + ROUTINE_INTERVAL),
             Answer::LoginRequired => {
                 let [.., longest] = REFUSAL_PAUSES;
                 self.nodes_at = now + REFUSAL_PAUSES.get(self.refusals).copied().unwrap_or(longest);
@@ -121,9 +158,16 @@ impl Schedule {
         self.backoff = Duration::ZERO;
     }
 
-    fn failed(&mut self) {
-        self.backoff = (self.backoff * 2).clamp(MIN_INTERVAL, ROUTINE_INTERVAL);
+    fn failed(&mut self, max_pause: Duration) {
+        self.backoff = (self.backoff * 2).clamp(MIN_INTERVAL, max_pause);
         self.routine_at = Instant::now() + self.backoff;
+    }
+
+    /// Plans the probe that replaces a kept connection.
+    fn connection_ended(&mut self, age: Duration) {
+        let pause = if age < REFRESH_INTERVAL { self.reconnect_pause * 2 } else { Duration::ZERO };
+        self.reconnect_pause = pause.clamp(MIN_INTERVAL, REFRESH_INTERVAL);
+        self.routine_at = Instant::now() + self.reconnect_pause;
     }
 }
 
@@ -156,7 +200,7 @@ mod tests {
     async fn failures_back_off_and_end_with_a_question_for_the_nodes() {
         let mut schedule = Schedule::new();
         for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
-            schedule.failed();
+            schedule.failed(ROUTINE_INTERVAL);
             assert_eq!((schedule.routine_at - Instant::now()).as_secs(), seconds);
         }
         assert_eq!(schedule.question(Reason::HealthCheck), Question::Nodes);
@@ -165,9 +209,19 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn kept_connections_that_end_early_are_replaced_ever_later() {
+        let mut schedule = Schedule::new();
+        let pauses = [0, 10, 10, 299, 300].map(|age| {
+            schedule.connection_ended(Duration::from_secs(age));
+            (schedule.routine_at - Instant::now()).as_secs()
+        });
+        assert_eq!(pauses, [1, 2, 4, 8, 1]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn health_checks_do_not_postpone_discovery() {
         let (mut schedule, start) = (Schedule::new(), Instant::now());
-        schedule.answered(Reason::Routine, &Answer::Nodes([].into()));
+        schedule.answered(Reason::Routine, &Answer::Nodes([].into(), wrapped(tokio::io::empty())));
         sleep(ROUTINE_INTERVAL / 2).await;
         assert_eq!(schedule.question(Reason::HealthCheck), Question::Versions);
         schedule.answered(Reason::HealthCheck, &versions());

@@ -47,6 +47,22 @@ pub enum Cause {
     Client(#[from] kafka_view_client::Error),
 }
 
+impl Error {
+    /// Whether trying again is unlikely to help before a setting, a secret or a certificate changes.
+    pub fn needs_operator(&self) -> bool {
+        let Error::Broker(_, cause) = self else { return false };
+        match &**cause {
+            Cause::Loop | Cause::ServerName | Cause::ExpectsTls | Cause::Mechanism { .. } => true,
+            Cause::PasswordRejected { .. } | Cause::TokenRejected { .. } => true,
+            // Other kinds come from a link that breaks during the handshake.
+            Cause::Tls(error) => matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::Other),
+            Cause::Client(error) => !error.is_retriable(),
+            Cause::Io(_) | Cause::TimedOut(_) | Cause::NotKafka | Cause::Interrupted => false,
+            Cause::Closed | Cause::ClosedPlaintext => false,
+        }
+    }
+}
+
 impl Cause {
     pub fn at(self, address: &Address) -> Error {
         Error::Broker(address.clone(), Arc::new(self))

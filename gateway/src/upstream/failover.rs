@@ -61,6 +61,11 @@ impl Failover {
         self.failure(address).is_some()
     }
 
+    /// Whether the latest failure of any address needs an operator.
+    pub fn needs_operator(&self) -> bool {
+        self.suspects.values().flat_map(|suspect| &suspect.failure).any(|failure| failure.error.needs_operator())
+    }
+
     /// Moves an address to the end of the order, and pauses it. Attempts that fail together count once.
     pub fn failed(&mut self, address: &Address, error: Error) {
         if self.check_pause(address).is_ok() {

@@ -78,6 +78,11 @@ impl Health {
         }
     }
 
+    /// The latest evidence, of any age.
+    pub fn latest(&self) -> Option<Result<(), Error>> {
+        lock(&self.latest).as_ref().map(|evidence| evidence.result.clone())
+    }
+
     /// Whether the latest evidence, of any age, is a failure.
     pub fn is_down(&self) -> bool {
         lock(&self.latest).as_ref().is_some_and(|evidence| evidence.result.is_err())

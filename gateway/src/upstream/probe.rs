@@ -1,6 +1,7 @@
 //! Gets an answer from any broker.
 
 use super::client::{Answer, ask_nodes, ask_versions};
+use super::dialer::User;
 use super::error::{Cause, Error};
 use super::router::Upstream;
 use crate::config::Address;
@@ -21,7 +22,7 @@ pub enum Question {
 pub struct Reply {
     pub address: Address,
     pub answer: Answer,
-    reauthenticate_at: Option<Instant>,
+    pub reauthenticate_at: Option<Instant>,
 }
 
 /// Asks on the connection of the `previous` probe if that still works, or else at these addresses.
@@ -76,7 +77,7 @@ async fn ask(upstream: &Upstream, question: Question, addresses: Vec<Address>) -
 
 async fn ask_at(upstream: &Upstream, question: Question, address: &Address) -> Result<Reply, Cause> {
     let start = Instant::now();
-    let ready = upstream.open(address).await?;
+    let ready = upstream.open(address, User::Gateway).await?;
     let answer = match question {
         Question::Versions => ask_versions(ready.connection).await?,
         Question::Nodes => ask_nodes(ready.connection).await?,

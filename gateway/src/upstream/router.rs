@@ -1,11 +1,12 @@
 //! Finds a broker for a connection.
 
 use super::cluster::Cluster;
-use super::dialer::Dialer;
+use super::dialer::{Dialer, User};
 use super::error::{Cause, Error};
 use super::link::Link;
 use super::login::{Ready, Round};
 use super::race::race;
+use super::spooled::SpooledTopics;
 use crate::config::Address;
 use crate::sync::lock;
 use crate::transport::connection::Connection;
@@ -20,6 +21,7 @@ pub struct Upstream {
     pub(super) dialer: Arc<Dialer>,
     pub(super) cluster: Arc<Cluster>,
     pub(super) sockets: Arc<Sockets>,
+    pub spooled: Arc<SpooledTopics>,
 }
 
 impl Upstream {
@@ -30,7 +32,7 @@ impl Upstream {
         lock(&cluster.login).clone_from(&dialer.login);
         // The new settings may fix what failed, so clients retry at once.
         lock(&cluster.failover).resume();
-        Upstream { dialer: Arc::new(dialer), cluster, sockets }
+        Upstream { dialer: Arc::new(dialer), cluster, sockets, spooled: Arc::default() }
     }
 
     pub fn shares_cluster(&self, other: &Upstream) -> bool {
@@ -68,8 +70,11 @@ impl Upstream {
         lock(&self.cluster.nodes).present().map(|(id, _)| id).collect()
     }
 
-    /// Whether a new client would be served. It may wait for a probe.
+    /// Whether a new client would be served. It may wait for a probe, but with a spool only for the first one.
     pub async fn health(&self) -> Result<(), Error> {
+        if let Some(result) = self.cluster.health.latest().filter(|_| !self.spooled.is_empty()) {
+            return result;
+        }
         let latency = lock(&self.cluster.failover).latency();
         self.cluster.health.check(latency).await
     }
@@ -85,7 +90,9 @@ impl Upstream {
     pub async fn connect(&self, node: Option<i32>) -> Result<(Connection, Link), Error> {
         let attempt = |address: Address| async move {
             lock(&self.cluster.failover).check_pause(&address)?;
-            self.attempt(&address, Box::pin(self.open(&address))).await.inspect_err(|_| self.cluster.doubt(&address))
+            self.attempt(&address, Box::pin(self.open(&address, User::Session)))
+                .await
+                .inspect_err(|_| self.cluster.doubt(&address))
         };
         let (address, ready) = self.first(self.candidates(node), attempt).await?;
         let link = Link::new(self.cluster.clone(), self.dialer.clone(), node, address, ready.reauthenticate_at);
@@ -132,9 +139,9 @@ impl Upstream {
     }
 
     /// Connects to one address, and logs in.
-    pub(super) async fn open(&self, address: &Address) -> Result<Ready, Cause> {
+    pub(super) async fn open(&self, address: &Address, user: User) -> Result<Ready, Cause> {
         let stagger = lock(&self.cluster.failover).stagger();
-        let connection = self.dialer.dial(address, stagger, &self.sockets).await?;
+        let connection = self.dialer.dial(address, user, stagger, &self.sockets).await?;
         match &self.dialer.login {
             Some(login) => self.cluster.newest(login).run(connection, Round::First).await,
             None => Ok(Ready { connection, reauthenticate_at: None }),

@@ -11,3 +11,4 @@ mod refusals;
 mod reload;
 mod sequences;
 mod site;
+mod uplink;

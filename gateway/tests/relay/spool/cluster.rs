@@ -41,6 +41,13 @@ pub struct State {
     pub timestamps: Option<Range<i64>>,
     /// The codec of the latest batch.
     pub codec: Option<Codec>,
+    /// A topic that it does not have.
+    pub missing: &'static str,
+    /// The port in Metadata, if it is not its own.
+    pub advertised_port: Option<u16>,
+    pub connections: usize,
+    /// The API of each answered request.
+    pub requests: Vec<ApiKey>,
     producers: i64,
     /// The topic, partition and stamp of each stored batch.
     batches: BTreeSet<(String, i32, i64, i16, i32)>,
@@ -82,6 +89,7 @@ impl Cluster {
 fn serve(mut stream: TcpStream, (state, released): &(Mutex<State>, Condvar)) {
     let port = stream.local_addr().unwrap().port().into();
     stream.set_nodelay(true).unwrap();
+    state.lock().unwrap().connections += 1;
     while let Some(request) = read_frame(&mut stream) {
         let mut state = state.lock().unwrap();
         if !state.is_up {
@@ -102,6 +110,8 @@ impl State {
     fn answer(&mut self, request: &[u8], port: i32) -> Vec<u8> {
         let (header, body) = RequestHeaderView::split(request).unwrap();
         let (version, id, mut out) = (header.request_api_version, header.correlation_id, Vec::new());
+        let port = self.advertised_port.map_or(port, i32::from);
+        self.requests.push(header.request_api_key);
         let appended = match header.request_api_key {
             ApiKey::API_VERSIONS => {
                 let apis = [
@@ -118,8 +128,13 @@ impl State {
                 let partition =
                     |partition_index| MetadataResponsePartition { partition_index, leader_id: 1, ..Default::default() };
                 let partitions: Vec<_> = (0..self.partitions).map(partition).collect();
-                let topic =
-                    |name| MetadataResponseTopic { name, partitions: partitions[..].into(), ..Default::default() };
+                let topic = |name| {
+                    if name == Some(self.missing.into()) {
+                        let error_code = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+                        return MetadataResponseTopic { name, error_code, ..Default::default() };
+                    }
+                    MetadataResponseTopic { name, partitions: partitions[..].into(), ..Default::default() }
+                };
                 let asked = MetadataRequestView::decode(body, version).unwrap().topics;
                 let topics: Vec<_> = asked.into_iter().flatten().map(|asked| topic(asked.name)).collect();
                 let brokers =

@@ -1,0 +1,48 @@
+//! Why a topic's backlog does not move.
+
+use crate::upstream::Unanswered;
+use kafka_view::ApiKey;
+use kafka_view_client::outbox::{Obstacle, Status};
+use kafka_view_client::{Error, NetworkError, ProtocolError};
+
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub enum Trouble {
+    /// An outage with a known address.
+    #[error("{0}")]
+    Unanswered(Unanswered),
+    #[error("{0}")]
+    Obstacle(Obstacle),
+}
+
+impl Trouble {
+    /// The most telling cause. An answer from any other broker clears an outbox's outage, but not the `unanswered` address.
+    pub fn of(status: &Status, unanswered: Option<Unanswered>) -> Option<Self> {
+        let obstacle = status.obstacle.map(Trouble::Obstacle);
+        if obstacle.as_ref().is_some_and(Trouble::needs_operator) {
+            return obstacle;
+        }
+        unanswered.map(Trouble::Unanswered).or(obstacle)
+    }
+
+    /// Whether the topic is held.
+    pub fn needs_operator(&self) -> bool {
+        !matches!(self, Trouble::Unanswered(_) | Trouble::Obstacle(Obstacle::Outage(_)))
+    }
+
+    /// Whether SASL or TLS has failed, which is the same for all topics.
+    pub fn is_refused_login(&self) -> bool {
+        let Trouble::Obstacle(Obstacle::Fault(error)) = self else { return false };
+        matches!(
+            error,
+            Error::Authentication(_)
+                | Error::Broker(ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE, _)
+                | Error::Network(NetworkError::Tls)
+                | Error::Protocol(ProtocolError::Tls)
+        )
+    }
+
+    /// Whether the link or a broker is to blame, and not the topic.
+    pub fn is_link_down(&self) -> bool {
+        !self.needs_operator() || self.is_refused_login()
+    }
+}

@@ -1,0 +1,124 @@
+//! The network of a spool's outbox. It remembers which address does not answer, which the outbox's errors do not say.
+
+use super::dialer::User;
+use super::error::Cause;
+use super::router::Upstream;
+use crate::config::Address;
+use crate::sync::lock;
+use crate::transport::connection::Connection;
+use kafka_view_client::adapters::{self, TokioNetwork};
+use kafka_view_client::{NetworkError, Time};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io;
+
+/// A single failure may be that of a bootstrap address, or an attempt that has lost a race. Those are not repeated.
+const MIN_FAILURES: u32 = 2;
+
+pub struct Network {
+    inner: TokioNetwork<Connection>,
+    /// The sockets that have received nothing yet.
+    silent: BTreeMap<usize, Address>,
+    /// The addresses whose latest connections have ended without an answer.
+    failures: RefCell<BTreeMap<Address, Failures>>,
+}
+
+struct Failures {
+    count: u32,
+    latest: NetworkError,
+}
+
+/// An address that has repeatedly failed to answer.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+#[error("{address} does not answer: {error}")]
+pub struct Unanswered {
+    pub address: Address,
+    pub error: NetworkError,
+}
+
+impl Network {
+    /// A network that connects with the address mapping and the TLS settings of the `newest` configuration.
+    pub fn new(newest: impl Fn() -> Upstream + Send + 'static) -> io::Result<Self> {
+        let inner = TokioNetwork::with_connector(move |host, port| dial(newest(), Address { host, port }))?;
+        Ok(Network { inner, silent: BTreeMap::new(), failures: RefCell::default() })
+    }
+
+    /// The address that has failed most often.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        let all = self.failures.borrow();
+        let (address, failures) = all.iter().max_by_key(|(_, failures)| failures.count)?;
+        (failures.count >= MIN_FAILURES).then(|| Unanswered { address: address.clone(), error: failures.latest })
+    }
+
+    pub fn forget_failures(&self) {
+        self.failures.borrow_mut().clear();
+    }
+
+    fn failed(&mut self, socket: usize, error: NetworkError) {
+        if let Some(address) = self.silent.remove(&socket) {
+            let failures = self.failures.get_mut().entry(address).or_insert(Failures { count: 0, latest: error });
+            failures.count = failures.count.saturating_add(1);
+            failures.latest = error;
+        }
+    }
+}
+
+impl adapters::Network for Network {
+    const SOCKETS: usize = TokioNetwork::<Connection>::SOCKETS;
+
+    fn now(&mut self) -> Time {
+        self.inner.now()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        self.inner.entropy()
+    }
+
+    async fn connect(
+        &mut self,
+        socket: usize,
+        address: kafka_view_client::Address<'_>,
+        deadline_ms: u64,
+    ) -> Result<(), NetworkError> {
+        self.silent.insert(socket, Address { host: address.host.into(), port: address.port });
+        self.inner.connect(socket, address, deadline_ms).await.inspect_err(|error| self.failed(socket, *error))
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
+        self.inner.write(socket, pieces, deadline_ms).await.inspect_err(|error| self.failed(socket, *error))
+    }
+
+    fn has_keepalive(&self) -> bool {
+        true
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        let len = self.inner.read(socket, buffer).await.inspect_err(|error| self.failed(socket, *error))?;
+        if len == 0 {
+            return Ok(0);
+        }
+        if let Some(address) = self.silent.remove(&socket) {
+            self.failures.get_mut().remove(&address);
+        }
+        Ok(len)
+    }
+
+    fn close(&mut self, socket: usize) {
+        self.failed(socket, NetworkError::TimedOut);
+        self.inner.close(socket);
+    }
+
+    async fn wait(&mut self, deadline_ms: u64) {
+        self.inner.wait(deadline_ms).await;
+    }
+}
+
+async fn dial(upstream: Upstream, address: Address) -> io::Result<Connection> {
+    let stagger = lock(&upstream.cluster.failover).stagger();
+    upstream.dialer.dial(&address, User::Gateway, stagger, &upstream.sockets).await.map_err(|cause| match cause {
+        Cause::Io(error) => error,
+        // The kind tells the client a certificate that needs an operator from a link that broke.
+        Cause::Tls(ref error) => io::Error::new(error.kind(), cause),
+        cause => io::Error::other(cause),
+    })
+}

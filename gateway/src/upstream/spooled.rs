@@ -1,0 +1,189 @@
+//! Which spooled topic to ask the cluster about, and when. A topic without records costs nothing after its first description.
+
+use crate::sync::lock;
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
+
+/// How old the view of an idle link may get, and that of a topic in use.
+pub const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
+
+/// The first pause after the cluster has not shown a topic.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+
+/// The topics of one configuration's spools.
+#[derive(Default)]
+pub struct SpooledTopics {
+    state: Mutex<State>,
+    changed: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    topics: BTreeMap<String, Topic>,
+    /// Whether an outbox has lost the link since the latest question.
+    is_check_requested: bool,
+}
+
+#[derive(Default)]
+struct Topic {
+    answer: Option<Answer>,
+    /// Whether it has had records since the answer.
+    is_used: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Answer {
+    Found { at: Instant },
+    Missing { at: Instant, pause: Duration },
+}
+
+impl SpooledTopics {
+    pub fn add(&self, name: &str) {
+        lock(&self.state).topics.entry(name.into()).or_default();
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        lock(&self.state).topics.is_empty()
+    }
+
+    /// Whether the cluster did not show a topic when it was last asked.
+    pub fn is_missing(&self, name: &str) -> bool {
+        lock(&self.state).topics.get(name).is_some_and(Topic::is_missing)
+    }
+
+    /// Notes that a topic has records, so that its description has to stay fresh.
+    pub fn mark_used(&self, name: &str) {
+        if let Some(topic) = lock(&self.state).topics.get_mut(name).filter(|topic| !topic.is_used) {
+            topic.is_used = true;
+            self.changed.notify_one();
+        }
+    }
+
+    /// Makes a question due at once, to check the link.
+    pub(super) fn request_check(&self) {
+        lock(&self.state).is_check_requested = true;
+        self.changed.notify_one();
+    }
+
+    /// Waits until a question is due, after an answer just now. Returns its topic, or `None` if it only checks the link.
+    pub(super) async fn next_question(&self) -> Option<String> {
+        let check_at = Instant::now() + REFRESH_INTERVAL;
+        loop {
+            let (due_at, topic) = lock(&self.state).next_question(check_at);
+            if due_at <= Instant::now() {
+                return topic;
+            }
+            tokio::select! {
+                () = self.changed.notified() => {}
+                () = sleep_until(due_at) => {}
+            }
+        }
+    }
+
+    /// Notes whether the cluster has shown a topic.
+    pub(super) fn answered(&self, name: &str, is_found: bool) {
+        let (topics, at) = (&mut lock(&self.state).topics, Instant::now());
+        // Unused topics that are missing share one question per interval.
+        let missing = topics.values().filter(|topic| topic.is_missing()).count();
+        let max_pause = REFRESH_INTERVAL.saturating_mul(missing.try_into().unwrap_or(u32::MAX));
+        let Some(topic) = topics.get_mut(name) else { return };
+        topic.is_used = false;
+        topic.answer = Some(match topic.answer {
+            _ if is_found => Answer::Found { at },
+            Some(Answer::Missing { pause, .. }) => Answer::Missing { at, pause: (pause * 2).min(max_pause) },
+            _ => Answer::Missing { at, pause: MIN_PAUSE },
+        });
+    }
+}
+
+impl State {
+    /// Any answer shows that the link works, so a topic that is due by `check_at` replaces the check.
+    fn next_question(&mut self, check_at: Instant) -> (Instant, Option<String>) {
+        let now = Instant::now();
+        let check_at = if std::mem::take(&mut self.is_check_requested) { now } else { check_at };
+        let earliest = self.topics.iter().filter_map(|(name, topic)| Some((topic.due_at(now)?, name))).min();
+        match earliest {
+            Some((due_at, name)) if due_at <= check_at => (due_at, Some(name.clone())),
+            _ => (check_at, None),
+        }
+    }
+}
+
+impl Topic {
+    fn is_missing(&self) -> bool {
+        matches!(self.answer, Some(Answer::Missing { .. }))
+    }
+
+    fn due_at(&self, now: Instant) -> Option<Instant> {
+        match self.answer {
+            None => Some(now),
+            Some(Answer::Found { at }) => self.is_used.then(|| at + REFRESH_INTERVAL),
+            Some(Answer::Missing { at, pause }) if self.is_used => Some(at + pause.min(REFRESH_INTERVAL)),
+            Some(Answer::Missing { at, pause }) => Some(at + pause),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::time::{sleep, timeout};
+
+    fn topics(prefix: &str, count: usize) -> SpooledTopics {
+        let topics = SpooledTopics::default();
+        (0..count).for_each(|number| topics.add(&format!("{prefix}{number}")));
+        topics
+    }
+
+    /// The questions within a time, each with its second. Topics whose names start with "typo" are missing.
+    async fn questions(topics: &SpooledTopics, seconds: u64) -> Vec<(u64, String)> {
+        let (start, mut asked) = (Instant::now(), Vec::new());
+        let ask = async {
+            loop {
+                let name = topics.next_question().await.unwrap_or_default();
+                topics.answered(&name, !name.starts_with("typo"));
+                asked.push((start.elapsed().as_secs(), name));
+            }
+        };
+        let _ = timeout(Duration::from_secs(seconds), ask).await;
+        asked
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn idle_topics_are_described_once_and_the_link_is_checked_every_five_minutes() {
+        let topics = topics("t", 50);
+        assert_eq!(questions(&topics, 1).await.len(), 50);
+        assert_eq!(questions(&topics, 901).await, [300, 600, 900].map(|second| (second, String::new())));
+        topics.request_check();
+        assert_eq!(questions(&topics, 1).await, [(0, String::new())]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_topic_in_use_is_refreshed_once_its_description_is_old() {
+        let topics = topics("t", 2);
+        let write = async {
+            for pause in [10, 990] {
+                sleep(Duration::from_secs(pause)).await;
+                topics.mark_used("t1");
+            }
+        };
+        let (asked, ()) = tokio::join!(questions(&topics, 1001), write);
+        let expected = [(0, "t0"), (0, "t1"), (300, "t1"), (600, ""), (900, ""), (1000, "t1")];
+        assert_eq!(asked, expected.map(|(second, name)| (second, name.into())));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn missing_topics_are_asked_for_soon_and_then_rarely() {
+        let asked = questions(&topics("typo", 1), 1200).await;
+        assert!(asked.iter().all(|(_, name)| name == "typo0"));
+        let seconds: Vec<_> = asked.iter().map(|(second, _)| *second).collect();
+        assert_eq!(seconds, [0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 811, 1111]);
+
+        let many = topics("typo", 50);
+        questions(&many, 86_400).await;
+        assert!(questions(&many, 86_400).await.len() <= 2 * 86_400 / 300 + 50);
+    }
+}

@@ -1,0 +1,127 @@
+//! What a spool spends on its link, and what it says about it.
+
+use super::cluster::Cluster;
+use super::records::words;
+use super::site::{BOTH, READINGS, Site};
+use crate::relay::node::{Fault, Node, eventually};
+use crate::support::Scratch;
+use kafka_view::ApiKey;
+use std::thread::sleep;
+use std::time::Duration;
+
+#[test]
+fn an_idle_spool_keeps_one_connection_and_warns_of_wrong_topics_once() {
+    let cluster = Cluster::start();
+    cluster.state().is_up = true;
+    cluster.state().missing = "events";
+    let site = Site::start(cluster, Scratch::new(), BOTH);
+    assert!(site.gateway.line_with("does not have the spool's topic").contains("events"));
+    let warning = site.gateway.line_with("another number of partitions");
+    assert!(
+        ["WARN", "readings", "configured=2", "partitions=3"].iter().all(|part| warning.contains(part)),
+        "{warning}"
+    );
+
+    let count = |api| site.cluster.state().requests.iter().filter(|asked| **asked == api).count();
+    let (versions, metadata) = (count(ApiKey::API_VERSIONS), count(ApiKey::METADATA));
+    // The missing topic is asked for after one second, and after two more. Without a spool, these checks would probe.
+    eventually(|| site.gateway.page("/health/upstream").0 == 200 && count(ApiKey::METADATA) >= metadata + 2);
+    assert_eq!((count(ApiKey::API_VERSIONS), count(ApiKey::DESCRIBE_CONFIGS)), (versions, 1));
+    assert_eq!(site.cluster.state().connections, 1);
+    assert_eq!(site.gateway.count("does not have the spool's topic"), 1);
+}
+
+#[test]
+fn a_leader_that_does_not_answer_is_named_and_shows_in_all_signals() {
+    let (cluster, leader) = (Cluster::start(), Node::start());
+    leader.state().fault = Some(Fault::HangsUp);
+    cluster.state().is_up = true;
+    cluster.state().advertised_port = Some(leader.address.rsplit_once(':').unwrap().1.parse().unwrap());
+    let site = Site::start(cluster, Scratch::new(), READINGS);
+    site.store("readings", "a");
+    let complaint = format!("{} does not answer", leader.address);
+    assert!(site.gateway.line_with(&complaint).contains("WARN"));
+
+    let attempts = leader.state().connections;
+    eventually(|| site.gateway.page("/health/upstream").1.contains(&complaint));
+    eventually(|| {
+        assert_eq!((site.metric("readings", "link_up"), site.gateway.page("/health/upstream").0), (Some(0), 503));
+        leader.state().connections >= attempts + 2
+    });
+    assert_eq!((site.gateway.count("forwards again"), site.gateway.page("/health").0), (0, 200));
+
+    site.cluster.state().advertised_port = None;
+    assert_eq!(words(&site.drain("readings", 1)), "a");
+    site.gateway.wait_for("forwards again");
+    eventually(|| site.gateway.page("/health/upstream").0 == 200);
+}
+
+#[test]
+fn a_missing_topic_is_held_until_it_is_created() {
+    let site = Site::offline(READINGS);
+    site.cluster.state().missing = "readings";
+    site.cluster.state().is_up = true;
+    site.store("readings", "a");
+    site.gateway.wait_for("does not have the spool's topic");
+    site.expect("readings", &[("held", 1), ("link_up", 1)]);
+    site.cluster.state().missing = "";
+    assert_eq!(words(&site.forward("readings", 1)), "a");
+}
+
+#[test]
+fn link_up_follows_the_forwarding_after_an_outage() {
+    let site = Site::offline(READINGS);
+    site.store("readings", "a");
+    // Discovery then pauses for four seconds.
+    eventually(|| site.gateway.count("the cluster cannot be reached") >= 3);
+    site.drain("readings", 1);
+    assert_eq!((site.metric("readings", "link_up"), site.gateway.page("/health/upstream").0), (Some(1), 200));
+}
+
+#[test]
+fn topics_leave_a_refused_login_to_discovery_and_a_reload_retries_at_once() {
+    let (node, files) = (Node::start(), Scratch::new());
+    node.state().secret = Some("right");
+    files.write("password", "wrong");
+    let settings = format!(
+        "{BOTH}\n[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_file = {:?}",
+        files.path("password")
+    );
+    let mut cluster = Cluster::start();
+    cluster.address.clone_from(&node.address);
+    let site = Site::start(cluster, Scratch::new(), &settings);
+    for topic in ["readings", "events"] {
+        site.store(topic, "a");
+        site.expect(topic, &[("held", 1), ("link_up", 0)]);
+    }
+    let probes = || site.gateway.count("the cluster cannot be reached");
+    let (logins, first) = (node.state().connections, probes());
+    sleep(Duration::from_millis(2500));
+    // A probe may be under way at either end.
+    assert!(node.state().connections - logins <= probes() - first + 1);
+
+    files.write("password", "right");
+    site.reload(&settings);
+    // This broker has no topics, so the outboxes get no further than the login.
+    site.expect("readings", &[("held", 0)]);
+}
+
+#[test]
+fn the_kept_connection_renews_its_login() {
+    let node = Node::start();
+    node.state().secret = Some("kafka-view-gateway");
+    node.state().session_lifetime_ms = 1;
+    let login = "[upstream.login]\nmechanism = 'PLAIN'\nuser = 'a'\npassword_env = 'CARGO_PKG_NAME'";
+    let mut cluster = Cluster::start();
+    cluster.address.clone_from(&node.address);
+    let site = Site::start(cluster, Scratch::new(), &format!("{READINGS}\n{login}"));
+    site.gateway.wait_for("does not have the spool's topic");
+
+    // This ends the session. The next question for the missing topic finds the login due.
+    node.state().secret = Some("view-gateway");
+    let second = Node::start();
+    node.state().nodes.push((2, second.address.clone()));
+    site.gateway.wait_for(&second.address);
+    let state = node.state();
+    assert_eq!((state.connections, state.violations), (1, 0));
+}
