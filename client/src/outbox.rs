@@ -21,6 +21,7 @@ mod handler;
 mod header;
 mod log;
 mod obstacle;
+mod probe;
 mod reader;
 mod record;
 mod recovery;

@@ -3,8 +3,8 @@
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
 // `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
-// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, and `pool` the memory. `courier`
-// is the facade for the outbox.
+// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, `pool` the memory, and `window`
+// the size of requests. `courier` is the facade for the outbox.
 mod agenda;
 mod arena;
 mod batch;
@@ -26,10 +26,12 @@ mod response;
 mod sequencer;
 mod state;
 mod sticky;
+mod window;
 
 pub(crate) use batch::Numbers;
+pub(crate) use block::MAX_REFUSED_PROBES;
 pub use config::{Acks, Compression, ProducerConfig};
-pub(crate) use courier::{Courier, Failure, Fit};
+pub(crate) use courier::{Courier, Failure, Fit, Reason};
 pub use delivery::Delivery;
 pub use memory::Memory;
 pub use outcome::{Outcome, ProduceError};

@@ -49,9 +49,10 @@ impl Channel {
         links: &mut Links<'_>,
         request: &R,
         splices: &mut [Splice],
+        wait_ms: u32,
     ) -> Option<Ticket> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
-        let sent = links[self.socket].connection.send_spliced(request, self.version, splices);
+        let sent = links[self.socket].connection.send_spliced(request, self.version, splices, wait_ms);
         self.ticket(links, sent)
     }
 

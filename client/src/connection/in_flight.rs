@@ -19,7 +19,7 @@ pub(super) struct InFlight {
 pub(super) struct Sent {
     pub api: ApiKey,
     pub version: i16,
-    /// How long the broker may hold it back, as a long poll.
+    /// What its timeout is extended by: for a long poll, or for a large request on a narrow link.
     pub wait_ms: u32,
     /// Whether the rest of its response is to be skipped.
     pub is_finished: bool,

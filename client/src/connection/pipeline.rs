@@ -207,7 +207,6 @@ impl<'m> Pipeline<'m> {
         self.outgoing.start(*encoded.as_ref().map_err(|error| encode_error(api, error))?, false);
         let id = self.in_flight.push(api, version, wait_ms);
         if self.in_flight.len() == 1 {
-            self.timers.sent_alone();
             self.restart_timeout();
         }
         if wait_ms > 0 {
@@ -225,6 +224,7 @@ impl<'m> Pipeline<'m> {
         request: &R,
         version: i16,
         splices: &mut [Splice],
+        wait_ms: u32,
     ) -> Result<i32, Error> {
         let (id, client_id) = (self.in_flight.next_id(), Some(self.config.client_id.into()));
         let encoded =
@@ -236,7 +236,7 @@ impl<'m> Pipeline<'m> {
                 }
                 len
             });
-        self.enqueue(R::API_KEY, version, 0, &encoded)?;
+        self.enqueue(R::API_KEY, version, wait_ms, &encoded)?;
         self.outgoing.start(encoded.unwrap_or(0), true);
         Ok(id)
     }
@@ -323,7 +323,6 @@ impl<'m> Pipeline<'m> {
             self.incoming.end();
             self.in_flight.pop();
             self.login_progress.answered();
-            self.timers.answered();
             self.has_answered |= self.phase == Phase::Ready;
             self.has_changed = true;
             self.restart_timeout();

@@ -240,14 +240,10 @@ impl<'m> Connection<'m> {
         request: &impl Request,
         version: i16,
         splices: &mut [Splice],
+        wait_ms: u32,
     ) -> Result<i32, Error> {
         self.check_ready()?;
-        self.pipeline.send_spliced(request, version, splices)
-    }
-
-    #[inline]
-    pub(crate) fn is_near(&self) -> bool {
-        self.pipeline.timers.is_near()
+        self.pipeline.send_spliced(request, version, splices, wait_ms)
     }
 
     /// Whether the splices of the latest request are still needed.

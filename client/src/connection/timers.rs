@@ -1,14 +1,10 @@
 //! A connection's timeout, throttling, idle timer and login lifetime.
 
 use crate::config::Config;
-use crate::slot::OnHeap;
 use crate::time::{LATE_MS, NEVER};
 
 /// A broker disconnects a client that re-authenticates more often.
 const MIN_SESSION_MS: u64 = 1000;
-
-/// A broker that has answered within this time is near.
-const NEAR_MS: u64 = 3;
 
 pub(super) struct Timers {
     progress: Progress,
@@ -19,17 +15,6 @@ pub(super) struct Timers {
     /// The earliest time for a request after the latest long poll, if that has no records.
     next_poll_at: u64,
     reauthenticate_at: u64,
-    distance: OnHeap<Distance>,
-}
-
-/// What is known of the time that the link takes.
-#[derive(Clone, Copy, PartialEq)]
-enum Distance {
-    /// The oldest request in flight left no earlier than this.
-    Unknown {
-        sent_at: u64,
-    },
-    Near,
 }
 
 /// What has happened since the timeout started.
@@ -53,7 +38,6 @@ impl Timers {
         throttled_until: 0,
         next_poll_at: 0,
         reauthenticate_at: 0,
-        distance: OnHeap::NONE,
     };
 
     pub fn now(&self) -> u64 {
@@ -67,7 +51,6 @@ impl Timers {
     /// Starts a connection. The clock may be old, so the next check starts the timeout again.
     pub fn open(&mut self) {
         (self.progress, self.throttled_until, self.reauthenticate_at) = (Progress::Moved, 0, NEVER);
-        self.distance = OnHeap::NONE;
     }
 
     /// Suspends the timeout until the connect starts. The timeout of a canceled connect keeps running.
@@ -84,27 +67,6 @@ impl Timers {
             self.now = now;
             self.restart_timeout(timeout_ms);
         }
-    }
-
-    /// Takes a request that no other is ahead of.
-    #[inline]
-    pub fn sent_alone(&mut self) {
-        if !self.is_near() {
-            self.distance = OnHeap::new(|| Some(Distance::Unknown { sent_at: self.now }));
-        }
-    }
-
-    #[inline]
-    pub fn answered(&mut self) {
-        if matches!(self.distance.get(), Some(Distance::Unknown { sent_at }) if self.now <= sent_at + NEAR_MS) {
-            self.distance = OnHeap::new(|| Some(Distance::Near));
-        }
-    }
-
-    /// Whether a round trip takes next to no time. Only a host with a heap finds that out.
-    #[inline]
-    pub fn is_near(&self) -> bool {
-        self.distance.get() == Some(&Distance::Near)
     }
 
     /// When the connection fails unless bytes move.

@@ -3,10 +3,11 @@
 use super::checkpoint::Checkpoint;
 use super::log::Place;
 use super::obstacle::Obstacle;
+use super::probe::Prober;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Stage};
 use crate::error::{Error, ProtocolError};
-use crate::producer::{Courier, Failure, Fit};
+use crate::producer::{Courier, Failure, Fit, Reason};
 use crate::time::{NEVER, Time};
 use core::ops::ControlFlow;
 use kafka_view::records::{crc32c, partition_for_key};
@@ -27,6 +28,7 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The most records in the next round.
     round_len: usize,
+    prober: Prober,
     /// Where the latest piece of a repair starts.
     bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
@@ -67,6 +69,10 @@ struct Flight {
     count: usize,
     /// How many of those records are in batches that are certainly not stored and have to be split.
     to_split: usize,
+    /// Whether one of its batches was too large for the link.
+    has_exceeded_link: bool,
+    /// If it is a probe, the end of the longer batch to restore should it be out of order.
+    longer_end: Option<u64>,
     /// The latest batch that failed.
     failure: Option<Failure>,
     /// What keeps a batch back.
@@ -127,6 +133,7 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             round_len: usize::MAX,
+            prober: Prober::AFTER_START,
             bookmark: None,
             ordered_refusal: None,
             repartition_end: 0,
@@ -143,6 +150,7 @@ impl<'m> Forwarder<'m> {
         self.bookmark = None;
         self.piece_len = usize::MAX;
         self.round_len = usize::MAX;
+        self.prober = Prober::AFTER_START;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -251,7 +259,8 @@ impl Forwarder<'_> {
     /// Starts the work that is due, and ends an attempt whose batches have all ended. Returns whether that ends its round.
     pub fn conclude(&mut self) -> bool {
         self.due_at = NEVER;
-        let Phase::Sending(Flight { first, count, to_split, failure, .. }) = self.phase else { return false };
+        let Phase::Sending(flight) = self.phase else { return false };
+        let Flight { first, count, to_split, failure, .. } = flight;
         if !self.courier.is_empty() {
             return false;
         }
@@ -265,21 +274,40 @@ impl Forwarder<'_> {
         }
         self.round_len = usize::MAX;
         match failure {
-            Some(Failure { count: 1, refusal: Some(cause), .. }) if round.stage != Stage::Whole => {
+            Some(Failure { count: 1, reason: Reason::Records(cause), .. }) if round.stage != Stage::Whole => {
                 self.phase = Phase::Refusing { number: first, cause, was_declined: false };
             }
-            Some(failure) if failure.calls_for_split() => self.piece_len = failure.count.div_ceil(2),
+            Some(Failure { count, reason: Reason::Records(_), .. }) => self.piece_len = count.div_ceil(2),
             _ => self.piece_len = self.piece_len.saturating_mul(2),
         }
-        match (&round.stage, failure) {
-            (Stage::Closed | Stage::Whole, _) => round.repair_lane(*cursor),
+        if flight.has_exceeded_link {
+            self.prober.suspect_link();
+        }
+        match (&mut round.stage, failure, flight.restored_end()) {
+            (Stage::Closed | Stage::Whole, ..) => {
+                round.repair_lane(*cursor);
+                self.prober.start_lane(round.end);
+            }
+            (Stage::Repair(piece), _, Some(end)) => {
+                piece.end = end;
+                self.piece_len = usize::MAX;
+                self.prober.restore();
+            }
+            (Stage::Repair(piece), Some(Failure { reason: Reason::Link, .. }), _) => self.prober.probe(piece.end),
             // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
-            (Stage::Repair(_), Some(failure)) if failure.is_in_doubt && !round.is_counted => {}
-            (Stage::Repair(piece), Some(_)) => round.repair_from(piece.start),
-            (Stage::Repair(piece), None) if piece.end < round.end => round.repair_from(piece.end),
-            (Stage::Repair(_), None) => {
+            (Stage::Repair(_), Some(failure), _) if failure.is_in_doubt && !round.is_counted => {}
+            (Stage::Repair(piece), Some(_), _) => {
+                let start = piece.start;
+                round.repair_from(start);
+            }
+            (Stage::Repair(piece), None, _) if piece.end < round.end => {
+                let end = piece.end;
+                round.repair_from(end);
+            }
+            (Stage::Repair(_), None, _) => {
                 round.lanes.pop();
                 round.repair_lane(*cursor);
+                self.prober.start_lane(round.end);
             }
         }
         if !round.lanes.is_empty() {
@@ -337,8 +365,12 @@ impl Forwarder<'_> {
             _ if self.checkpoint.cluster.is_some_and(|bound| bound != found) => return None,
             Some(attempt) => Purpose::Repeat(attempt),
             None if !self.courier.has_id() => return None,
-            None if round.is_open() => Purpose::NextPiece,
+            None if round.is_open() => {
+                self.prober.start_piece();
+                Purpose::NextPiece
+            }
             None => {
+                self.prober = Prober::FOR_NEW_ROUND;
                 round.end = end;
                 Purpose::NewRound
             }
@@ -388,7 +420,7 @@ impl Forwarder<'_> {
         {
             let fit = match fill.purpose {
                 _ if fill.count >= max_count => return Err(Error::Full),
-                Purpose::Repeat(_) => Fit::AsBefore,
+                Purpose::Repeat(_) => self.prober.fit(),
                 _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
             };
@@ -480,6 +512,8 @@ impl Forwarder<'_> {
             first: fill.first,
             count: fill.count,
             to_split: 0,
+            has_exceeded_link: false,
+            longer_end: self.prober.longer_end(checkpoint.round.attempt_end(), checkpoint.round.end),
             failure: None,
             cause: None,
             next_at,
@@ -580,6 +614,7 @@ impl Forwarder<'_> {
             // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
             if self.checkpoint.round.in_doubt.is_some() && self.checkpoint.round.stage == Stage::Whole {
                 self.checkpoint.count_round();
+                self.checkpoint.round.in_doubt = None;
             }
         }
         (self.ordered_refusal, self.due_at) = (Some(cause), 0);
@@ -596,6 +631,11 @@ fn has_shrunk(checkpoint: &Checkpoint, courier: &Courier<'_>, repartition_end: u
 }
 
 impl Flight {
+    /// The end of the longer batch that has to follow, because the attempt was a probe and is out of order.
+    fn restored_end(&self) -> Option<u64> {
+        self.longer_end.filter(|_| self.failure.is_some_and(|failure| failure.reason == Reason::OutOfOrder))
+    }
+
     /// Notes a failed batch. A batch in doubt is either split within its epoch, or its round counts as possible duplicates.
     fn note_failure(&mut self, checkpoint: &mut Checkpoint, failure: &Failure) {
         self.failure = Some(*failure);
@@ -609,9 +649,18 @@ impl Flight {
             if failure.is_too_large() && failure.count > 1 {
                 self.to_split += failure.count;
             }
-        } else if !failure.calls_for_split() || failure.count == 1 {
+            return;
+        }
+        self.has_exceeded_link |= failure.reason == Reason::Link;
+        let keeps_epoch = match failure.reason {
+            Reason::Records(_) => failure.count > 1 && !round.is_counted,
+            Reason::Link => true,
+            Reason::OutOfOrder => self.longer_end.is_some(),
+            Reason::Producer | Reason::Withdrawn => false,
+        };
+        if !keeps_epoch {
             checkpoint.count_round();
-        } else if is_whole && !round.is_counted {
+        } else if is_whole {
             round.in_doubt = round.attempt;
         }
     }

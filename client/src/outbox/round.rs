@@ -14,7 +14,8 @@
 //! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
 //! A broker that remembers the producer takes only one batch with these numbers. So if it accepts the piece, it has not
 //! stored the original, and will refuse the original if that arrives late. Any other outcome of the piece proves nothing, and the
-//! round is counted as possible duplicates. A piece only ever shrinks within an epoch, so an equal count means the same records.
+//! round is counted as possible duplicates, unless the piece is a [probe](super::probe). The pieces of an epoch all start with
+//! the same record, so an equal count means the same records.
 
 use crate::config::IS_HOST;
 use crate::producer::Numbers;

@@ -2,6 +2,7 @@
 
 use super::batch::{Batch, Numbers, sequence_after};
 use super::outcome::Outcome;
+use super::window::{Departure, MIN_LEN};
 use crate::cluster::Ticket;
 use crate::error::Error;
 use crate::slot::BlockSlot;
@@ -17,6 +18,9 @@ pub(super) struct Block {
     /// The first sequence number in the partition's current epoch. Held-back records have the numbers after the front's.
     sequence: Option<Unsigned>,
     doubt: Doubt,
+    probe: Probe,
+    /// How often the broker has refused a probe.
+    refused_probes: u8,
     /// Whether it has just been queued again, so that a pause has to come first.
     needs_pause: bool,
     /// Whether its delivery timeout was restarted because the application was away.
@@ -28,6 +32,19 @@ pub(super) struct Block {
 }
 
 const CREATE_TIME: i64 = i64::MIN;
+
+/// After this many, the link counts as unable to carry the batch that the broker has stored, so it cannot be confirmed.
+pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
+
+/// A probe is the first records of a batch in doubt that the link may not carry. See rule 7 of the sequencer.
+#[derive(Clone, Copy, PartialEq)]
+enum Probe {
+    None,
+    /// The front is a probe for one of this length.
+    For(u32),
+    /// The next attempt has the whole front again.
+    Refused,
+}
 
 /// The records that an earlier attempt may have stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,7 +79,7 @@ enum State {
     /// It takes more records until it is sent.
     Flushed,
     Closed,
-    InFlight(Ticket),
+    InFlight(Ticket, Departure),
     Done(Outcome),
 }
 
@@ -75,6 +92,8 @@ impl Block {
             partition: None,
             sequence: None,
             doubt: Doubt::None,
+            probe: Probe::None,
+            refused_probes: 0,
             needs_pause: false,
             had_grace: false,
             since,
@@ -203,15 +222,45 @@ impl Block {
         }
     }
 
+    /// Whether the batch is in doubt, exceeds `limit`, and could be replaced by a probe.
+    pub fn needs_probe(&self, limit: usize) -> bool {
+        self.is_in_doubt() && self.batch.front.len > limit && self.batch.can_split() && self.probe == Probe::None
+    }
+
+    /// Shortens the front to a probe.
+    pub fn start_probe(&mut self, memory: &[u8]) {
+        self.probe = Probe::For(u32::try_from(self.batch.front.len).unwrap_or(u32::MAX));
+        self.split(memory, MIN_LEN);
+    }
+
+    /// Restores the front after the broker has refused a probe. Returns whether it has.
+    pub fn restore_after_probe(&mut self, memory: &[u8]) -> bool {
+        let Probe::For(len) = self.probe else { return false };
+        if self.refused_probes == MAX_REFUSED_PROBES {
+            return false;
+        }
+        self.refused_probes += 1;
+        self.probe = Probe::Refused;
+        self.batch.extend_front(memory, len as usize);
+        true
+    }
+
     // In flight
 
     pub fn ticket(&self) -> Option<Ticket> {
-        if let State::InFlight(ticket) = self.state { Some(ticket) } else { None }
+        if let State::InFlight(ticket, _) = self.state { Some(ticket) } else { None }
     }
 
-    pub fn send(&mut self, ticket: Ticket) {
+    pub fn departure(&self) -> Option<Departure> {
+        if let State::InFlight(_, departure) = self.state { Some(departure) } else { None }
+    }
+
+    pub fn send(&mut self, ticket: Ticket, departure: Departure) {
         debug_assert!(matches!(self.state, State::Closed) && self.sequence.is_some(), "the batch should be sealed");
-        self.state = State::InFlight(ticket);
+        self.state = State::InFlight(ticket, departure);
+        if self.probe == Probe::Refused {
+            self.probe = Probe::None;
+        }
     }
 
     pub fn stored(&mut self, base_offset: Option<i64>) {
@@ -257,6 +306,8 @@ impl Block {
         self.state = State::Closed;
         self.sequence = None;
         self.doubt = Doubt::None;
+        self.probe = Probe::None;
+        self.refused_probes = 0;
     }
 
     /// Drops the front, which has its outcome, and queues the held-back records.
@@ -285,6 +336,7 @@ impl Block {
 
 #[cfg(test)]
 mod tests {
+    use super::super::window::SendWindow;
     use super::*;
     use crate::slot::SocketSlot;
 
@@ -294,7 +346,7 @@ mod tests {
         block.close();
         block.number(0, None);
         for may_be_stored in attempts {
-            block.send(Ticket::new(SocketSlot::FIRST, 0));
+            block.send(Ticket::new(SocketSlot::FIRST, 0), SendWindow::new(0).depart(0));
             may_be_stored.iter().for_each(|may_be_stored| block.failed(*may_be_stored));
         }
         block.give_up(&mut [0; 100], Error::TimedOut);

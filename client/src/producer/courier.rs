@@ -16,12 +16,18 @@ use super::partitions::{NO_LEADER, Partitions};
 use super::pool::Terms;
 use super::response::Responses;
 use super::sequencer::{Clock, MIN_UNIX_MS, Sequencer};
+use super::window::MIN_LEN;
 use crate::cluster::{Cluster, Coverage};
 use crate::error::{Error, Invalid};
 use crate::machine::Socket;
 use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
 use kafka_view::ErrorCode;
+
+/// Batches that are sealed together fill the send window. If they are many, each may have this size, so that their headers do
+/// not outweigh their records. They then leave in several requests, and take at most this many windows.
+const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
+const MAX_WINDOWS: usize = 4;
 
 pub(crate) struct Courier<'m> {
     partitions: Partitions<'m>,
@@ -36,15 +42,19 @@ pub(crate) struct Courier<'m> {
     numbers: Numbers,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     lacks_leaders: bool,
+    /// The bytes of the records that have been added since the courier was last empty.
+    added_len: usize,
 }
 
 /// What limits the batches.
 #[derive(Clone, Copy)]
 pub(crate) enum Fit {
-    /// The memory, the sizes that the settings and the brokers allow, and this number of batches.
+    /// The memory, the sizes that the settings, the brokers and the link allow, and this number of batches.
     New(usize),
     /// Only the memory, because they have been sent before.
     AsBefore,
+    /// The size of a probe, which any link carries.
+    Probe,
 }
 
 /// A batch that has ended without being stored.
@@ -55,29 +65,32 @@ pub(crate) struct Failure {
     pub count: usize,
     /// Whether an earlier attempt may have stored it.
     pub is_in_doubt: bool,
-    /// The error, if its records are to blame.
-    pub refusal: Option<Error>,
+    pub reason: Reason,
+}
+
+/// Why a batch has ended without being stored.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Reason {
+    /// The broker has refused its records, or their size.
+    Records(Error),
+    /// It is in doubt, and exceeds the send window.
+    Link,
+    /// The broker may have stored another batch with its numbers.
+    OutOfOrder,
+    /// The broker no longer accepts its producer ID or epoch.
+    Producer,
+    /// The outbox has taken it back.
+    Withdrawn,
 }
 
 impl Failure {
-    /// Whether smaller batches with its records may succeed.
-    pub fn calls_for_split(&self) -> bool {
-        self.refusal.is_some()
-    }
-
     /// Whether its size is to blame, and not one of its records.
     pub fn is_too_large(&self) -> bool {
-        matches!(self.refusal, Some(Error::Broker(_, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)))
+        matches!(
+            self.reason,
+            Reason::Records(Error::Broker(_, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE))
+        )
     }
-}
-
-/// What has to change before a batch with some error can be stored.
-#[derive(PartialEq)]
-enum Remedy {
-    OtherRecords,
-    OtherNumbers,
-    /// The cluster.
-    Patience,
 }
 
 impl<'m> Courier<'m> {
@@ -89,9 +102,10 @@ impl<'m> Courier<'m> {
         spare_len: usize,
         entropy: [u8; 32],
     ) -> Result<(Self, &'m mut [u8]), Error> {
-        let ((mut cluster, partitioner, partitions, dispatcher, responses), spare) =
+        let ((mut cluster, partitioner, mut partitions, dispatcher, responses), spare) =
             memory.divide(config, spare_len, entropy)?;
         cluster.brokers.topics.allow_sparse();
+        partitions.keep_batches_whole();
         let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
         let courier = Courier {
             partitions,
@@ -103,6 +117,7 @@ impl<'m> Courier<'m> {
             numbering,
             numbers,
             lacks_leaders: false,
+            added_len: 0,
         };
         Ok((courier, spare))
     }
@@ -177,14 +192,21 @@ impl Courier<'_> {
     #[inline(never)]
     pub fn add(&mut self, topic: TopicSlot, index: i32, timestamp: i64, content: &[u8], fit: Fit) -> Result<(), Error> {
         let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
+        if self.is_empty() {
+            self.added_len = 0;
+        } else if matches!(fit, Fit::New(_)) && self.added_len.saturating_add(content.len()) > self.max_added_len() {
+            return Err(Error::Full);
+        }
         let (config, partitions) = (self.config(), &mut self.partitions);
+        let window_len = partitions.window.len();
         let (sequencer, pool) = (&partitions.sequencers[slot], &mut partitions.pool);
         // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
         let new_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
         let (max_batches, limit, max_len) = match fit {
-            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_limit()), new_len),
+            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_limit()).min(window_len), new_len),
             // If its copy does not fit, it is sent uncompressed.
             Fit::AsBefore => (usize::MAX, usize::MAX, pool.max_len()),
+            Fit::Probe => (usize::MAX, MIN_LEN, pool.max_len()),
         };
         let block = match sequencer.queue.first() {
             Some(block) => {
@@ -209,7 +231,14 @@ impl Courier<'_> {
         let place = block.batch.push(memory, usize::MAX, &head);
         debug_assert!(place.is_some(), "the room was made for this record");
         crate::bytes::copy(place.unwrap_or_default(), content);
+        self.added_len += content.len();
         Ok(())
+    }
+
+    fn max_added_len(&self) -> usize {
+        let window_len = self.partitions.window.len();
+        let worthwhile_len = self.partitions.pool.len() * WORTHWHILE_BATCH_LEN;
+        worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
     }
 
     /// A partition needs its slot only while it has a batch, so a full table gives it that of another.
@@ -294,12 +323,12 @@ impl Courier<'_> {
             if let Some(ticket) = self.partitions.pool[block].ticket() {
                 self.cluster.brokers.links[ticket.socket()].connection.close();
             }
-            failed(&self.remove(slot, block));
+            failed(&self.remove(slot, block, Reason::Withdrawn));
         }
         self.partitions.agenda.sweep_at(0);
     }
 
-    fn remove(&mut self, slot: PartitionSlot, block: BlockSlot) -> Failure {
+    fn remove(&mut self, slot: PartitionSlot, block: BlockSlot, reason: Reason) -> Failure {
         let (found, pool) = (&self.cluster.brokers.topics[slot], &mut self.partitions.pool);
         let (count, is_in_doubt) =
             (pool[block].batch.record_count(), pool[block].is_in_doubt() || pool[block].ticket().is_some());
@@ -308,7 +337,7 @@ impl Courier<'_> {
         }
         pool.pop(&mut self.partitions.sequencers[slot].queue);
         pool.free(block);
-        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, refusal: None }
+        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, reason }
     }
 }
 
@@ -342,7 +371,7 @@ impl Courier<'_> {
             let Some(block) = sequencer.queue.first() else { continue };
             let error = match self.partitions.pool[block].outcome() {
                 Some(Outcome::Stored { .. }) => {
-                    self.remove(slot, block);
+                    self.remove(slot, block, Reason::Withdrawn);
                     self.cluster.brokers.context.clear_last_error();
                     continue;
                 }
@@ -351,29 +380,37 @@ impl Courier<'_> {
                 None if self.partitions.pool[block].batch.held_back > 0 => sequencer.error(),
                 None => sequencer.error().filter(|_| sequencer.needs_renewal()),
             };
-            match error.map(remedy) {
-                None => {}
-                Some(Remedy::Patience) => {
-                    sequencer.pin(self.numbers, false);
-                    self.partitions.pool[block].repeat();
-                    self.partitions.agenda.push_changed(slot);
-                }
-                Some(remedy) => {
-                    if remedy == Remedy::OtherNumbers {
+            if let Some(error) = error {
+                if let Some(reason) = reason(error) {
+                    if matches!(reason, Reason::OutOfOrder | Reason::Producer) {
                         self.numbering.require(Renewal::ProducerId, "the broker expects other numbers");
                     }
-                    failed(&Failure {
-                        refusal: error.filter(|_| remedy == Remedy::OtherRecords),
-                        ..self.remove(slot, block)
-                    });
+                    failed(&self.remove(slot, block, reason));
                     continue;
                 }
+                sequencer.pin(self.numbers, false);
+                self.partitions.pool[block].repeat();
+                self.partitions.agenda.push_changed(slot);
             }
             // One that needs an operator matters most.
             cause = cause.filter(|cause: &Error| !cause.is_retriable()).or(self.cause(slot)).or(cause);
         }
         self.partitions.review(&mut self.cluster.brokers, &mut self.identity, &Clock::TIMELESS);
+        self.withdraw_oversized(failed);
         cause
+    }
+
+    /// Frees the batches in doubt that exceed the send window. Each gets one attempt first, which may confirm it.
+    fn withdraw_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let Partitions { sequencers, pool, window, agenda, .. } = &mut self.partitions;
+            let Some(block) = sequencers[slot].queue.first() else { continue };
+            let has_failed = pool[block].is_queued() && sequencers[slot].error().is_some_and(|it| reason(it).is_none());
+            if has_failed && pool[block].needs_probe(window.len()) {
+                agenda.sweep_at(0);
+                failed(&self.remove(slot, block, Reason::Link));
+            }
+        }
     }
 
     fn cause(&self, slot: PartitionSlot) -> Option<Error> {
@@ -416,7 +453,8 @@ impl Courier<'_> {
     }
 }
 
-fn remedy(error: Error) -> Remedy {
+/// Why an error ends a batch, or `None` if the same batch may succeed later.
+fn reason(error: Error) -> Option<Reason> {
     use ErrorCode as E;
     match error {
         Error::Broker(
@@ -426,15 +464,12 @@ fn remedy(error: Error) -> Remedy {
             | E::INVALID_RECORD
             | E::INVALID_TIMESTAMP
             | E::INVALID_TOPIC_EXCEPTION,
-        ) => Remedy::OtherRecords,
+        ) => Some(Reason::Records(error)),
+        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(Reason::OutOfOrder),
         Error::Broker(
             _,
-            E::OUT_OF_ORDER_SEQUENCE_NUMBER
-            | E::UNKNOWN_PRODUCER_ID
-            | E::INVALID_PRODUCER_EPOCH
-            | E::INVALID_PRODUCER_ID_MAPPING
-            | E::PRODUCER_FENCED,
-        ) => Remedy::OtherNumbers,
-        _ => Remedy::Patience,
+            E::UNKNOWN_PRODUCER_ID | E::INVALID_PRODUCER_EPOCH | E::INVALID_PRODUCER_ID_MAPPING | E::PRODUCER_FENCED,
+        ) => Some(Reason::Producer),
+        _ => None,
     }
 }

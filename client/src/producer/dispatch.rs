@@ -20,9 +20,9 @@ use kafka_view::records::HEADER_LEN;
 /// The most partitions in one request.
 pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
 
-/// A broker works on one request of a connection at a time, so two in flight keep a near one busy. Its work is mostly per
-/// batch, so open batches below this size rather wait for more records.
-const NEAR_IN_FLIGHT: usize = 2;
+/// While requests wait for each other, two in flight keep the broker or the link busy. Each batch costs work and a header,
+/// so open batches below this size rather wait for more records.
+const BUSY_IN_FLIGHT: usize = 2;
 const SMALL_BATCH_LEN: usize = 32 << 10;
 
 /// Kafka's longest error message quotes three invalid records.
@@ -56,6 +56,8 @@ impl Request {
 struct Draft {
     socket: SocketSlot,
     leader: i32,
+    /// Its share of the send window.
+    max_len: usize,
     /// Those of a topic are adjacent.
     batches: heapless::Vec<Sealed, BATCHES_PER_REQUEST>,
     message_len: usize,
@@ -127,7 +129,7 @@ impl<'m> Dispatcher<'m> {
             if brokers.context.poll_timer(due_at).is_ready() {
                 if let Some(channel) = open(brokers, partitions, leader, index) {
                     let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
-                    let mut draft = Draft::new(partitions, channel.socket, leader, region);
+                    let mut draft = Draft::new(brokers, partitions, channel.socket, leader, region);
                     self.fill(brokers, partitions, &mut draft, index, identity, clock);
                     self.send_draft(brokers, partitions, channel, &draft.batches);
                 }
@@ -190,12 +192,17 @@ impl<'m> Dispatcher<'m> {
     ) -> ControlFlow<()> {
         let Some(found) = brokers.topics.partition(slot) else { return ControlFlow::Continue(()) };
         let config = partitions.config();
+        let split_limit = partitions.split_limit(draft.max_len);
         let (pool, sequencer) = (&mut partitions.pool, &mut partitions.sequencers[slot]);
         let belongs = found.leader == draft.leader
             && sequencer.backoff.until() <= brokers.context.now()
             && sequencer.socket(pool).is_none_or(|used| used == draft.socket);
         let next = belongs.then(|| sequencer.sendable(pool, config.max_in_flight, clock));
         let Some(next) = next.flatten() else { return ControlFlow::Continue(()) };
+        // Only the head is split, so a batch that is too large waits until those before it are stored.
+        if pool[next].batch.front.len > split_limit && sequencer.head(pool) != Some(next) {
+            return ControlFlow::Continue(());
+        }
 
         let sibling = draft.batches.iter().rposition(|sealed| brokers.topics[sealed.partition].topic == found.topic);
         draft.message_len += PARTITION_OVERHEAD;
@@ -204,7 +211,7 @@ impl<'m> Dispatcher<'m> {
         }
         draft.payload_len += pool[next].batch.front.len;
         let is_full = draft.message_len > config.client.request_buffer_len
-            || draft.message_len + draft.payload_len > config.request_limit()
+            || draft.message_len + draft.payload_len > config.request_limit().min(draft.max_len)
             || draft.previous_len > draft.scratch.len();
         if draft.batches.is_full() || is_full && !draft.batches.is_empty() {
             return ControlFlow::Break(());
@@ -212,7 +219,7 @@ impl<'m> Dispatcher<'m> {
 
         pool.close(next);
         let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
-        let numbers = sequencer.number(block, memory, clock);
+        let numbers = sequencer.number(block, memory, split_limit, clock);
         identity.note_sent(&numbers, sequencer.has_repeated());
         block.batch.seal(memory, &numbers);
         let batch = block.batch;
@@ -257,8 +264,11 @@ impl<'m> Dispatcher<'m> {
             return;
         }
         let ticket = self.encode(brokers, partitions, channel, batches);
+        let departure = partitions.window.depart(brokers.context.now());
         for sealed in batches {
-            ticket.into_iter().for_each(|ticket| partitions.pool[sealed.block].send(ticket));
+            if let Some(ticket) = ticket {
+                partitions.pool[sealed.block].send(ticket, departure);
+            }
             partitions.agenda.push_changed(sealed.partition);
         }
         ticket.into_iter().for_each(|ticket| partitions.agenda.sent(ticket, batches.len()));
@@ -294,17 +304,21 @@ impl<'m> Dispatcher<'m> {
         // The broker should give up first, so that the other partitions of the request get their answers.
         let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
-        channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..batches.len())?)
+        let len = batches.iter().map(|sealed| partitions.pool[sealed.block].batch.front.len).sum();
+        let extra_time_ms = partitions.window.extra_time_ms(len);
+        channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
 
 impl Draft {
     #[inline]
-    fn new(partitions: &Partitions<'_>, socket: SocketSlot, leader: i32, region: usize) -> Self {
+    fn new(brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot, leader: i32, region: usize) -> Self {
         let scratch_len = partitions.pool.batch_len();
+        let is_busy = |other: &SocketSlot| *other != socket && brokers.links[*other].connection.in_flight() > 0;
         Draft {
             socket,
             leader,
+            max_len: partitions.window.share(brokers.links.slots().filter(is_busy).count()),
             batches: heapless::Vec::new(),
             message_len: MESSAGE_OVERHEAD + partitions.config().client.client_id.len(),
             payload_len: 0,
@@ -325,7 +339,7 @@ impl Draft {
 fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32, index: usize) -> Option<Channel> {
     let (socket, config) = (brokers.socket_to(leader, Lane::Data)?, partitions.config());
     let connection = &brokers.links[socket].connection;
-    let is_kept_busy = connection.is_near() && connection.in_flight() >= NEAR_IN_FLIGHT;
+    let is_kept_busy = partitions.window.is_queueing() && connection.in_flight() >= BUSY_IN_FLIGHT;
     if connection.in_flight() >= config.max_in_flight
         || is_kept_busy && partitions.waits_with_less(index, SMALL_BATCH_LEN)
     {

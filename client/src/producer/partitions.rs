@@ -9,6 +9,7 @@ use super::identity::Identity;
 use super::overflow::Parked;
 use super::pool::{Pool, Terms};
 use super::sequencer::{Clock, Sequencer};
+use super::window::SendWindow;
 use crate::cluster::{Brokers, Refusal, Ticket};
 use crate::config::IS_HOST;
 use crate::connection::MAX_IN_FLIGHT;
@@ -30,6 +31,9 @@ pub(super) struct Partitions<'m> {
     pub pool: Pool<'m>,
     pub sequencers: Table<'m, PartitionSlot, Sequencer>,
     pub agenda: Agenda<'m>,
+    pub window: SendWindow,
+    /// Whether the batches are an outbox's, which fits them to the window itself, because it has to store each split.
+    keeps_batches_whole: bool,
     /// The uptime at which the next round is due.
     next_round: u64,
 }
@@ -57,7 +61,25 @@ impl<'m> Partitions<'m> {
         sequencers: Table<'m, PartitionSlot, Sequencer>,
         agenda: Agenda<'m>,
     ) -> Self {
-        Partitions { config, batch_limit: config.batch_limit(), pool, sequencers, agenda, next_round: NEVER }
+        Partitions {
+            config,
+            batch_limit: config.batch_limit(),
+            pool,
+            sequencers,
+            agenda,
+            window: SendWindow::new(config.client.request_timeout_ms),
+            keeps_batches_whole: false,
+            next_round: NEVER,
+        }
+    }
+
+    pub fn keep_batches_whole(&mut self) {
+        self.keeps_batches_whole = true;
+    }
+
+    /// The size to which a batch is split if the window has room for `len` bytes.
+    pub fn split_limit(&self, len: usize) -> usize {
+        if self.keeps_batches_whole { usize::MAX } else { len }
     }
 
     #[inline]
@@ -359,6 +381,9 @@ impl Partitions<'_> {
             brokers.context.wake(); // taking the outcome gives a parked batch its row
         }
         self.agenda.answered(ticket, slot, brokers.context.now());
+        if let Some(departure) = block.departure() {
+            self.window.answered(departure, block.batch.front.len, brokers.context.now());
+        }
         if self.config.log_append_time && answer.code.is_ok() && answer.has_create_time && !block.is_in_doubt() {
             brokers.context.report(Invalid::LogAppendTime.into());
         }
@@ -382,6 +407,9 @@ impl Partitions<'_> {
             let Some(block) = next else { break };
             if pool[block].ticket().is_some_and(|ticket| ticket.is_over(&brokers.links)) {
                 debug!("a batch for {} has no answer: {}", brokers.topics.describe(slot), brokers.context.cause());
+                if let Some(departure) = pool[block].departure() {
+                    self.window.lost(departure, brokers.context.cause(), brokers.context.now());
+                }
                 sequencer.failed(pool, block, Err(brokers.context.cause()), self.config.acks);
             }
             next = pool.next(block);
@@ -396,6 +424,8 @@ impl Partitions<'_> {
         {
             self.give_up(brokers, slot, head);
         } else if is_resting {
+            let limit = self.split_limit(self.window.len());
+            Sequencer::probe_if_above(&mut self.pool, head, limit, clock);
             self.sequencers[slot].prepare(&mut self.pool, head, identity, clock);
         }
     }

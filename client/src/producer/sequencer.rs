@@ -13,6 +13,8 @@
 //! 6. A batch is split within its epoch, even in doubt. The broker takes the first part only if it has not stored the
 //!    original, and then refuses the original. Otherwise it answers `OUT_OF_ORDER_SEQUENCE_NUMBER`. That confirms nothing,
 //!    because the leader answers from its own log before replication, so the whole batch ends as unknown.
+//! 7. A batch in doubt that exceeds the send window is split in the same way, into a small *probe* and the rest. If the broker
+//!    refuses the probe, the whole batch is sent again with more time, so that the broker can confirm it as a duplicate.
 
 use super::batch::Numbers;
 use super::block::Block;
@@ -20,6 +22,7 @@ use super::config::{Acks, ProducerConfig};
 use super::identity::Identity;
 use super::numbering::{Numbering, Renewal};
 use super::pool::{Pool, Queue};
+use super::window::MIN_LEN;
 use crate::cluster::{Backoff, Refusal, Ticket};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
@@ -145,6 +148,19 @@ impl Sequencer {
         }
     }
 
+    /// Shortens the resting head to a probe if it needs one, unless the probe's own timestamps are too old to repeat it.
+    pub fn probe_if_above(pool: &mut Pool<'_>, head: BlockSlot, limit: usize, clock: &Clock) {
+        let (block, memory) = pool.with_memory(head);
+        if !block.needs_probe(limit) {
+            return;
+        }
+        let mut probe = *block;
+        probe.start_probe(memory);
+        if !clock.has_expired(&probe) {
+            *block = probe;
+        }
+    }
+
     /// Starts a new epoch if one is needed and the resting head allows it.
     pub fn prepare(&mut self, pool: &mut Pool<'_>, head: BlockSlot, identity: &mut Identity, clock: &Clock) {
         if pool[head].is_in_doubt() {
@@ -152,7 +168,8 @@ impl Sequencer {
         }
         if self.numbering.has_repeated() || find_sent(pool, Some(head), &Block::has_open_attempt).is_some() {
             let mut batch = pool[head].batch;
-            batch.shorten(pool.memory(head), self.max_len);
+            // The send window may leave no more than this in front.
+            batch.shorten(pool.memory(head), self.max_len.min(MIN_LEN));
             if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
                 self.numbering
                     .require(Renewal::ProducerId, "old timestamps would make the broker forget a repeated batch");
@@ -220,12 +237,12 @@ impl Sequencer {
         (block.is_queued() && is_regular && clock.stamp(block) > clock.horizon).then_some(slot)
     }
 
-    /// Numbers a closed batch, unless it has numbers. It is split to the size limit, unless it is in doubt.
-    pub fn number(&mut self, block: &mut Block, memory: &[u8], clock: &Clock) -> Numbers {
+    /// Numbers a closed batch, unless it has numbers. It is split to `limit` and the topic's limit, unless it is in doubt.
+    pub fn number(&mut self, block: &mut Block, memory: &[u8], limit: usize, clock: &Clock) -> Numbers {
         if block.is_in_doubt() {
             self.numbering.repeat();
         } else {
-            block.split(memory, self.max_len);
+            block.split(memory, self.max_len.min(limit));
         }
         let sequence = block.sequence().unwrap_or_else(|| {
             let sequence = self.numbering.take(block.batch.record_count());
@@ -267,6 +284,9 @@ impl Sequencer {
                 }
                 _ if refusal.code == ErrorCode::INVALID_PRODUCER_EPOCH && !block.is_in_doubt() => {
                     self.numbering.require(Renewal::ProducerId, "the broker knows a later epoch");
+                }
+                _ if refusal.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && block.restore_after_probe(memory) => {
+                    return;
                 }
                 _ => return self.give_up(pool, slot, error),
             }
@@ -350,6 +370,7 @@ fn precedes_append(code: ErrorCode, acks: Acks) -> bool {
 mod tests {
     use super::super::batch::{Batch, Head};
     use super::super::pool::{Terms, with_pool};
+    use super::super::window::SendWindow;
     use super::*;
     use kafka_view::ApiKey;
 
@@ -380,8 +401,8 @@ mod tests {
         let slot = sequencer.sendable(pool, 5, &clock(NOW))?;
         pool.close(slot);
         let (block, memory) = pool.with_memory(slot);
-        let numbers = sequencer.number(block, memory, &clock(NOW));
-        block.send(Ticket::new(SocketSlot::FIRST, 0));
+        let numbers = sequencer.number(block, memory, usize::MAX, &clock(NOW));
+        block.send(Ticket::new(SocketSlot::FIRST, 0), SendWindow::new(0).depart(0));
         Some((numbers.epoch, numbers.sequence))
     }
 

@@ -8,6 +8,7 @@ mod idle_topics;
 mod keyless;
 mod limits;
 mod memory;
+mod narrow_links;
 mod outage;
 mod outbox;
 mod producer;

@@ -90,11 +90,13 @@ fn partitions_that_fall_silent_give_back_their_slack() {
 #[cfg_attr(kafka_view_small, ignore = "a microcontroller's tables do not grow")]
 fn one_request_carries_the_batches_of_all_of_a_leaders_partitions() {
     ProducerApp::on_heap(&mut world(500), &CONFIG, 1 << 20, |app| {
-        for _ in 0..2 {
+        for is_first in [true, false] {
             app.world.cluster.requests.clear();
             (0..2000).for_each(|_| app.try_send(&keyed(app)).unwrap());
             assert_all_stored(app);
-            assert_eq!(requests(app.world, ApiKey::PRODUCE).len(), 3);
+            // The first requests are small, until the link has shown what it carries.
+            let count = requests(app.world, ApiKey::PRODUCE).len();
+            assert!(count == 3 || is_first && count < 10, "{count} requests");
         }
         assert!(app.world.cluster.partitions.iter().all(|partition| partition.log.batches.len() <= 2));
     });

@@ -4,6 +4,7 @@ mod golden;
 mod limits;
 mod losses;
 mod medium;
+mod narrow_links;
 mod partitions;
 mod pausing;
 mod rebuilding;

@@ -37,7 +37,7 @@ fn longest_request(config: &ProducerConfig<'_>, partitions: usize, count: usize,
 #[cfg_attr(kafka_view_small, ignore = "a microcontroller's tables do not grow")]
 fn by_default_a_request_of_several_records_has_at_most_a_million_bytes() {
     // Two records of 499,950 bytes fit into a batch of a million, but not together with the request around it.
-    for (partitions, count, len) in [(200, 1200, 1000), (1, 1200, 1000), (1, 2, 499_950)] {
+    for (partitions, count, len) in [(200, 2100, 1000), (1, 2100, 1000), (1, 2, 499_950)] {
         let longest = longest_request(&ProducerConfig::new(BOOTSTRAP), partitions, count, len);
         assert!((len..=1_000_000).contains(&longest), "{longest} bytes for {partitions} partitions");
         assert!(count == 2 || longest > 980_000, "only {longest} bytes for {partitions} partitions");

@@ -6,7 +6,7 @@
 
 use super::requests;
 use client_simulation::World;
-use client_simulation::model::Topic;
+use client_simulation::model::{Fault, Topic};
 use client_simulation::writer::{Writer, id_of};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -207,13 +207,14 @@ fn a_producer_reaches_every_partition_with_one_connection_per_broker() {
 }
 
 #[test]
-fn small_batches_for_a_near_broker_grow_while_two_requests_keep_it_busy() {
-    for (latency_ms, expected) in [(1, 2), (20, 5)] {
+fn small_batches_grow_while_requests_wait_for_each_other() {
+    for (is_queueing, expected) in [(true, 2), (false, 5)] {
         let (mut world, names) = world(1, 1, 1);
-        world.network.latency_ms = latency_ms;
         let (config, mut memory) = (ProducerConfig::new(BOOTSTRAP), producer::Memory::on_heap(LEN));
         let mut producer = Producer::new(&config, &mut memory, world.entropy()).unwrap();
         let record = Record::new(names[0], b"small");
+        assert!(are_stored(&produce(&mut world, &mut producer, [record].into_iter())));
+        world.cluster.faults.script(ApiKey::PRODUCE, is_queueing.then_some(Fault::Delay(50)));
         assert!(are_stored(&produce(&mut world, &mut producer, [record].into_iter())));
         for _ in 0..8 {
             producer.send(&record, world.time()).unwrap();
@@ -222,8 +223,8 @@ fn small_batches_for_a_near_broker_grow_while_two_requests_keep_it_busy() {
             world.wait(&mut producer, world.now());
         }
         assert!(are_stored(&produce(&mut world, &mut producer, [].into_iter())));
-        let batches = world.cluster.partitions[0].produced.iter().skip(1);
-        assert_eq!(batches.take_while(|(batch, _)| batch.entries.len() == 1).count(), expected, "{latency_ms} ms");
+        let batches = world.cluster.partitions[0].produced.iter().skip(2);
+        assert_eq!(batches.take_while(|(batch, _)| batch.entries.len() == 1).count(), expected);
     }
 }
 

@@ -1,0 +1,234 @@
+//! Sizes requests by what the link has shown.
+//!
+//! A modem or tunnel accepts a request at once and sends it slowly, so only a response shows what the link carries. A request
+//! that takes longer than the timeout, or than the time between two breaks, would never arrive.
+//!
+//! The window is the number of bytes that the link carries in a *target time*, which is a fraction of both. It starts small,
+//! grows while responses are prompt, and shrinks when a request is slow or lost. All brokers share it, as they share the link.
+
+use crate::error::Error;
+
+/// A link of 64 kbit/s carries this in four seconds.
+const INITIAL_LEN: u32 = 32 << 10;
+
+/// The window after a timeout. Slow responses alone never shrink it further, because they may be the broker's doing.
+const RESTART_LEN: u32 = 16 << 10;
+
+/// The smallest window, and the size of a probe.
+pub(super) const MIN_LEN: usize = 1 << 10;
+
+/// The window grows to at most this multiple of what has been answered, because a link may let a short burst pass quickly.
+const GROWTH: u32 = 64;
+const GROWTH_AFTER_LOSS: u32 = 4;
+
+/// The target time is this fraction of the request timeout, and of the time between two breaks.
+const TARGETS_PER_TIMEOUT: u32 = 4;
+const TARGETS_PER_BREAK: u32 = 5;
+const MIN_TARGET_MS: u32 = 1000;
+
+/// A response that takes this multiple of the fastest has waited behind other requests.
+const QUEUEING_FACTOR: u32 = 3;
+
+/// Sizes count the bytes of batches before compression.
+pub(super) struct SendWindow {
+    len: u32,
+    /// The bytes that have been answered since the latest loss. It wraps.
+    answered: u32,
+    max_target_ms: u32,
+    latest_loss: Option<Loss>,
+    /// Whether a request has ever been slow, so that the window may be the link's limit and not only a first guess.
+    has_been_slow: bool,
+    fastest_response_ms: u32,
+    latest_response_ms: u32,
+}
+
+#[derive(Clone, Copy)]
+struct Loss {
+    at: u64,
+    /// The time since the loss before it, or 0 if there was none.
+    interval_ms: u32,
+}
+
+/// What the window knew when a batch was sent.
+#[derive(Clone, Copy)]
+pub(super) struct Departure {
+    /// The low bits of the uptime.
+    at: u32,
+    answered: u32,
+}
+
+impl SendWindow {
+    pub fn new(request_timeout_ms: u32) -> Self {
+        SendWindow {
+            len: INITIAL_LEN,
+            answered: 0,
+            max_target_ms: request_timeout_ms / TARGETS_PER_TIMEOUT,
+            latest_loss: None,
+            has_been_slow: false,
+            fastest_response_ms: u32::MAX,
+            latest_response_ms: 0,
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        (self.len as usize).max(MIN_LEN)
+    }
+
+    /// The most bytes in a request, while this many other connections have requests in flight.
+    pub fn share(&self, other_connections: usize) -> usize {
+        self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_LEN)
+    }
+
+    /// What to add to the timeout of a request that could not be made to fit. No link is taken to be below 8 kbit/s.
+    pub fn extra_time_ms(&self, request_len: usize) -> u32 {
+        if !self.has_been_slow || request_len <= self.len() {
+            return 0;
+        }
+        let windows = saturate(request_len.checked_div(self.len()).unwrap_or(0) as u64);
+        windows.saturating_mul(self.max_target_ms).min(saturate(request_len as u64))
+    }
+
+    /// Whether requests wait for each other, in the broker or on the link. More of them in flight would then gain nothing.
+    pub fn is_queueing(&self) -> bool {
+        self.latest_response_ms >= self.fastest_response_ms.saturating_mul(QUEUEING_FACTOR)
+    }
+
+    pub fn depart(&self, now: u64) -> Departure {
+        Departure { at: low_bits(now), answered: self.answered }
+    }
+
+    /// Learns from the response to a batch of `len` bytes.
+    pub fn answered(&mut self, departure: Departure, len: usize, now: u64) {
+        self.answered = self.answered.wrapping_add(saturate(len as u64));
+        let response_ms = departure.age_ms(now);
+        if self.precedes_latest_loss(departure, now) {
+            return;
+        }
+        self.latest_response_ms = response_ms;
+        self.fastest_response_ms = self.fastest_response_ms.min(response_ms);
+
+        // Everything that was answered in the meantime has crossed the link too.
+        let carried = self.answered.wrapping_sub(departure.answered);
+        let target_ms = self.target_ms(now);
+        let growth = if self.latest_loss.is_some() { GROWTH_AFTER_LOSS } else { GROWTH };
+        let estimate = scale(carried, target_ms, response_ms).min(carried.saturating_mul(growth));
+        if response_ms / 2 > target_ms {
+            self.len = self.len.min(RESTART_LEN);
+        }
+        self.len = self.len.max(estimate);
+        self.has_been_slow |= response_ms > self.max_target_ms / 2;
+    }
+
+    /// Learns from a batch whose response is lost. The batches that were in flight together count as one loss.
+    pub fn lost(&mut self, departure: Departure, cause: Error, now: u64) {
+        let has_timed_out = cause == Error::TimedOut;
+        self.has_been_slow |= has_timed_out;
+        if self.precedes_latest_loss(departure, now) {
+            return;
+        }
+        let proven = if has_timed_out { 0 } else { self.answered / TARGETS_PER_BREAK };
+        self.len = (self.len / 2).min(proven.max(RESTART_LEN));
+        self.answered = 0;
+        self.fastest_response_ms = u32::MAX;
+        self.latest_loss = Some(Loss { at: now, interval_ms: self.latest_loss.map_or(0, |loss| loss.age_ms(now)) });
+        debug!("requests shrink to {} bytes, because one is lost", self.len());
+    }
+
+    fn precedes_latest_loss(&self, departure: Departure, now: u64) -> bool {
+        self.latest_loss.is_some_and(|loss| departure.age_ms(now) > loss.age_ms(now))
+    }
+
+    fn target_ms(&self, now: u64) -> u32 {
+        let between_breaks_ms = self.latest_loss.map_or(u32::MAX, |loss| loss.interval_ms.max(loss.age_ms(now)));
+        (between_breaks_ms / TARGETS_PER_BREAK).max(MIN_TARGET_MS).min(self.max_target_ms)
+    }
+}
+
+impl Loss {
+    fn age_ms(self, now: u64) -> u32 {
+        saturate(now.saturating_sub(self.at))
+    }
+}
+
+impl Departure {
+    fn age_ms(self, now: u64) -> u32 {
+        low_bits(now).wrapping_sub(self.at)
+    }
+}
+
+/// About `value * numerator / denominator`, without the division of 64 bits that a microcontroller lacks.
+fn scale(value: u32, numerator: u32, denominator: u32) -> u32 {
+    let sixty_fourths = numerator.saturating_mul(64).checked_div(denominator).unwrap_or(u32::MAX);
+    (value / 8).saturating_mul(sixty_fourths) / 8
+}
+
+fn saturate(value: u64) -> u32 {
+    u32::try_from(value).unwrap_or(u32::MAX)
+}
+
+#[allow(clippy::cast_possible_truncation, reason = "no request is in flight for 49 days")]
+fn low_bits(uptime: u64) -> u32 {
+    uptime as u32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::error::NetworkError;
+
+    /// Sends full requests, one at a time, and returns the uptime after the last.
+    fn send(window: &mut SendWindow, mut now: u64, requests: usize, response_ms: impl Fn(usize) -> usize) -> u64 {
+        for _ in 0..requests {
+            let len = window.len().min(1_000_000);
+            let departure = window.depart(now);
+            now += response_ms(len) as u64;
+            window.answered(departure, len, now);
+        }
+        now
+    }
+
+    #[test]
+    fn one_prompt_response_opens_the_window_for_the_largest_request() {
+        let mut window = SendWindow::new(30_000);
+        send(&mut window, 0, 1, |_| 40);
+        assert!(window.len() > 1_000_000);
+    }
+
+    #[test]
+    fn a_narrow_link_gets_requests_of_a_quarter_of_the_timeout() {
+        let mut window = SendWindow::new(30_000);
+        send(&mut window, u64::from(u32::MAX) - 10_000, 10, |len| 600 + len / 8);
+        assert!((50_000..60_000).contains(&window.len()), "{}", window.len());
+        assert!((120_000..150_000).contains(&window.extra_time_ms(1_000_000)));
+    }
+
+    #[test]
+    fn a_slow_broker_alone_leaves_the_window_usable() {
+        let mut window = SendWindow::new(30_000);
+        let now = send(&mut window, 0, 5, |_| 2000);
+        assert!(window.len() > 1_000_000 && !window.is_queueing());
+        send(&mut window, now, 50, |_| 25_000);
+        assert_eq!(window.len(), RESTART_LEN as usize);
+    }
+
+    #[test]
+    fn a_timeout_restarts_the_window_once_for_all_batches_in_flight() {
+        let mut window = SendWindow::new(30_000);
+        let now = send(&mut window, 0, 5, |_| 10);
+        assert_eq!(window.extra_time_ms(usize::MAX), 0);
+        let departure = window.depart(now);
+        for _ in 0..5 {
+            window.lost(departure, Error::TimedOut, now + 30_000);
+        }
+        assert_eq!(window.len(), RESTART_LEN as usize);
+        assert!(window.extra_time_ms(1_000_000) > 125_000);
+    }
+
+    #[test]
+    fn a_break_leaves_a_fifth_of_what_was_carried_before_it() {
+        let mut window = SendWindow::new(30_000);
+        let now = send(&mut window, 0, 11, |_| 10);
+        window.lost(window.depart(now), NetworkError::Closed.into(), now + 1);
+        assert_eq!(window.len(), (10_000_000 + INITIAL_LEN as usize) / 5);
+    }
+}

@@ -1,0 +1,133 @@
+//! An outbox with its default settings, behind a modem or tunnel.
+
+#![cfg(not(kafka_view_small))]
+
+use super::super::narrow_links::{LINKS, Meter};
+use super::super::world;
+use super::{Rig, send_unanswered};
+use client_simulation::app::{OutboxApp, Sent, Size};
+use client_simulation::model::Fault;
+use client_simulation::{App, Bottleneck};
+use kafka_view::{ApiKey, ErrorCode};
+use kafka_view_client::outbox::{Geometry, Medium};
+
+const LARGE: Size = Size { sockets: 3, buffer_len: 500_000 };
+
+fn rig(link: Bottleneck) -> Rig {
+    let mut rig = Rig { world: world(3), ..Rig::new(Geometry::new(Medium::Disk, 14, 256 << 10, 1)) };
+    rig.config.buffer_len = 16 << 10;
+    rig.world.network.bottleneck = Some(link);
+    rig
+}
+
+/// One boot with memory for large batches, which ends in a power cut.
+fn boot(rig: &mut Rig, script: impl FnOnce(&mut OutboxApp<'_, '_>)) {
+    rig.site.boot(&mut rig.world, &rig.config, Some(LARGE), script);
+    rig.site.drive.chip().cut();
+}
+
+/// Drains, and returns the number of records in the cluster and of possible duplicates.
+fn finish(rig: &mut Rig) -> (usize, u64) {
+    boot(rig, |app| app.drain());
+    rig.site.check(&mut rig.world);
+    (rig.stored(), rig.site.status.possible_duplicates)
+}
+
+/// Confirms records of 1,000 bytes, for the first `lanes` partitions in turn.
+fn store(app: &mut OutboxApp<'_, '_>, lanes: usize, count: usize) {
+    (0..count).for_each(|number| app.send(&app.record(number % lanes, 1000)).unwrap());
+    app.sync().unwrap();
+}
+
+/// Lets the window grow on a fast link.
+fn warm_up(app: &mut OutboxApp<'_, '_>) {
+    store(app, 1, 100);
+    app.drain();
+}
+
+fn has_refused_probe(app: &mut OutboxApp<'_, '_>) -> bool {
+    app.world.cluster.partitions[0].produced.iter().any(|(_, code)| *code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
+}
+
+#[test]
+fn a_backlog_fills_the_link() {
+    for (link, has_keys) in LINKS.into_iter().flat_map(|link| [(link, false), (link, true)]) {
+        let mut rig = rig(link);
+        boot(&mut rig, |app| {
+            for number in 0..6000_u32 {
+                let mut sent = Sent { partition: None, ..app.record(0, 200) };
+                sent.entry.key = has_keys.then(|| number.to_be_bytes().into());
+                app.send(&sent).unwrap();
+            }
+            app.sync().unwrap();
+            let meter = Meter::start(app.world);
+            app.drain();
+            meter.assert_good_use(app.world);
+        });
+        assert_eq!(finish(&mut rig), (6000, 0));
+    }
+}
+
+#[test]
+fn a_round_in_doubt_is_split_when_the_link_collapses() {
+    for lanes in [1, 3] {
+        let mut rig = rig(Bottleneck::FAST);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            store(app, lanes, 1900);
+            app.world.network.bottleneck = Some(Bottleneck::SATELLITE);
+            let meter = Meter::start(app.world);
+            app.drain();
+            meter.assert_good_use(app.world);
+        });
+        assert_eq!(finish(&mut rig), (2000, 0));
+    }
+}
+
+/// Release `c303e06` has left such rounds behind.
+#[test]
+fn a_stored_round_that_never_arrived_is_split_after_a_start() {
+    for link in LINKS {
+        let mut rig = rig(Bottleneck::FAST);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            store(app, 1, 900);
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::LoseRequest]);
+            app.run_until("the request is lost", |app| app.world.cluster.faults.is_script_finished());
+        });
+        rig.world.network.bottleneck = Some(link);
+        assert_eq!(finish(&mut rig), (1000, 0));
+    }
+}
+
+#[test]
+fn a_batch_that_the_broker_has_is_confirmed_although_the_link_has_collapsed() {
+    for is_interrupted in [false, true] {
+        let mut rig = rig(Bottleneck::FAST);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            store(app, 1, 900);
+            send_unanswered(app);
+            app.run_for(100);
+            app.world.network.bottleneck = Some(Bottleneck::SATELLITE);
+            app.run_until("the probe has arrived", has_refused_probe);
+            if !is_interrupted {
+                app.drain();
+            }
+        });
+        assert_eq!(finish(&mut rig), (1000, 0));
+    }
+}
+
+#[test]
+fn a_batch_that_the_link_never_carries_again_is_counted() {
+    let mut rig = rig(Bottleneck::FAST);
+    boot(&mut rig, |app| {
+        warm_up(app);
+        store(app, 1, 900);
+        send_unanswered(app);
+        app.run_for(100);
+    });
+    rig.world.network.bottleneck = Some(Bottleneck::FLAKY);
+    assert_eq!(finish(&mut rig), (1900, 900));
+}
