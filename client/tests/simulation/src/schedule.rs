@@ -5,6 +5,7 @@ mod consumer;
 mod fleet;
 mod group;
 pub mod hostile;
+mod narrow_link;
 mod outbox;
 mod producer;
 mod runner;

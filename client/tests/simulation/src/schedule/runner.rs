@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, fleet, group, hostile, outbox, producer, setting, share};
+use super::{consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -35,7 +35,10 @@ impl Client {
     /// Runs one schedule, and panics if it fails.
     pub fn run(self, seed: u64) {
         let world = &mut setting::world(seed);
+        let has_narrow_link = seed % 41 == 40;
         match self {
+            Client::Producer if has_narrow_link => narrow_link::run_producer(world),
+            Client::Outbox if has_narrow_link => narrow_link::run_outbox(world),
             Client::Producer => producer::run(world),
             Client::Consumer => consumer::run(world),
             Client::Share if world.rng.one_in(8) => fleet::run(world),

@@ -17,10 +17,9 @@ fn run(client: Client, events: &[&str]) {
 
 #[test]
 fn producer() {
-    run(
-        Client::Producer,
-        &["stored", "refused", "unknown", "sent again", "backpressure", "duplicate recognized", "producer expired"],
-    );
+    let outcomes = ["stored", "refused", "unknown", "sent again"];
+    let situations = ["backpressure", "duplicate recognized", "producer expired", "narrow link"];
+    run(Client::Producer, &[outcomes, situations].concat());
 }
 
 #[test]
@@ -69,7 +68,7 @@ fn outbox() {
     let failures = ["storage failed", "call canceled", "damage", "unconfirmed", "full", "dropped", "stepped back"];
     let forwarding = ["duplicate recognized", "duplicate", "set aside", "declined", "patient", "paused", "low limit"];
     let reads = ["read while busy", "misread"];
-    run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding].concat());
+    run(Client::Outbox, &[&cuts[..], &failures, &reads, &forwarding, &["narrow link"]].concat());
 }
 
 /// Runs the fuzz target on random input.
