@@ -437,6 +437,7 @@ impl Forwarder<'_> {
     }
 
     fn lane(&mut self, purpose: Purpose, number: u64, body: &Body<'_>) -> Result<Option<Lane>, Error> {
+        let has_missing = self.checkpoint.round.missing > 0;
         let (layouts, hash) = (&mut self.checkpoint.round.layouts, crc32c(body.topic.as_bytes()));
         let index = layouts.iter().position(|layout| layout.hash == hash).unwrap_or(layouts.len());
         if purpose == Purpose::NewRound {
@@ -453,9 +454,11 @@ impl Forwarder<'_> {
             }
         }
         let (Some(layout), Ok(topic)) = (layouts.get(index), u8::try_from(index)) else { return Ok(None) };
-        // `repartition_end` is not stored, so it only decides whether a record joins a round, and never its lane.
+        // `repartition_end` is not stored, so it only decides whether a record joins a round, and never its lane. In a
+        // round with missing records, this one may have been unreadable when that was decided.
         let named = body.partition.filter(|partition| *partition < layout.partitions);
-        if named != body.partition && purpose == Purpose::NewRound && number >= self.repartition_end {
+        let is_undecided = purpose == Purpose::NewRound || has_missing;
+        if named != body.partition && is_undecided && number >= self.repartition_end {
             return Err(Courier::NO_SUCH_PARTITION);
         }
         let by_key = || partition_for_key(body.key()?, layout.partitions as usize);
@@ -481,6 +484,11 @@ impl Forwarder<'_> {
                 self.due_at = 0;
             }
             _ if fill.count == 0 => self.due_at = 0,
+            Purpose::Repeat(_) if missing > 0 && checkpoint.round.stage != Stage::Whole => {
+                courier.clear(&mut |_| {});
+                self.renounce_attempt();
+                return self.reopen_piece();
+            }
             Purpose::Repeat(attempt) => {
                 courier.seal_as_before(attempt.numbers(), attempt.started_at, attempt.started_uptime, now);
                 if courier.may_duplicate(now) {
@@ -513,7 +521,7 @@ impl Forwarder<'_> {
             count: fill.count,
             to_split: 0,
             has_exceeded_link: false,
-            longer_end: self.prober.longer_end(checkpoint.round.attempt_end(), checkpoint.round.end),
+            longer_end: self.prober.longer_end(checkpoint),
             failure: None,
             cause: None,
             next_at,
@@ -524,10 +532,11 @@ impl Forwarder<'_> {
     fn stop(&mut self, fill: &Fill, error: Error) {
         self.courier.clear(&mut |_| {});
         match fill.purpose {
+            // The round's layouts cannot change, so only a new round can wait for the partition.
+            _ if error == Courier::NO_SUCH_PARTITION && self.checkpoint.round.is_open() => return self.abandon_round(),
             Purpose::Repeat(_) => {
                 warn!("the outbox cannot build the batches that it has sent before its start: {}", error);
-                self.checkpoint.count_round();
-                (self.is_saved, self.due_at) = (false, 0);
+                self.renounce_attempt();
             }
             // The batches wait for a producer ID.
             _ if fill.count > 0 => {}
@@ -541,6 +550,19 @@ impl Forwarder<'_> {
                 }
             },
         }
+        self.reopen_piece();
+    }
+
+    /// Counts the round, and makes sure that the attempt's numbers are not used again.
+    fn renounce_attempt(&mut self) {
+        self.checkpoint.count_round();
+        self.checkpoint.round.attempt = None;
+        self.is_saved = false;
+        self.due_at = 0;
+    }
+
+    /// Leaves the records of an attempt that has not started to the next one.
+    fn reopen_piece(&mut self) {
         let round = &mut self.checkpoint.round;
         match round.stage {
             Stage::Repair(ref piece) => round.repair_from(piece.start),
@@ -571,6 +593,11 @@ impl Forwarder<'_> {
 
     /// Drops the records before a number.
     pub fn drop_before(&mut self, number: u64) {
+        let round = &self.checkpoint.round;
+        let cuts_piece = matches!(&round.stage, Stage::Repair(piece) if piece.start < number && number < round.end);
+        if cuts_piece && round.attempt.is_some() {
+            self.renounce_attempt();
+        }
         let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;
         warn!("the outbox is full, and drops {} records", number - *cursor);
         round.dropped += number - *cursor;

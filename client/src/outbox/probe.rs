@@ -7,6 +7,7 @@
 //! None of this is stored. After a start, a piece that is out of order is restored to the rest of its lane, which is the
 //! batch that the whole round had.
 
+use super::checkpoint::Checkpoint;
 use crate::producer::{Fit, MAX_REFUSED_PROBES};
 
 pub(super) struct Prober {
@@ -56,14 +57,16 @@ impl Prober {
         self.piece = Piece::ProbeFor(piece_end);
     }
 
-    /// The end of the longer batch to restore, if the piece that ends before `piece_end` is out of order.
-    pub fn longer_end(&self, piece_end: u64, round_end: u64) -> Option<u64> {
+    /// The end of the longer batch to restore, if the checkpoint's piece is out of order.
+    pub fn longer_end(&self, checkpoint: &Checkpoint) -> Option<u64> {
         let end = match self.piece {
-            Piece::Recovered => round_end,
+            // Release `c303e06` kept an attempt whose first records it had dropped.
+            Piece::Recovered if checkpoint.dropped > 0 => return None,
+            Piece::Recovered => checkpoint.round.end,
             Piece::ProbeFor(end) => end,
             Piece::Other => return None,
         };
-        (end > piece_end && self.refused_probes < MAX_REFUSED_PROBES).then_some(end)
+        (end > checkpoint.round.attempt_end() && self.refused_probes < MAX_REFUSED_PROBES).then_some(end)
     }
 
     pub fn restore(&mut self) {
