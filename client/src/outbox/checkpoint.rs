@@ -8,6 +8,8 @@ use crate::bytes::{Writer, take_varint};
 const FIELDS: usize = 17;
 const FIELDS_WITHOUT_ROUND: usize = 7;
 
+const NO_ATTEMPT: Attempt = Attempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None };
+
 #[derive(Debug, PartialEq)]
 pub(super) struct Checkpoint {
     /// The number of the first record that is not settled.
@@ -72,14 +74,15 @@ impl Checkpoint {
     }
 
     pub fn encode(&self, out: &mut Writer<'_>) {
-        let Round { stage, end, missing, dropped: _, is_counted, attempt, in_doubt, layouts, lanes } = &self.round;
+        let Round { stage, end, missing, dropped: _, is_counted, attempt, in_doubt, refused_probes, layouts, lanes } =
+            &self.round;
         let (stage, piece, lanes) = match stage {
             Stage::Closed => (0, self.cursor..self.cursor, &[][..]),
             // Lanes that fail are noted before the attempt has ended.
             Stage::Whole => (1, self.cursor..self.cursor, &[][..]),
             Stage::Repair(piece) => (2, piece.clone(), lanes.as_slice()),
         };
-        let attempt = attempt.unwrap_or(Attempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None });
+        let attempt = attempt.unwrap_or(NO_ATTEMPT);
         let from_cursor = |number: u64| number.saturating_sub(self.cursor) as i64;
         let fields: [i64; FIELDS] = [
             self.cursor as i64,
@@ -108,8 +111,12 @@ impl Checkpoint {
         layouts.iter().for_each(|layout| write(&[layout.hash.into(), layout.partitions.into(), layout.keyless.into()]));
         lanes.iter().for_each(|lane| write(&[lane.topic.into(), lane.partition.into()]));
         // The last lane's attempt is among the fields above.
-        if let Some(whole) = in_doubt.filter(|_| lanes.len() > 1) {
+        if lanes.len() > 1 && (in_doubt.is_some() || *refused_probes > 0) {
+            let whole = in_doubt.unwrap_or(NO_ATTEMPT);
             write(&[whole.producer_id, whole.epoch.into(), whole.started_at]);
+        }
+        if *refused_probes > 0 {
+            write(&[(*refused_probes).into()]);
         }
     }
 
@@ -158,6 +165,7 @@ impl Checkpoint {
         if lanes > 1 {
             round.in_doubt = read(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
         }
+        round.refused_probes = take_varint(bytes).and_then(|count| count.try_into().ok()).unwrap_or(0);
         (if stage == 1 { round.attempt.is_some() && lanes == 0 } else { lanes > 0 }).then_some(())
     }
 }
@@ -204,6 +212,7 @@ mod tests {
             is_counted: true,
             attempt: Some(ATTEMPT),
             in_doubt: None,
+            refused_probes: 0,
             layouts: core::iter::repeat_n(layout, limits.topics).collect(),
             lanes: core::iter::repeat_n(Lane { topic: 63, partition: i32::MAX }, limits.lanes).collect(),
         };
@@ -231,15 +240,31 @@ mod tests {
         for limits in [Limits::SMALL, Limits::LARGE] {
             let mut checkpoint = largest(limits);
             checkpoint.round.in_doubt = Some(ATTEMPT);
+            checkpoint.round.refused_probes = 8;
             let mut bytes = vec![0; (Checkpoint::max_len(limits) - FRAME_LEN) as usize];
             let mut out = Writer::new(&mut bytes);
             checkpoint.encode(&mut out);
             let len = out.len();
-            for (len, expected) in [(len, checkpoint), (len - 23, largest(limits))] {
+            for (len, expected) in [(len, checkpoint), (len - 24, largest(limits))] {
                 let mut decoded = Checkpoint::NEW;
                 assert!(decoded.decode(&bytes[..len]));
                 assert_eq!(decoded, expected);
             }
+        }
+    }
+
+    /// These bytes of format 1 must never change.
+    #[test]
+    fn refused_probes_follow_the_lanes_or_the_place_of_their_attempt() {
+        let one_lane: &[u8] = &[0, 1, 0, 0, 0, 0, 4, 10, 0, 0, 0, 4, 2, 0, 1, 2, 2, 14, 4, 0, 0, 0, 6];
+        let two_lanes: &[u8] = &[0, 1, 0, 0, 0, 0, 4, 10, 0, 0, 0, 4, 2, 0, 1, 2, 4, 14, 4, 0, 0, 0, 0, 2, 1, 1, 1, 6];
+        for bytes in [one_lane, two_lanes] {
+            let mut decoded = Checkpoint::NEW;
+            assert!(decoded.decode(bytes));
+            assert_eq!((decoded.round.refused_probes, decoded.round.in_doubt), (3, None));
+            let mut encoded = vec![0; bytes.len()];
+            decoded.encode(&mut Writer::new(&mut encoded));
+            assert_eq!(encoded, bytes);
         }
     }
 

@@ -3,7 +3,7 @@
 use super::checkpoint::Checkpoint;
 use super::log::Place;
 use super::obstacle::Obstacle;
-use super::probe::Prober;
+use super::probe::Piece;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Stage};
 use crate::error::{Error, ProtocolError};
@@ -28,7 +28,7 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The most records in the next round.
     round_len: usize,
-    prober: Prober,
+    piece: Piece,
     /// Where the latest piece of a repair starts.
     bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
@@ -69,8 +69,6 @@ struct Flight {
     count: usize,
     /// How many of those records are in batches that are certainly not stored and have to be split.
     to_split: usize,
-    /// Whether one of its batches was too large for the link.
-    has_exceeded_link: bool,
     /// If it is a probe, the end of the longer batch to restore should it be out of order.
     longer_end: Option<u64>,
     /// The latest batch that failed.
@@ -133,7 +131,7 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             round_len: usize::MAX,
-            prober: Prober::AFTER_START,
+            piece: Piece::Recovered,
             bookmark: None,
             ordered_refusal: None,
             repartition_end: 0,
@@ -150,7 +148,7 @@ impl<'m> Forwarder<'m> {
         self.bookmark = None;
         self.piece_len = usize::MAX;
         self.round_len = usize::MAX;
-        self.prober = Prober::AFTER_START;
+        self.piece = Piece::Recovered;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -280,20 +278,20 @@ impl Forwarder<'_> {
             Some(Failure { count, reason: Reason::Records(_), .. }) => self.piece_len = count.div_ceil(2),
             _ => self.piece_len = self.piece_len.saturating_mul(2),
         }
-        if flight.has_exceeded_link {
-            self.prober.suspect_link();
-        }
         match (&mut round.stage, failure, flight.restored_end()) {
             (Stage::Closed | Stage::Whole, ..) => {
                 round.repair_lane(*cursor);
-                self.prober.start_lane(round.end);
+                self.piece = Piece::Ordinary;
             }
             (Stage::Repair(piece), _, Some(end)) => {
                 piece.end = end;
                 self.piece_len = usize::MAX;
-                self.prober.restore();
+                self.piece = Piece::Restored;
+                round.refused_probes += 1;
             }
-            (Stage::Repair(piece), Some(Failure { reason: Reason::Link, .. }), _) => self.prober.probe(piece.end),
+            (Stage::Repair(piece), Some(Failure { reason: Reason::Link, .. }), _) => {
+                self.piece = Piece::ProbeFor(piece.end)
+            }
             // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
             (Stage::Repair(_), Some(failure), _) if failure.is_in_doubt && !round.is_counted => {}
             (Stage::Repair(piece), Some(_), _) => {
@@ -307,7 +305,7 @@ impl Forwarder<'_> {
             (Stage::Repair(_), None, _) => {
                 round.lanes.pop();
                 round.repair_lane(*cursor);
-                self.prober.start_lane(round.end);
+                self.piece = Piece::Ordinary;
             }
         }
         if !round.lanes.is_empty() {
@@ -365,16 +363,15 @@ impl Forwarder<'_> {
             _ if self.checkpoint.cluster.is_some_and(|bound| bound != found) => return None,
             Some(attempt) => Purpose::Repeat(attempt),
             None if !self.courier.has_id() => return None,
-            None if round.is_open() => {
-                self.prober.start_piece();
-                Purpose::NextPiece
-            }
+            None if round.is_open() => Purpose::NextPiece,
             None => {
-                self.prober = Prober::FOR_NEW_ROUND;
                 round.end = end;
                 Purpose::NewRound
             }
         };
+        if round.attempt.is_none() {
+            self.piece = Piece::Ordinary;
+        }
         for layout in &mut round.layouts {
             layout.slot = None;
             layout.highest_chosen = -1;
@@ -420,7 +417,7 @@ impl Forwarder<'_> {
         {
             let fit = match fill.purpose {
                 _ if fill.count >= max_count => return Err(Error::Full),
-                Purpose::Repeat(_) => self.prober.fit(),
+                Purpose::Repeat(_) => self.piece.fit(),
                 _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
             };
@@ -491,6 +488,9 @@ impl Forwarder<'_> {
             }
             Purpose::Repeat(attempt) => {
                 courier.seal_as_before(attempt.numbers(), attempt.started_at, attempt.started_uptime, now);
+                if self.piece == Piece::Restored {
+                    courier.rule_out_probes();
+                }
                 if courier.may_duplicate(now) {
                     checkpoint.count_round();
                 }
@@ -520,8 +520,7 @@ impl Forwarder<'_> {
             first: fill.first,
             count: fill.count,
             to_split: 0,
-            has_exceeded_link: false,
-            longer_end: self.prober.longer_end(checkpoint),
+            longer_end: self.piece.longer_end(checkpoint),
             failure: None,
             cause: None,
             next_at,
@@ -678,7 +677,6 @@ impl Flight {
             }
             return;
         }
-        self.has_exceeded_link |= failure.reason == Reason::Link;
         let keeps_epoch = match failure.reason {
             Reason::Records(_) => failure.count > 1 && !round.is_counted,
             Reason::Link => true,

@@ -51,6 +51,8 @@ pub(super) struct Round {
     pub attempt: Option<Attempt>,
     /// The attempt at the whole round, if it may have stored lanes that wait for their repair.
     pub in_doubt: Option<Attempt>,
+    /// How often a probe for the attempt's piece was out of order.
+    pub refused_probes: u8,
     pub layouts: Vec<Layout, { Limits::LARGE.topics }>,
     /// The lanes to repair. The last one comes first.
     pub lanes: Vec<Lane, { Limits::LARGE.lanes }>,
@@ -111,6 +113,7 @@ impl Round {
         is_counted: false,
         attempt: None,
         in_doubt: None,
+        refused_probes: 0,
         layouts: Vec::new(),
         lanes: Vec::new(),
     };
@@ -124,6 +127,7 @@ impl Round {
         (self.stage, self.end, self.missing, self.is_counted, self.attempt) = (Stage::Closed, 0, 0, false, None);
         self.dropped = 0;
         self.in_doubt = None;
+        self.refused_probes = 0;
         self.layouts.clear();
         self.lanes.clear();
     }
@@ -154,6 +158,7 @@ impl Round {
     /// Goes on with the last lane from a record, in a new epoch.
     pub fn repair_from(&mut self, number: u64) {
         (self.stage, self.attempt) = (Stage::Repair(number..self.end), None);
+        self.refused_probes = 0;
     }
 
     /// Starts the repair of the last lane.

@@ -39,11 +39,12 @@ pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 /// A probe is the first records of a batch in doubt that the link may not carry. See rule 7 of the sequencer.
 #[derive(Clone, Copy, PartialEq)]
 enum Probe {
-    None,
+    /// The front may be replaced by one.
+    Allowed,
     /// The front is a probe for one of this length.
     For(u32),
-    /// The next attempt has the whole front again.
-    Refused,
+    /// The next attempt has the whole front, because the broker has answered it, or has refused its probe.
+    RuledOut,
 }
 
 /// The records that an earlier attempt may have stored.
@@ -92,7 +93,7 @@ impl Block {
             partition: None,
             sequence: None,
             doubt: Doubt::None,
-            probe: Probe::None,
+            probe: Probe::Allowed,
             refused_probes: 0,
             needs_pause: false,
             had_grace: false,
@@ -224,13 +225,20 @@ impl Block {
 
     /// Whether the batch is in doubt, exceeds `limit`, and could be replaced by a probe.
     pub fn needs_probe(&self, limit: usize) -> bool {
-        self.is_in_doubt() && self.batch.front.len > limit && self.batch.can_split() && self.probe == Probe::None
+        self.is_in_doubt() && self.batch.front.len > limit && self.batch.can_split() && self.probe == Probe::Allowed
     }
 
     /// Shortens the front to a probe.
     pub fn start_probe(&mut self, memory: &[u8]) {
         self.probe = Probe::For(u32::try_from(self.batch.front.len).unwrap_or(u32::MAX));
-        self.split(memory, MIN_LEN);
+        self.batch.shorten(memory, MIN_LEN);
+    }
+
+    /// Makes the next attempt have the whole front, unless that is a probe already.
+    pub fn rule_out_probe(&mut self) {
+        if self.probe == Probe::Allowed {
+            self.probe = Probe::RuledOut;
+        }
     }
 
     /// Restores the front after the broker has refused a probe. Returns whether it has.
@@ -240,7 +248,7 @@ impl Block {
             return false;
         }
         self.refused_probes += 1;
-        self.probe = Probe::Refused;
+        self.probe = Probe::RuledOut;
         self.batch.extend_front(memory, len as usize);
         true
     }
@@ -258,8 +266,8 @@ impl Block {
     pub fn send(&mut self, ticket: Ticket, departure: Departure) {
         debug_assert!(matches!(self.state, State::Closed) && self.sequence.is_some(), "the batch should be sealed");
         self.state = State::InFlight(ticket, departure);
-        if self.probe == Probe::Refused {
-            self.probe = Probe::None;
+        if self.probe == Probe::RuledOut {
+            self.probe = Probe::Allowed;
         }
     }
 
@@ -287,6 +295,8 @@ impl Block {
         }
         if self.doubt == Doubt::All {
             self.batch.extend_front(memory, usize::MAX);
+        } else if let Probe::For(len) = self.probe {
+            self.batch.extend_front(memory, len as usize);
         }
         self.state = State::Done(if self.is_in_doubt() { Outcome::Unknown(error) } else { Outcome::Refused(error) });
         self.batch.seal(memory, &Numbers::NONE);
@@ -306,7 +316,7 @@ impl Block {
         self.state = State::Closed;
         self.sequence = None;
         self.doubt = Doubt::None;
-        self.probe = Probe::None;
+        self.probe = Probe::Allowed;
         self.refused_probes = 0;
     }
 

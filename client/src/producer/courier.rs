@@ -282,6 +282,11 @@ impl Courier<'_> {
         self.pin(numbers);
     }
 
+    /// Lets each sealed batch have one attempt, even if it exceeds the send window.
+    pub fn rule_out_probes(&mut self) {
+        self.partitions.pool.for_each(&Block::rule_out_probe);
+    }
+
     fn number(&mut self, clock: &Clock, age_ms: Option<i64>, is_in_doubt: bool) {
         let Partitions { sequencers, pool, .. } = &mut self.partitions;
         for slot in self.cluster.brokers.topics.partition_slots() {
@@ -400,13 +405,12 @@ impl Courier<'_> {
         cause
     }
 
-    /// Frees the batches in doubt that exceed the send window. Each gets one attempt first, which may confirm it.
+    /// Frees the batches in doubt that exceed the send window.
     fn withdraw_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Partitions { sequencers, pool, window, agenda, .. } = &mut self.partitions;
             let Some(block) = sequencers[slot].queue.first() else { continue };
-            let has_failed = pool[block].is_queued() && sequencers[slot].error().is_some_and(|it| reason(it).is_none());
-            if has_failed && pool[block].needs_probe(window.len()) {
+            if pool[block].is_queued() && pool[block].needs_probe(window.len()) {
                 agenda.sweep_at(0);
                 failed(&self.remove(slot, block, Reason::Link));
             }

@@ -267,6 +267,9 @@ impl Sequencer {
         let is_head = self.head(pool) == Some(slot);
         let (block, memory) = pool.with_memory(slot);
         block.failed(!answer.is_ok_and(|refusal| precedes_append(refusal.code, acks)));
+        if answer.is_ok() {
+            block.rule_out_probe(); // the link has carried the batch
+        }
         self.confirmed = UNCONFIRMED;
         if !is_head {
             return;

@@ -124,7 +124,7 @@ impl<'m> Producer<'m> {
 
     /// The next outcome. Those of a partition come in the order of its records.
     ///
-    /// Records keep their memory until it is taken. After a failure, their partition also waits for that.
+    /// Records keep their memory until it is taken. After a failure or a split, their partition also waits for that.
     pub fn delivery(&mut self) -> Option<Delivery<'_, 'm>> {
         let (brokers, partitions, partitioner) =
             (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);

@@ -36,6 +36,8 @@ pub(super) struct SendWindow {
     answered: u32,
     max_target_ms: u32,
     latest_loss: Option<Loss>,
+    /// The number of losses. It wraps.
+    losses: u8,
     /// Whether a request has ever been slow, so that the window may be the link's limit and not only a first guess.
     has_been_slow: bool,
     fastest_response_ms: u32,
@@ -55,6 +57,7 @@ pub(super) struct Departure {
     /// The low bits of the uptime.
     at: u32,
     answered: u32,
+    losses: u8,
 }
 
 impl SendWindow {
@@ -64,6 +67,7 @@ impl SendWindow {
             answered: 0,
             max_target_ms: request_timeout_ms / TARGETS_PER_TIMEOUT,
             latest_loss: None,
+            losses: 0,
             has_been_slow: false,
             fastest_response_ms: u32::MAX,
             latest_response_ms: 0,
@@ -94,16 +98,16 @@ impl SendWindow {
     }
 
     pub fn depart(&self, now: u64) -> Departure {
-        Departure { at: low_bits(now), answered: self.answered }
+        Departure { at: low_bits(now), answered: self.answered, losses: self.losses }
     }
 
-    /// Learns from the response to a batch of `len` bytes.
+    /// Learns from the response to a batch of `len` bytes, unless the batch is older than the latest loss.
     pub fn answered(&mut self, departure: Departure, len: usize, now: u64) {
         self.answered = self.answered.wrapping_add(saturate(len as u64));
-        let response_ms = departure.age_ms(now);
-        if self.precedes_latest_loss(departure, now) {
+        if departure.losses != self.losses {
             return;
         }
+        let response_ms = departure.age_ms(now);
         self.latest_response_ms = response_ms;
         self.fastest_response_ms = self.fastest_response_ms.min(response_ms);
 
@@ -112,8 +116,15 @@ impl SendWindow {
         let target_ms = self.target_ms(now);
         let growth = if self.latest_loss.is_some() { GROWTH_AFTER_LOSS } else { GROWTH };
         let estimate = scale(carried, target_ms, response_ms).min(carried.saturating_mul(growth));
-        if response_ms / 2 > target_ms {
+        let was_alone = carried <= self.len.max(saturate(MIN_LEN as u64));
+        if was_alone && response_ms - self.fastest_response_ms <= response_ms / 4 {
+            // No smaller request has been much faster, so the time may be the broker's. A larger request will show.
+            self.len = self.len.max(carried.saturating_add(carried / 2));
+        } else if response_ms / 2 > target_ms {
             self.len = self.len.min(RESTART_LEN);
+            if was_alone {
+                self.fastest_response_ms = response_ms;
+            }
         }
         self.len = self.len.max(estimate);
         self.has_been_slow |= response_ms > self.max_target_ms / 2;
@@ -123,19 +134,16 @@ impl SendWindow {
     pub fn lost(&mut self, departure: Departure, cause: Error, now: u64) {
         let has_timed_out = cause == Error::TimedOut;
         self.has_been_slow |= has_timed_out;
-        if self.precedes_latest_loss(departure, now) {
+        if departure.losses != self.losses {
             return;
         }
+        self.losses = self.losses.wrapping_add(1);
         let proven = if has_timed_out { 0 } else { self.answered / TARGETS_PER_BREAK };
         self.len = (self.len / 2).min(proven.max(RESTART_LEN));
         self.answered = 0;
         self.fastest_response_ms = u32::MAX;
         self.latest_loss = Some(Loss { at: now, interval_ms: self.latest_loss.map_or(0, |loss| loss.age_ms(now)) });
         debug!("requests shrink to {} bytes, because one is lost", self.len());
-    }
-
-    fn precedes_latest_loss(&self, departure: Departure, now: u64) -> bool {
-        self.latest_loss.is_some_and(|loss| departure.age_ms(now) > loss.age_ms(now))
     }
 
     fn target_ms(&self, now: u64) -> u32 {
@@ -203,12 +211,12 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_broker_alone_leaves_the_window_usable() {
-        let mut window = SendWindow::new(30_000);
-        let now = send(&mut window, 0, 5, |_| 2000);
-        assert!(window.len() > 1_000_000 && !window.is_queueing());
-        send(&mut window, now, 50, |_| 25_000);
-        assert_eq!(window.len(), RESTART_LEN as usize);
+    fn a_slow_broker_gets_full_requests() {
+        let (mut window, mut now) = (SendWindow::new(30_000), 0);
+        for response_ms in [8000, 2000, 20_000] {
+            now = send(&mut window, now, 15, |_| response_ms);
+            assert!(window.len() > 1_000_000 && !window.is_queueing(), "{response_ms} ms");
+        }
     }
 
     #[test]
@@ -218,8 +226,9 @@ mod tests {
         assert_eq!(window.extra_time_ms(usize::MAX), 0);
         let departure = window.depart(now);
         for _ in 0..5 {
-            window.lost(departure, Error::TimedOut, now + 30_000);
+            window.lost(departure, Error::TimedOut, now);
         }
+        window.answered(departure, 1000, now);
         assert_eq!(window.len(), RESTART_LEN as usize);
         assert!(window.extra_time_ms(1_000_000) > 125_000);
     }

@@ -119,6 +119,21 @@ fn a_stored_batch_that_the_link_never_carries_again_ends_as_unknown() {
     });
 }
 
+/// Such as a leader that waits for its replicas.
+#[test]
+fn a_batch_whose_attempts_are_answered_needs_no_probe() {
+    produce(Bottleneck::FAST, 1, |app| {
+        let faults = [Fault::LoseResponse, Fault::None].into_iter();
+        let timeouts = [Fault::ErrorAfterAppend(ErrorCode::REQUEST_TIMED_OUT); 20];
+        warm_up(app);
+        let first = wire(app, 0).len();
+        app.world.cluster.faults.script(ApiKey::PRODUCE, faults.chain(timeouts));
+        send(app, 900, 1000);
+        assert_all_stored(app);
+        assert_eq!(wire(app, 0)[first..].iter().filter(|(_, _, count)| *count < 900).count(), 1);
+    });
+}
+
 #[test]
 fn a_record_that_takes_longer_than_the_timeout_gets_more_time() {
     produce(Bottleneck::SATELLITE, 1, |app| {

@@ -120,6 +120,24 @@ fn a_batch_that_the_broker_has_is_confirmed_although_the_link_has_collapsed() {
 }
 
 #[test]
+fn a_device_that_is_never_awake_long_enough_for_the_batch_gets_past_it() {
+    for (fault, expected) in [(Fault::LoseRequest, (1000, 0)), (Fault::Silence, (1900, 900))] {
+        let mut rig = rig(Bottleneck::FAST);
+        boot(&mut rig, |app| {
+            warm_up(app);
+            store(app, 1, 900);
+            app.world.cluster.faults.script(ApiKey::PRODUCE, [fault]);
+            app.run_until("the request has arrived", |app| app.world.cluster.faults.is_script_finished());
+        });
+        rig.world.sleep(1000);
+        rig.world.network.bottleneck = Some(Bottleneck::SATELLITE);
+        (0..25).for_each(|_| boot(&mut rig, |app| app.run_for(25_000)));
+        assert_eq!(rig.site.status.records, 0);
+        assert_eq!(finish(&mut rig), expected);
+    }
+}
+
+#[test]
 fn a_batch_that_the_link_never_carries_again_is_counted() {
     let mut rig = rig(Bottleneck::FAST);
     boot(&mut rig, |app| {
