@@ -25,12 +25,16 @@ pub struct Config<'a> {
     pub sasl: Option<Sasl<'a>>,
     /// How long connecting may take, with DNS and TLS. Default: 10 s.
     pub connect_timeout_ms: u32,
-    /// How long a request may go without a byte in either direction, in addition to a long poll. Default: 30 s.
+    /// How long a request may go without a byte in either direction. Default: 30 s.
+    ///
+    /// A long poll gets more time, and so does a Produce request that is too large for a slow link.
     pub request_timeout_ms: u32,
     /// How long an unused connection stays open. Default: 3 minutes, because some NATs silently drop it after 4.
     pub max_idle_ms: u32,
-    /// Extends `max_idle_ms` on a network [with TCP keepalive](crate::adapters::Network::has_keepalive), unless that is below
-    /// its default. Default: 9 minutes, because brokers close a connection after 10.
+    /// How long an unused connection stays open on a network [with TCP keepalive](crate::adapters::Network::has_keepalive).
+    /// Default: 9 minutes, because brokers close a connection after 10.
+    ///
+    /// It is ignored if `max_idle_ms` is below 3 minutes. Otherwise, the longer of the two applies.
     pub max_idle_with_keepalive_ms: u32,
     /// The pause after a failure. It doubles with each further one, and jitter takes off up to half. Default: 100 ms.
     pub backoff_ms: u32,

@@ -3,7 +3,7 @@
 use super::checkpoint::Checkpoint;
 use super::log::Place;
 use super::obstacle::Obstacle;
-use super::probe::Piece;
+use super::probe::PieceKind;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Stage};
 use crate::error::{Error, ProtocolError};
@@ -28,7 +28,7 @@ pub(super) struct Forwarder<'m> {
     piece_len: usize,
     /// The most records in the next round.
     round_len: usize,
-    piece: Piece,
+    piece_kind: PieceKind,
     /// Where the latest piece of a repair starts.
     bookmark: Option<Bookmark>,
     /// The application wants the next record refused with this error.
@@ -131,7 +131,7 @@ impl<'m> Forwarder<'m> {
             limits,
             piece_len: usize::MAX,
             round_len: usize::MAX,
-            piece: Piece::Recovered,
+            piece_kind: PieceKind::Recovered,
             bookmark: None,
             ordered_refusal: None,
             repartition_end: 0,
@@ -148,7 +148,7 @@ impl<'m> Forwarder<'m> {
         self.bookmark = None;
         self.piece_len = usize::MAX;
         self.round_len = usize::MAX;
-        self.piece = Piece::Recovered;
+        self.piece_kind = PieceKind::Recovered;
         if self.checkpoint.round.stage == Stage::Whole {
             self.checkpoint.round.lanes.clear();
         }
@@ -278,34 +278,27 @@ impl Forwarder<'_> {
             Some(Failure { count, reason: Reason::Records(_), .. }) => self.piece_len = count.div_ceil(2),
             _ => self.piece_len = self.piece_len.saturating_mul(2),
         }
-        match (&mut round.stage, failure, flight.restored_end()) {
-            (Stage::Closed | Stage::Whole, ..) => {
-                round.repair_lane(*cursor);
-                self.piece = Piece::Ordinary;
-            }
-            (Stage::Repair(piece), _, Some(end)) => {
-                piece.end = end;
-                self.piece_len = usize::MAX;
-                self.piece = Piece::Restored;
-                round.refused_probes += 1;
-            }
-            (Stage::Repair(piece), Some(Failure { reason: Reason::Link, .. }), _) => {
-                self.piece = Piece::ProbeFor(piece.end)
+        self.piece_kind = PieceKind::Ordinary;
+        if let (Stage::Repair(piece), Some(end)) = (&mut round.stage, flight.restored_end()) {
+            // The broker probably has the longer batch, and can only confirm it as a whole.
+            piece.end = end;
+            round.refused_probes += 1;
+            self.piece_len = usize::MAX;
+            self.piece_kind = PieceKind::Restored;
+            return false;
+        }
+        match (&round.stage, failure) {
+            (Stage::Closed | Stage::Whole, _) => round.repair_lane(*cursor),
+            (Stage::Repair(piece), Some(Failure { reason: Reason::ExceedsWindow, .. })) => {
+                self.piece_kind = PieceKind::ProbeFor(piece.end);
             }
             // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
-            (Stage::Repair(_), Some(failure), _) if failure.is_in_doubt && !round.is_counted => {}
-            (Stage::Repair(piece), Some(_), _) => {
-                let start = piece.start;
-                round.repair_from(start);
-            }
-            (Stage::Repair(piece), None, _) if piece.end < round.end => {
-                let end = piece.end;
-                round.repair_from(end);
-            }
-            (Stage::Repair(_), None, _) => {
+            (Stage::Repair(_), Some(failure)) if failure.is_in_doubt && !round.is_counted => {}
+            (Stage::Repair(piece), Some(_)) => round.repair_from(piece.start),
+            (Stage::Repair(piece), None) if piece.end < round.end => round.repair_from(piece.end),
+            (Stage::Repair(_), None) => {
                 round.lanes.pop();
                 round.repair_lane(*cursor);
-                self.piece = Piece::Ordinary;
             }
         }
         if !round.lanes.is_empty() {
@@ -370,7 +363,7 @@ impl Forwarder<'_> {
             }
         };
         if round.attempt.is_none() {
-            self.piece = Piece::Ordinary;
+            self.piece_kind = PieceKind::Ordinary;
         }
         for layout in &mut round.layouts {
             layout.slot = None;
@@ -417,7 +410,7 @@ impl Forwarder<'_> {
         {
             let fit = match fill.purpose {
                 _ if fill.count >= max_count => return Err(Error::Full),
-                Purpose::Repeat(_) => self.piece.fit(),
+                Purpose::Repeat(_) => self.piece_kind.fit(),
                 _ if fill.ordered_refusal.is_some() => return Err(Error::Full),
                 _ => Fit::New(self.limits.lanes),
             };
@@ -451,8 +444,8 @@ impl Forwarder<'_> {
             }
         }
         let (Some(layout), Ok(topic)) = (layouts.get(index), u8::try_from(index)) else { return Ok(None) };
-        // `repartition_end` is not stored, so it only decides whether a record joins a round, and never its lane. In a
-        // round with missing records, this one may have been unreadable when that was decided.
+        // `repartition_end` is not stored, so a record's lane must not depend on it. It only admits the record to a round.
+        // If the round has unreadable records, this one may never have been admitted.
         let named = body.partition.filter(|partition| *partition < layout.partitions);
         let is_undecided = purpose == Purpose::NewRound || has_missing;
         if named != body.partition && is_undecided && number >= self.repartition_end {
@@ -488,7 +481,7 @@ impl Forwarder<'_> {
             }
             Purpose::Repeat(attempt) => {
                 courier.seal_as_before(attempt.numbers(), attempt.started_at, attempt.started_uptime, now);
-                if self.piece == Piece::Restored {
+                if self.piece_kind == PieceKind::Restored {
                     courier.rule_out_probes();
                 }
                 if courier.may_duplicate(now) {
@@ -520,7 +513,7 @@ impl Forwarder<'_> {
             first: fill.first,
             count: fill.count,
             to_split: 0,
-            longer_end: self.piece.longer_end(checkpoint),
+            longer_end: self.piece_kind.longer_end(checkpoint),
             failure: None,
             cause: None,
             next_at,
@@ -679,7 +672,7 @@ impl Flight {
         }
         let keeps_epoch = match failure.reason {
             Reason::Records(_) => failure.count > 1 && !round.is_counted,
-            Reason::Link => true,
+            Reason::ExceedsWindow => true,
             Reason::OutOfOrder => self.longer_end.is_some(),
             Reason::Producer | Reason::Withdrawn => false,
         };

@@ -9,7 +9,7 @@ use crate::producer::{Fit, MAX_REFUSED_PROBES};
 
 /// What the piece of a repair is, or is going to be. It is not stored.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Piece {
+pub(super) enum PieceKind {
     /// It comes from the stored checkpoint, and may be a probe for the rest of its lane.
     Recovered,
     /// A probe for the records before this number.
@@ -19,21 +19,22 @@ pub(super) enum Piece {
     Ordinary,
 }
 
-impl Piece {
+impl PieceKind {
     /// What limits its batch, if it is in doubt.
     pub fn fit(self) -> Fit {
-        if matches!(self, Piece::ProbeFor(_)) { Fit::Probe } else { Fit::AsBefore }
+        if matches!(self, PieceKind::ProbeFor(_)) { Fit::Probe } else { Fit::AsBefore }
     }
 
     /// The end of the longer batch to restore, should the piece be out of order.
     pub fn longer_end(self, checkpoint: &Checkpoint) -> Option<u64> {
         let round = &checkpoint.round;
         let end = match self {
-            // Release `c303e06` kept an attempt whose first records it had dropped.
-            Piece::Recovered if checkpoint.dropped > 0 => return None,
-            Piece::Recovered => round.end,
-            Piece::ProbeFor(end) => end,
-            Piece::Restored | Piece::Ordinary => return None,
+            // A checkpoint of release `c303e06` may hold an attempt whose first records were dropped.
+            // Its longer batch would have other records than the one that the broker has.
+            PieceKind::Recovered if checkpoint.dropped > 0 => return None,
+            PieceKind::Recovered => round.end,
+            PieceKind::ProbeFor(end) => end,
+            PieceKind::Restored | PieceKind::Ordinary => return None,
         };
         (end > round.attempt_end() && round.refused_probes < MAX_REFUSED_PROBES).then_some(end)
     }

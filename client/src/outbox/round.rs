@@ -15,7 +15,8 @@
 //! A broker that remembers the producer takes only one batch with these numbers. So if it accepts the piece, it has not
 //! stored the original, and will refuse the original if that arrives late. Any other outcome of the piece proves nothing, and the
 //! round is counted as possible duplicates, unless the piece is a [probe](super::probe). The pieces of an epoch all start with
-//! the same record, so an equal count means the same records. That ends when records are dropped or damaged, and so does the epoch.
+//! the same record, so an equal count means the same records. Dropped or damaged records would break that rule, so they end
+//! the epoch.
 
 use crate::config::IS_HOST;
 use crate::producer::Numbers;

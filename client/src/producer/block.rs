@@ -33,7 +33,7 @@ pub(super) struct Block {
 
 const CREATE_TIME: i64 = i64::MIN;
 
-/// After this many, the link counts as unable to carry the batch that the broker has stored, so it cannot be confirmed.
+/// After this many refused probes, a batch stays unconfirmed, because the link cannot carry it for the broker to confirm.
 pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 
 /// A probe is the first records of a batch in doubt that the link may not carry. See rule 7 of the sequencer.
@@ -41,7 +41,7 @@ pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
 enum Probe {
     /// The front may be replaced by one.
     Allowed,
-    /// The front is a probe for one of this length.
+    /// The front is a probe. The value is the length of the original front, in bytes.
     For(u32),
     /// The next attempt has the whole front, because the broker has answered it, or has refused its probe.
     RuledOut,

@@ -24,9 +24,10 @@ use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
 use kafka_view::ErrorCode;
 
-/// Batches that are sealed together fill the send window. If they are many, each may have this size, so that their headers do
-/// not outweigh their records. They then leave in several requests, and take at most this many windows.
+/// With many partitions, a round may exceed the send window until each batch has this size. Smaller batches are mostly header.
 const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
+
+/// The most send windows that one round may fill.
 const MAX_WINDOWS: usize = 4;
 
 pub(crate) struct Courier<'m> {
@@ -74,7 +75,7 @@ pub(crate) enum Reason {
     /// The broker has refused its records, or their size.
     Records(Error),
     /// It is in doubt, and exceeds the send window.
-    Link,
+    ExceedsWindow,
     /// The broker may have stored another batch with its numbers.
     OutOfOrder,
     /// The broker no longer accepts its producer ID or epoch.
@@ -328,21 +329,27 @@ impl Courier<'_> {
             if let Some(ticket) = self.partitions.pool[block].ticket() {
                 self.cluster.brokers.links[ticket.socket()].connection.close();
             }
-            failed(&self.remove(slot, block, Reason::Withdrawn));
+            failed(&self.fail(slot, block, Reason::Withdrawn));
         }
         self.partitions.agenda.sweep_at(0);
     }
 
-    fn remove(&mut self, slot: PartitionSlot, block: BlockSlot, reason: Reason) -> Failure {
-        let (found, pool) = (&self.cluster.brokers.topics[slot], &mut self.partitions.pool);
-        let (count, is_in_doubt) =
-            (pool[block].batch.record_count(), pool[block].is_in_doubt() || pool[block].ticket().is_some());
-        if is_in_doubt {
+    /// Frees a batch that has not been stored, and describes it.
+    fn fail(&mut self, slot: PartitionSlot, block: BlockSlot, reason: Reason) -> Failure {
+        let found = self.cluster.brokers.topics[slot];
+        let count = self.partitions.pool[block].batch.record_count();
+        let is_in_doubt = is_in_doubt(&self.partitions.pool[block]);
+        self.free(slot, block);
+        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, reason }
+    }
+
+    fn free(&mut self, slot: PartitionSlot, block: BlockSlot) {
+        let pool = &mut self.partitions.pool;
+        if is_in_doubt(&pool[block]) {
             self.numbering.repeat();
         }
         pool.pop(&mut self.partitions.sequencers[slot].queue);
         pool.free(block);
-        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, reason }
     }
 }
 
@@ -376,7 +383,7 @@ impl Courier<'_> {
             let Some(block) = sequencer.queue.first() else { continue };
             let error = match self.partitions.pool[block].outcome() {
                 Some(Outcome::Stored { .. }) => {
-                    self.remove(slot, block, Reason::Withdrawn);
+                    self.free(slot, block);
                     self.cluster.brokers.context.clear_last_error();
                     continue;
                 }
@@ -390,7 +397,7 @@ impl Courier<'_> {
                     if matches!(reason, Reason::OutOfOrder | Reason::Producer) {
                         self.numbering.require(Renewal::ProducerId, "the broker expects other numbers");
                     }
-                    failed(&self.remove(slot, block, reason));
+                    failed(&self.fail(slot, block, reason));
                     continue;
                 }
                 sequencer.pin(self.numbers, false);
@@ -401,18 +408,18 @@ impl Courier<'_> {
             cause = cause.filter(|cause: &Error| !cause.is_retriable()).or(self.cause(slot)).or(cause);
         }
         self.partitions.review(&mut self.cluster.brokers, &mut self.identity, &Clock::TIMELESS);
-        self.withdraw_oversized(failed);
+        self.fail_oversized(failed);
         cause
     }
 
     /// Frees the batches in doubt that exceed the send window.
-    fn withdraw_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
+    fn fail_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Partitions { sequencers, pool, window, agenda, .. } = &mut self.partitions;
             let Some(block) = sequencers[slot].queue.first() else { continue };
             if pool[block].is_queued() && pool[block].needs_probe(window.len()) {
                 agenda.sweep_at(0);
-                failed(&self.remove(slot, block, Reason::Link));
+                failed(&self.fail(slot, block, Reason::ExceedsWindow));
             }
         }
     }
@@ -455,6 +462,10 @@ impl Courier<'_> {
     pub fn request_id(&mut self) {
         self.identity.send(&mut self.cluster.brokers);
     }
+}
+
+fn is_in_doubt(block: &Block) -> bool {
+    block.is_in_doubt() || block.ticket().is_some()
 }
 
 /// Why an error ends a batch, or `None` if the same batch may succeed later.

@@ -20,9 +20,10 @@ use kafka_view::records::HEADER_LEN;
 /// The most partitions in one request.
 pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
 
-/// While requests wait for each other, two in flight keep the broker or the link busy. Each batch costs work and a header,
-/// so open batches below this size rather wait for more records.
+/// While requests are queueing, two in flight keep the broker or the link busy.
 const BUSY_IN_FLIGHT: usize = 2;
+
+/// An open batch below this size then waits for more records, because each batch costs a header and work in the broker.
 const SMALL_BATCH_LEN: usize = 32 << 10;
 
 /// Kafka's longest error message quotes three invalid records.

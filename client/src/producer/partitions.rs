@@ -381,7 +381,8 @@ impl Partitions<'_> {
             brokers.context.wake(); // taking the outcome gives a parked batch its row
         }
         self.agenda.answered(ticket, slot, brokers.context.now());
-        if let Some(departure) = block.departure() {
+        // A refusal is quicker than a write, so it would make all other responses look slow.
+        if let Some(departure) = block.departure().filter(|_| answer.code.is_ok()) {
             self.window.answered(departure, block.batch.front.len, brokers.context.now());
         }
         if self.config.log_append_time && answer.code.is_ok() && answer.has_create_time && !block.is_in_doubt() {

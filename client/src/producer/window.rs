@@ -3,15 +3,16 @@
 //! A modem or tunnel accepts a request at once and sends it slowly, so only a response shows what the link carries. A request
 //! that takes longer than the timeout, or than the time between two breaks, would never arrive.
 //!
-//! The window is the number of bytes that the link carries in a *target time*, which is a fraction of both. It starts small,
-//! grows while responses are prompt, and shrinks when a request is slow or lost. All brokers share it, as they share the link.
+//! The window limits the size of a request. It starts small, and grows to what the link carries in the *target time*, which is
+//! a fraction of the request timeout and of the time between two breaks. It shrinks when a request is lost, or when the link
+//! delays one beyond twice the target time. All brokers share the window, because they share the link.
 
 use crate::error::Error;
 
 /// A link of 64 kbit/s carries this in four seconds.
 const INITIAL_LEN: u32 = 32 << 10;
 
-/// The window after a timeout. Slow responses alone never shrink it further, because they may be the broker's doing.
+/// The largest window after a timeout. Slow responses never shrink it below this, because the broker may be the cause.
 const RESTART_LEN: u32 = 16 << 10;
 
 /// The smallest window, and the size of a probe.
@@ -83,7 +84,7 @@ impl SendWindow {
         self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_LEN)
     }
 
-    /// What to add to the timeout of a request that could not be made to fit. No link is taken to be below 8 kbit/s.
+    /// The extra timeout for a request that exceeds the window. It is at most 1 ms per byte, which suits a link of 8 kbit/s.
     pub fn extra_time_ms(&self, request_len: usize) -> u32 {
         if !self.has_been_slow || request_len <= self.len() {
             return 0;
@@ -92,7 +93,8 @@ impl SendWindow {
         windows.saturating_mul(self.max_target_ms).min(saturate(request_len as u64))
     }
 
-    /// Whether requests wait for each other, in the broker or on the link. More of them in flight would then gain nothing.
+    /// Whether the latest response was much slower than the fastest from any broker, or both took no time.
+    /// More requests in flight would then only wait, in the broker or on the link.
     pub fn is_queueing(&self) -> bool {
         self.latest_response_ms >= self.fastest_response_ms.saturating_mul(QUEUEING_FACTOR)
     }
@@ -117,7 +119,8 @@ impl SendWindow {
         let growth = if self.latest_loss.is_some() { GROWTH_AFTER_LOSS } else { GROWTH };
         let estimate = scale(carried, target_ms, response_ms).min(carried.saturating_mul(growth));
         let was_alone = carried <= self.len.max(saturate(MIN_LEN as u64));
-        if was_alone && response_ms - self.fastest_response_ms <= response_ms / 4 {
+        let is_near_fastest = response_ms - self.fastest_response_ms <= response_ms / 4;
+        if was_alone && is_near_fastest {
             // No smaller request has been much faster, so the time may be the broker's. A larger request will show.
             self.len = self.len.max(carried.saturating_add(carried / 2));
         } else if response_ms / 2 > target_ms {
