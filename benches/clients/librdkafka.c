@@ -9,11 +9,11 @@
 #include <string.h>
 #include <time.h>
 
-enum { VALUE_LEN = 100, RECORDS_PER_POLL = 1024 };
+enum { READING_LEN = 100, RECORDS_PER_POLL = 1024 };
 
 static char reason[512];
 static char values[1 << 20];
-static size_t values_len;
+static size_t values_len, value_len;
 static uint64_t count, done;
 static uint8_t *seen; // one bit per record
 static double start;
@@ -24,7 +24,7 @@ static double now(void) {
     return time.tv_sec + time.tv_nsec / 1e9;
 }
 
-static char *value(uint64_t number) { return values + number * VALUE_LEN % values_len; }
+static char *value(uint64_t number) { return values + number * READING_LEN % (values_len - value_len + READING_LEN); }
 
 static void set(rd_kafka_conf_t *config, const char *key, const char *value) {
     if (rd_kafka_conf_set(config, key, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) errx(1, "%s", reason);
@@ -53,7 +53,7 @@ static void produce(rd_kafka_conf_t *config, const char *name, const char *codec
             if (now() - start >= seconds) break;
         }
         uint64_t key = htobe64(done);
-        while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, value(done), VALUE_LEN, &key, sizeof key, NULL)) {
+        while (rd_kafka_produce(topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, value(done), value_len, &key, sizeof key, NULL)) {
             rd_kafka_resp_err_t error = rd_kafka_last_error();
             if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) errx(1, "%s", rd_kafka_err2str(error));
             rd_kafka_poll(client, 100);
@@ -69,11 +69,11 @@ static void received(rd_kafka_message_t *record, void *opaque) {
     if (record->err) errx(1, "%s", rd_kafka_message_errstr(record));
     if (done++ == 0) start = now();
     uint64_t number;
-    if (record->key_len != sizeof number || record->len != VALUE_LEN) errx(1, "a record has the wrong length");
+    if (record->key_len != sizeof number || record->len != value_len) errx(1, "a record has the wrong length");
     memcpy(&number, record->key, sizeof number);
     number = be64toh(number);
     uint8_t bit = 1 << number % 8;
-    if (number >= count || seen[number / 8] & bit || memcmp(record->payload, value(number), VALUE_LEN)) {
+    if (number >= count || seen[number / 8] & bit || memcmp(record->payload, value(number), value_len)) {
         errx(1, "record %" PRIu64 " is wrong or repeated", number);
     }
     seen[number / 8] |= bit;
@@ -115,11 +115,12 @@ static void consume(rd_kafka_conf_t *config, const char *name, int partitions) {
 }
 
 int main(int argc, char **argv) {
-    if (argc != 11) errx(2, "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES");
+    if (argc != 12) errx(2, "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES");
     const char *work = argv[1], *topic = argv[3];
     count = atoll(argv[5]);
-    FILE *file = fopen(argv[10], "rb");
-    if (!file || !(values_len = fread(values, 1, sizeof values, file))) err(1, "%s", argv[10]);
+    value_len = atoll(argv[10]);
+    FILE *file = fopen(argv[11], "rb");
+    if (!file || !(values_len = fread(values, 1, sizeof values, file))) err(1, "%s", argv[11]);
     rd_kafka_conf_t *config = rd_kafka_conf_new();
     set(config, "bootstrap.servers", argv[2]);
     if (!strcmp(work, "produce") || !strcmp(work, "latency")) {

@@ -1,7 +1,8 @@
-// Each client has a program, which takes WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES.
+// Each client has a program, which takes WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES.
 //
 // A producer sends COUNT records, or stops early after SECONDS. A consumer receives COUNT records, and fails if one is wrong
-// or repeated. VALUES is a file with the records' values. The program prints the number of records, and the seconds since the first.
+// or repeated. VALUES is a file of readings, from which records.Values.Of cuts the values. The program prints the number of
+// records, and the seconds since the first.
 
 package main
 
@@ -119,7 +120,7 @@ func (b *bench) measure(r row, client string, topic topic, relayed bool) (f figu
 	memory := filepath.Join(b.programs, "memory")
 	arguments := slices.Concat([]string{programSeconds, "/usr/bin/time", "-f", "%M", "-o", memory}, b.wrapper, []string{
 		filepath.Join(b.programs, client), string(r.work), address, topic.name, strconv.Itoa(r.partitions), strconv.Itoa(r.records),
-		producerSeconds, r.codec, strconv.Itoa(r.mib), group, filepath.Join(b.programs, "values"),
+		producerSeconds, r.codec, strconv.Itoa(r.mib), group, strconv.Itoa(r.valueLen), filepath.Join(b.programs, "values"),
 	})
 	command := exec.Command("timeout", arguments...)
 	command.Stderr = os.Stderr
@@ -153,10 +154,10 @@ func medians(samples []figures) figures {
 		slices.SortFunc(samples, func(a, b figures) int { return cmp.Compare(field(a), field(b)) })
 		return field(samples[len(samples)/2])
 	}
-	return figures{median(rate), median(cpu), median(memory), median(link)}
+	return figures{median(rate), median(cpu), median(memory), median(traffic)}
 }
 
-func rate(f figures) float64   { return f.perSecond }
-func cpu(f figures) float64    { return f.cpuNs }
-func memory(f figures) float64 { return f.peakMB }
-func link(f figures) float64   { return f.linkBytes }
+func rate(f figures) float64    { return f.perSecond }
+func cpu(f figures) float64     { return f.cpuNs }
+func memory(f figures) float64  { return f.peakMB }
+func traffic(f figures) float64 { return f.linkBytes }

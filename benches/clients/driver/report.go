@@ -23,7 +23,7 @@ func always(work) bool { return true }
 
 var tables = []table{
 	{
-		title: "Thousands of records per second", ratio: "× the faster peer", format: "%.0f", better: math.Max,
+		title: "Thousands of records per second", ratio: "× the faster peer", format: "%.1f", better: math.Max,
 		has:    func(w work) bool { return w != latency },
 		figure: func(f figures) float64 { return f.perSecond / 1000 },
 	},
@@ -35,7 +35,7 @@ var tables = []table{
 	{title: "CPU per record, in ns", ratio: "× the better peer", format: "%.0f", better: math.Min, has: always, figure: cpu},
 	{title: "Peak resident memory, in MB", ratio: "× the better peer", format: "%.1f", better: math.Min, has: always, figure: memory},
 	{
-		title: "Bytes on the link per record", ratio: "× the stored bytes", format: "%.0f", better: math.Min, has: work.reads, figure: link,
+		title: "Bytes on the link per record", ratio: "× the stored bytes", format: "%.0f", better: math.Min, has: work.reads, figure: traffic,
 		against: func(r result) float64 { return r.storedBytes },
 	},
 }

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"time"
+
+	"bench/records"
 )
 
 type work string
@@ -20,6 +22,8 @@ func (w work) reads() bool { return w == consume || w == group || w == share }
 const (
 	far        = 40 * time.Millisecond
 	defaultMiB = 4
+	small      = records.ReadingLen
+	large      = 20_000
 )
 
 // A row is one workload, which every client runs.
@@ -30,30 +34,35 @@ type row struct {
 	codec      string
 	mib        int // the memory of kafka-view-client
 	records    int
+	valueLen   int
 }
 
 var rows = []row{
-	{produce, 1, 0, "none", defaultMiB, 1_000_000},
-	{produce, 12, 0, "none", defaultMiB, 1_000_000},
-	{produce, 100, 0, "none", defaultMiB, 1_000_000},
-	{produce, 500, 0, "none", defaultMiB, 700_000},
-	{produce, 12, 0, "lz4", defaultMiB, 1_000_000},
-	{produce, 1, far, "none", defaultMiB, 700_000},
-	{produce, 1, far, "none", 16, 700_000},
-	{produce, 100, far, "none", defaultMiB, 700_000},
-	{produce, 100, far, "none", 16, 700_000},
-	{consume, 1, 0, "none", defaultMiB, 2_000_000},
-	{consume, 100, 0, "none", defaultMiB, 2_000_000},
-	{consume, 500, 0, "none", defaultMiB, 2_000_000},
-	{consume, 12, 0, "lz4", defaultMiB, 2_000_000},
-	{consume, 1, far, "none", defaultMiB, 300_000},
-	{consume, 100, far, "none", defaultMiB, 2_000_000},
-	{group, 100, 0, "none", defaultMiB, 2_000_000},
-	{share, 12, 0, "none", defaultMiB, 500_000},
-	{share, 12, 0, "lz4", defaultMiB, 500_000},
-	{share, 12, far, "none", defaultMiB, 100_000},
-	{latency, 1, 0, "none", defaultMiB, 2_000},
-	{latency, 1, far, "none", defaultMiB, 20},
+	{produce, 1, 0, "none", defaultMiB, 1_000_000, small},
+	{produce, 12, 0, "none", defaultMiB, 1_000_000, small},
+	{produce, 100, 0, "none", defaultMiB, 1_000_000, small},
+	{produce, 500, 0, "none", defaultMiB, 700_000, small},
+	{produce, 12, 0, "lz4", defaultMiB, 1_000_000, small},
+	{produce, 12, 0, "none", defaultMiB, 10_000, large},
+	{produce, 1, far, "none", defaultMiB, 700_000, small},
+	{produce, 1, far, "none", 16, 700_000, small},
+	{produce, 100, far, "none", defaultMiB, 700_000, small},
+	{produce, 100, far, "none", 16, 700_000, small},
+	{consume, 1, 0, "none", defaultMiB, 2_000_000, small},
+	{consume, 100, 0, "none", defaultMiB, 2_000_000, small},
+	{consume, 500, 0, "none", defaultMiB, 2_000_000, small},
+	{consume, 12, 0, "lz4", defaultMiB, 2_000_000, small},
+	{consume, 12, 0, "none", defaultMiB, 20_000, large},
+	{consume, 1, far, "none", defaultMiB, 300_000, small},
+	{consume, 100, far, "none", defaultMiB, 2_000_000, small},
+	{group, 100, 0, "none", defaultMiB, 2_000_000, small},
+	{group, 12, 0, "none", defaultMiB, 20_000, large},
+	{share, 12, 0, "none", defaultMiB, 500_000, small},
+	{share, 12, 0, "lz4", defaultMiB, 500_000, small},
+	{share, 12, 0, "none", defaultMiB, 20_000, large},
+	{share, 12, far, "none", defaultMiB, 100_000, small},
+	{latency, 1, 0, "none", defaultMiB, 2_000, small},
+	{latency, 1, far, "none", defaultMiB, 20, small},
 }
 
 // name selects the row on the command line.
@@ -64,6 +73,9 @@ func (r row) name() string {
 	}
 	if r.codec != "none" {
 		name += "-" + r.codec
+	}
+	if r.valueLen != small {
+		name += fmt.Sprintf("-%dkb", r.valueLen/1000)
 	}
 	if r.mib != defaultMiB {
 		name += fmt.Sprintf("-%dmib", r.mib)

@@ -118,9 +118,9 @@ func (t topic) size() (size int64, err error) {
 	return size, nil
 }
 
-// fill writes the row's records with franz-go's default settings.
-func (t topic) fill(values records.Values) error {
-	client, err := kgo.NewClient(t.seed, records.Compression(t.codec))
+// fill writes the row's records with franz-go's default settings, or with these options.
+func (t topic) fill(values records.Values, options ...kgo.Opt) error {
+	client, err := kgo.NewClient(append([]kgo.Opt{t.seed, records.Compression(t.codec)}, options...)...)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (t topic) fill(values records.Values) error {
 	promise := kgo.AbortingFirstErrPromise(client)
 	for number := range t.records {
 		key := binary.BigEndian.AppendUint64(nil, uint64(number))
-		client.Produce(background, &kgo.Record{Topic: t.name, Key: key, Value: values.Of(number)}, promise.Promise())
+		client.Produce(background, &kgo.Record{Topic: t.name, Key: key, Value: values.Of(number, t.valueLen)}, promise.Promise())
 	}
 	return promise.Err()
 }
@@ -153,7 +153,7 @@ func (t topic) verify(ctx context.Context, from []int64, values records.Values, 
 	}
 	defer client.Close()
 	latest := make([]int, t.partitions)
-	for arrivals := values.Expect(count); !arrivals.Complete(); {
+	for arrivals := values.Expect(count, t.valueLen); !arrivals.Complete(); {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return err

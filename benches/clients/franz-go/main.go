@@ -22,14 +22,14 @@ var ctx = context.Background()
 
 type task struct {
 	broker, topic, codec, group string
-	count                       int
+	count, valueLen             int
 	timeLimit                   time.Duration
 	values                      records.Values
 }
 
 func main() {
-	if len(os.Args) != 11 {
-		log.Fatal("usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES")
+	if len(os.Args) != 12 {
+		log.Fatal("usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES")
 	}
 	t := task{
 		broker:    os.Args[2],
@@ -38,7 +38,8 @@ func main() {
 		timeLimit: must(time.ParseDuration(os.Args[6] + "s")),
 		codec:     os.Args[7],
 		group:     os.Args[9],
-		values:    must(os.ReadFile(os.Args[10])),
+		valueLen:  must(strconv.Atoi(os.Args[10])),
+		values:    must(os.ReadFile(os.Args[11])),
 	}
 	var elapsed time.Duration
 	switch work := os.Args[1]; work {
@@ -74,7 +75,7 @@ func (t task) produce(oneAtATime bool) (sent int, elapsed time.Duration) {
 		record := pool.Get().(*kgo.Record)
 		record.Timestamp = time.Time{} // so that the client sets it
 		binary.BigEndian.PutUint64(record.Key, uint64(sent))
-		record.Value = t.values.Of(sent)
+		record.Value = t.values.Of(sent, t.valueLen)
 		if oneAtATime || sent == 0 {
 			delivered(client.ProduceSync(ctx, record).First())
 		} else {
@@ -99,7 +100,7 @@ func (t task) share() time.Duration {
 
 func (t task) receive(client *kgo.Client, finish func(*kgo.Record)) time.Duration {
 	var start time.Time
-	for arrivals := t.values.Expect(t.count); !arrivals.Complete(); {
+	for arrivals := t.values.Expect(t.count, t.valueLen); !arrivals.Complete(); {
 		fetches := client.PollFetches(ctx)
 		check(fetches.Err())
 		if start.IsZero() && !fetches.Empty() {

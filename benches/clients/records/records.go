@@ -11,29 +11,30 @@ import (
 )
 
 const (
-	KeyLen   = 8
-	valueLen = 100
+	KeyLen = 8
+	// ReadingLen is the length of one JSON reading. A longer value has several.
+	ReadingLen = 100
 	// Many more than fit into the history of lz4.
-	valueCount = 4093
+	readingCount = 4093
 )
 
-// Values holds the distinct values, one after the other.
+// Values holds the distinct readings, one after the other.
 type Values []byte
 
 // NewValues returns the same JSON readings on every call.
 func NewValues() (values Values) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for range valueCount {
+	for range readingCount {
 		reading := fmt.Sprintf(`{"sensor":"hall-%04d","trace":"%016x","celsius":%.2f,"humidity":%d,"state":"%s"}`,
 			random.IntN(10000), random.Uint64(), 10+random.Float64()*20, 20+random.IntN(60), []string{"ok", "idle"}[random.IntN(2)])
-		values = fmt.Appendf(values, "%-*.*s", valueLen, valueLen, reading)
+		values = fmt.Appendf(values, "%-*.*s", ReadingLen, ReadingLen, reading)
 	}
 	return values
 }
 
 // Of returns the value of a record.
-func (values Values) Of(number int) []byte {
-	return values[number*valueLen%len(values):][:valueLen]
+func (values Values) Of(number, valueLen int) []byte {
+	return values[number*ReadingLen%(len(values)-valueLen+ReadingLen):][:valueLen]
 }
 
 // Compression returns the producer's option for "lz4" or "none".
@@ -48,12 +49,13 @@ func Compression(codec string) kgo.Opt {
 type Arrivals struct {
 	values          Values
 	seen            []byte // one bit per record
+	valueLen        int
 	count, received int
 }
 
 // Expect waits for the records from 0 to count.
-func (values Values) Expect(count int) *Arrivals {
-	return &Arrivals{values: values, seen: make([]byte, count/8+1), count: count}
+func (values Values) Expect(count, valueLen int) *Arrivals {
+	return &Arrivals{values: values, seen: make([]byte, count/8+1), valueLen: valueLen, count: count}
 }
 
 // Complete reports whether every record has arrived.
@@ -66,7 +68,7 @@ func (a *Arrivals) Check(record *kgo.Record) (int, error) {
 	}
 	number := binary.BigEndian.Uint64(record.Key)
 	bit := byte(1) << (number % 8)
-	if number >= uint64(a.count) || a.seen[number/8]&bit != 0 || !bytes.Equal(record.Value, a.values.Of(int(number))) {
+	if number >= uint64(a.count) || a.seen[number/8]&bit != 0 || !bytes.Equal(record.Value, a.values.Of(int(number), a.valueLen)) {
 		return 0, fmt.Errorf("record %d is wrong or repeated", number)
 	}
 	a.seen[number/8] |= bit

@@ -8,7 +8,7 @@ use kafka_view_client::producer::{self, Compression, ProducerConfig};
 use kafka_view_client::share::{self, ShareConfig};
 use std::time::{Duration, Instant};
 
-const VALUE_LEN: usize = 100;
+const READING_LEN: usize = 100;
 const RECORDS_PER_CLOCK_READING: usize = 1024;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -21,13 +21,14 @@ struct Task {
     compression: Option<Compression>,
     memory_len: usize,
     group: String,
+    value_len: usize,
     values: Vec<u8>,
 }
 
 fn main() -> Result<()> {
     let args: Vec<_> = std::env::args().skip(1).collect();
-    let [work, broker, topic, _, count, seconds, codec, mib, group, values] = <[_; 10]>::try_from(args)
-        .map_err(|_| "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUES")?;
+    let [work, broker, topic, _, count, seconds, codec, mib, group, value_len, values] = <[_; 11]>::try_from(args)
+        .map_err(|_| "usage: WORK BROKER TOPIC PARTITIONS COUNT SECONDS CODEC MIB GROUP VALUE_LEN VALUES")?;
     let task = Task {
         broker,
         topic,
@@ -36,6 +37,7 @@ fn main() -> Result<()> {
         compression: (codec == "lz4").then_some(Compression::LZ4),
         memory_len: mib.parse::<usize>()? << 20,
         group,
+        value_len: value_len.parse()?,
         values: std::fs::read(values)?,
     };
     let (count, time) = match work.as_str() {
@@ -52,7 +54,8 @@ fn main() -> Result<()> {
 
 impl Task {
     fn value(&self, number: usize) -> &[u8] {
-        &self.values[number * VALUE_LEN % self.values.len()..][..VALUE_LEN]
+        let starts = self.values.len() - self.value_len + READING_LEN;
+        &self.values[number * READING_LEN % starts..][..self.value_len]
     }
 
     fn produce(&self, one_at_a_time: bool) -> Result<(usize, Duration)> {

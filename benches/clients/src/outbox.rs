@@ -25,7 +25,7 @@ fn main() -> Result<()> {
             let (count, group) = (count.parse()?, group.parse()?);
             write(file, count, group, if work == "write-groups" { group } else { 1 }, &Values::read(values)?)
         }
-        ["produce", broker, topic, _, count, _, _, _, _, values] => {
+        ["produce", broker, topic, _, count, _, _, _, _, _, values] => {
             let file = Path::new(values).with_file_name("files").join("backlog");
             produce(broker, &file, topic, count.parse()?, &Values::read(values)?)
         }
