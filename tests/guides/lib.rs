@@ -58,6 +58,9 @@ mod gateway_spool {}
 #[doc = include_str!("../../docs/json.md")]
 mod json {}
 
+#[doc = include_str!("../../docs/links.md")]
+mod links {}
+
 #[doc = include_str!("../../docs/outbox.md")]
 mod outbox {}
 
@@ -75,6 +78,9 @@ mod performance_client_sizes {}
 
 #[doc = include_str!("../../docs/performance/instructions.md")]
 mod performance_instructions {}
+
+#[doc = include_str!("../../docs/performance/links.md")]
+mod performance_links {}
 
 #[doc = include_str!("../../docs/performance/outbox.md")]
 mod performance_outbox {}

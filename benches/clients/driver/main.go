@@ -19,6 +19,8 @@ func main() {
 	var b bench
 	list := flag.Bool("list", false, "print the selected rows, and exit")
 	outbox := flag.Bool("outbox", false, "measure the outbox instead of the rows")
+	links := flag.String("links", "", "measure on poor or metered links instead; the arguments select rows")
+	firstPort := flag.Int("first-port", 0, "the first of the ports for those links")
 	flag.StringVar(&b.programs, "programs", "", "the folder with each client's program")
 	flag.StringVar(&b.broker, "broker", "", "the broker's address")
 	flag.StringVar(&b.relayed, "relay", "", "the address that the broker's second listener advertises")
@@ -30,6 +32,21 @@ func main() {
 	if b.rounds < 1 || b.records < 0 {
 		log.Fatal("the numbers of rounds and records must be positive")
 	}
+	if *links != "" {
+		s := suites[*links]
+		selected := s.selection(flag.Args())
+		if *list {
+			for _, c := range selected {
+				fmt.Println(c.name())
+			}
+			return
+		}
+		b.prepare()
+		if !s.report(b.runTrials(*links, selected, *firstPort)) {
+			os.Exit(1)
+		}
+		return
+	}
 	selectedRows, selectedClients := selection(flag.Args())
 	if *list {
 		for _, r := range selectedRows {
@@ -39,10 +56,8 @@ func main() {
 	}
 
 	b.wrapper = strings.Fields(*wrapper)
-	b.values = records.NewValues()
-	check(os.WriteFile(filepath.Join(b.programs, "values"), b.values, 0o644))
+	b.prepare()
 	b.relay = must(startRelay(b.relayed, *behindRelay))
-	b.admin = must(newAdmin(b.broker))
 	if *outbox {
 		b.measureOutbox()
 	} else {
@@ -58,6 +73,13 @@ func main() {
 	if b.failed {
 		os.Exit(1)
 	}
+}
+
+// prepare writes the file of values, and connects to the broker.
+func (b *bench) prepare() {
+	b.values = records.NewValues()
+	check(os.WriteFile(filepath.Join(b.programs, "values"), b.values, 0o644))
+	b.admin = must(newAdmin(b.broker))
 }
 
 // selection returns the rows and clients that the patterns name. If none is named, that means all.
