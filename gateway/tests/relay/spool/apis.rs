@@ -91,6 +91,21 @@ fn each_listed_version_is_served_or_refused_with_an_error_that_clients_do_not_re
     }
 }
 
+/// Kafka's `RequestContext` does not look at what follows a request's last field.
+#[test]
+fn bytes_after_a_request_are_ignored() {
+    for listener in [READINGS.into(), format!("{READINGS}\nprefix = 'plant.'")] {
+        let site = Site::offline(&listener);
+        let mut client = site.gateway.client();
+        for (api, version) in listed(&site).into_iter().filter(|&(api, version)| expected(api, version) == Some(NONE)) {
+            let body = [&bodies(api, version, &[])[0][..], b"trailing"].concat();
+            let response = ask(&mut client, api, version, &body).unwrap_or_else(|| panic!("{api} {version}"));
+            assert!(error_codes(api, version, &response).iter().all(|code| *code == 0), "{api} {version}");
+            client.receive();
+        }
+    }
+}
+
 #[test]
 fn describe_cluster_agrees_with_metadata() {
     for listener in [READINGS.into(), format!("{READINGS}\nprefix = 'plant.'\nadvertise = 'spool.test:19092'")] {
