@@ -8,15 +8,18 @@
 //! | `registry.rs` | starts and retires workers as the configuration changes |
 //! | `broker.rs`, `requests.rs`, `produce.rs` | answer a connection's requests |
 //! | `intake.rs` | checks a batch, and appends it |
-//! | `ledger.rs`, `sequences.rs` | what the outbox's notes say: the topic's settings, and the clients' sequence numbers |
+//! | `ledger.rs`, `sequences.rs` | what the outbox's notes say: the topic's settings and codec, and the clients' sequence numbers |
+//! | `linger.rs`, `codec.rs` | when records leave, and with which codec |
 //! | `trouble.rs`, `report.rs`, `backoff.rs` | why a backlog does not move, what the operator sees of that, and when to try again |
 //! | `folder.rs`, `refused.rs` | the files |
 
 mod backoff;
 mod broker;
+mod codec;
 mod folder;
 mod intake;
 mod ledger;
+mod linger;
 mod plan;
 mod produce;
 mod queue;

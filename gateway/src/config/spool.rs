@@ -32,6 +32,12 @@ pub struct SpoolTopic {
     /// The bytes of the file for records that the cluster refuses.
     #[serde(default = "default_refused_size", deserialize_with = "forms::size::<u64, _, _>")]
     pub refused_size: u64,
+    /// How long a record waits for others before it is forwarded.
+    #[serde(default, deserialize_with = "forms::seconds")]
+    pub linger_seconds: u64,
+    /// Whether waiting records leave a partition that the cluster lacks.
+    #[serde(default)]
+    pub repartition: bool,
 }
 
 impl SpoolTopic {

@@ -78,7 +78,7 @@ pub enum Invalid {
     #[error("spool.topics.{0}: {1}")]
     InTopic(String, Box<Invalid>),
     #[error(
-        "listeners {0} and {1} spool {2} in the same dir, so they need the same size, partitions, compress and cluster_id"
+        "listeners {0} and {1} spool {2} in the same dir, so they need the same settings for that topic, and the same compress and cluster_id"
     )]
     SharedTopic(SocketAddr, SocketAddr, String),
     #[error("listener {0} is configured twice")]

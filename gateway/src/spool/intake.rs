@@ -1,6 +1,7 @@
 //! Checks a client's batch as the cluster would, and appends it to the outbox.
 
-use super::ledger::{Ledger, PLAIN_NOTE, batch_note};
+use super::codec::CodecChoice;
+use super::ledger::{Ledger, PLAIN_NOTE, batch_note, codec_note};
 use super::queue::Job;
 use super::refused::new_record;
 use super::sequences::{Stamp, Turn};
@@ -46,8 +47,9 @@ const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "T
 /// What outlives an outbox that is opened again.
 pub struct Intake {
     topic: String,
-    /// Whether the gateway compresses what it forwards.
+    /// Whether the listener has `compress`.
     pub compresses: bool,
+    codec_choice: CodecChoice,
     stragglers: Stragglers,
     /// The memory for decompressing. It is mapped, because `malloc` would keep megabytes for each thread.
     plain: Option<MmapMut>,
@@ -78,7 +80,13 @@ impl From<OutboxError<io::Error>> for NotTaken {
 
 impl Intake {
     pub fn new(topic: String) -> Self {
-        Intake { topic, compresses: false, stragglers: Stragglers::default(), plain: None }
+        Intake {
+            topic,
+            compresses: false,
+            codec_choice: CodecChoice::default(),
+            stragglers: Stragglers::default(),
+            plain: None,
+        }
     }
 
     /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
@@ -114,7 +122,9 @@ impl Intake {
         let (is_open, summary_len) = (sequences.is_open(), sequences.byte_len());
         let mut plain = self.plain.take();
         let (records, plain_len) = decompress(&batch, &mut plain)?;
-        let largest = self.check_records(&batch, records.clone(), facts)?;
+        let old_codec = outbox.machine().handler().codec;
+        let codec = self.codec_choice.next(old_codec, batch.codec(), outbox.status().records > 0);
+        let largest = self.check_records(&batch, records.clone(), facts, codec)?;
         let stored = if let Turn::Resume(stored) = turn? { stored } else { 0 };
 
         // A batch that ends in the middle would be sent again whole by a producer that is not idempotent.
@@ -126,6 +136,12 @@ impl Intake {
             _ if needed <= status.free_bytes => {}
             0 => return Err(LARGER_THAN_SPOOL.with_detail(format!("It needs {needed} bytes.")).into()),
             _ => return Err(NotTaken::Full(needed)),
+        }
+        if codec != old_codec {
+            outbox.machine_mut().note(&codec_note(codec)).await?;
+        }
+        if codec == batch.codec() {
+            self.codec_choice.mark_used();
         }
         match stamp {
             Some(stamp) => {
@@ -163,10 +179,12 @@ impl Intake {
         batch: &RecordBatch<'_>,
         records: RecordIter<'_>,
         facts: &TopicFacts,
+        topic_codec: Codec,
     ) -> Result<usize, Refusal> {
         // The gateway builds batches of its own, so only a single record can be too large for the topic.
         let limit = usize::try_from(facts.max_message_bytes).unwrap_or(0);
-        let may_shrink = self.compresses && batch.size() <= limit;
+        let keeps_codec = topic_codec != Codec::None && topic_codec == batch.codec();
+        let may_shrink = (self.compresses || keeps_codec) && batch.size() <= limit;
         let max_len = if may_shrink { MAX_RECORD_LEN } else { limit.saturating_sub(HEADER_LEN).min(MAX_RECORD_LEN) };
         let mut largest = 0;
         for (record, index) in records.zip(0..) {

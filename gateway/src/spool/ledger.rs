@@ -3,6 +3,7 @@
 use super::refused::RefusedFile;
 use super::sequences::{Row, Sequences, Stamp};
 use crate::upstream::TopicFacts;
+use kafka_view::compression::Codec;
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{Handler, Logged, StoredRecord};
 use zerocopy::little_endian::{I32, I64};
@@ -13,14 +14,17 @@ const BATCH: u8 = 1;
 const PLAIN: u8 = 2;
 const FACTS: u8 = 3;
 const SUMMARY: u8 = 4;
+const CODEC: u8 = 128;
 
-/// A later release uses the kinds from this one on for notes that can be ignored.
+/// The kinds from this one on are for notes that an earlier release can ignore.
 const FIRST_OPTIONAL: u8 = 128;
 
 pub struct Ledger {
     pub sequences: Sequences,
     /// What the cluster has last said about the topic.
     pub facts: Option<TopicFacts>,
+    /// The codec that the topic's producers use.
+    pub codec: Codec,
     pub refused: RefusedFile,
     /// Whether the log has a note that only a later release can read.
     pub has_newer_notes: bool,
@@ -76,9 +80,20 @@ pub fn facts_note(facts: TopicFacts) -> Vec<u8> {
     [&[FACTS], StoredFacts::new(Some(facts)).as_bytes()].concat()
 }
 
+pub fn codec_note(codec: Codec) -> [u8; 2] {
+    [CODEC, codec.id()]
+}
+
 impl Ledger {
     pub fn new(refused: RefusedFile) -> Self {
-        Ledger { sequences: Sequences::default(), facts: None, refused, has_newer_notes: false, summary: Vec::new() }
+        Ledger {
+            sequences: Sequences::default(),
+            facts: None,
+            codec: Codec::None,
+            refused,
+            has_newer_notes: false,
+            summary: Vec::new(),
+        }
     }
 
     /// `None` if the note is of no known kind.
@@ -93,9 +108,12 @@ impl Ledger {
             (&SUMMARY, rest) => {
                 let (facts, rest) = StoredFacts::ref_from_prefix(rest).ok()?;
                 let (is_open, rows) = rest.split_first()?;
-                self.sequences = Sequences::read(<[Row]>::ref_from_bytes(rows).ok()?, *is_open != 0);
+                let rows = <[Row]>::ref_from_bytes(rows).ok()?;
+                self.sequences = Sequences::read(rows, *is_open != 0);
                 self.facts = facts.get();
+                self.codec = rows.iter().find_map(Row::codec).unwrap_or_default();
             }
+            (&CODEC, rest) => self.codec = Codec::from_id(*rest.first()?),
             (FIRST_OPTIONAL.., _) => {}
             _ => return None,
         }
@@ -114,7 +132,11 @@ impl Handler for Ledger {
         match logged {
             Logged::Record => self.sequences.record(),
             Logged::Note(note) => self.has_newer_notes |= self.read(note).is_none(),
-            Logged::Start => (self.sequences, self.facts) = (Sequences::default(), None),
+            Logged::Start => {
+                self.sequences = Sequences::default();
+                self.facts = None;
+                self.codec = Codec::None;
+            }
             _ => {}
         }
     }
@@ -124,6 +146,9 @@ impl Handler for Ledger {
         self.summary.push(SUMMARY);
         self.summary.extend_from_slice(StoredFacts::new(self.facts).as_bytes());
         self.summary.push(self.sequences.is_open().into());
+        if self.codec != Codec::None {
+            self.summary.extend_from_slice(Row::of_codec(self.codec).as_bytes());
+        }
         self.sequences.write(&mut self.summary);
         &self.summary
     }

@@ -2,6 +2,8 @@
 
 use crate::config::{Compression, SpoolTopic};
 use crate::upstream::{TopicFacts, Upstream};
+use kafka_view::compression::Codec;
+use std::time::Duration;
 
 /// What the configuration and the cluster say about a topic.
 #[derive(Clone)]
@@ -29,4 +31,20 @@ pub enum Role {
     Retired,
     /// The gateway ends.
     Stopping,
+}
+
+impl Forwarding {
+    /// The codec to forward with, if the topic's producers use this one.
+    pub fn codec(&self, of_producers: Codec) -> Codec {
+        self.compress.map_or(of_producers, Compression::codec)
+    }
+}
+
+impl Role {
+    pub fn linger(self) -> Duration {
+        match self {
+            Role::Configured(settings) => Duration::from_secs(settings.linger_seconds),
+            Role::Retired | Role::Stopping => Duration::ZERO,
+        }
+    }
 }

@@ -109,10 +109,8 @@ impl Reporter {
             }
             Trouble::Obstacle(Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
                 let partitions = plan.facts.map(|facts| facts.partitions);
-                error!(
-                    topic,
-                    partitions, "the spool holds its records: {trouble}: create the topic, or add partitions"
-                );
+                let remedy = "create the topic; if only partitions are missing, add them or set repartition = true";
+                error!(topic, partitions, "the spool holds its records: {trouble}: {remedy}");
             }
             Trouble::Obstacle(_) => error!(topic, "the spool holds its records: {trouble}"),
         }

@@ -2,6 +2,7 @@
 
 use super::verdict::Refusal;
 use kafka_view::ErrorCode;
+use kafka_view::compression::Codec;
 use std::collections::HashMap;
 use zerocopy::little_endian::{I16, I32, I64, U64};
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes, KnownLayout, Unaligned};
@@ -63,6 +64,25 @@ pub struct Sequences {
 impl Stamp {
     pub fn key(&self) -> Key {
         (self.producer_id.get(), self.partition.get())
+    }
+}
+
+impl Row {
+    /// No batch has a stamp with this producer ID.
+    const NO_PRODUCER: i64 = -1;
+
+    /// A row that stores a codec in place of a partition. A summary has no other room that release `c303e06` tolerates.
+    pub fn of_codec(codec: Codec) -> Self {
+        let mut row = Row::new_zeroed();
+        row.latest.producer_id = Row::NO_PRODUCER.into();
+        row.latest.partition = i32::from(codec.id()).into();
+        row
+    }
+
+    /// Reverses [`of_codec`](Self::of_codec).
+    pub fn codec(&self) -> Option<Codec> {
+        let id = u8::try_from(self.latest.partition.get()).ok()?;
+        (self.latest.producer_id == Row::NO_PRODUCER).then(|| Codec::from_id(id))
     }
 }
 
@@ -145,7 +165,7 @@ impl Sequences {
     /// Reverses [`write`](Self::write).
     pub fn read(rows: &[Row], is_open: bool) -> Self {
         Sequences {
-            rows: rows.iter().map(|row| (row.latest.key(), *row)).collect(),
+            rows: rows.iter().filter(|row| row.codec().is_none()).map(|row| (row.latest.key(), *row)).collect(),
             open: rows.last().filter(|_| is_open).map(|row| row.latest.key()),
             batches: rows.iter().map(|row| row.age.get().saturating_add(1)).max().unwrap_or(0),
         }

@@ -1,9 +1,11 @@
 //! The thread of one topic. It appends and syncs batches, and forwards them in between.
 
 use super::backoff::{Backoff, Fault, Turn};
+use super::codec::compression;
 use super::folder::Folder;
 use super::intake::{self, Intake, NotTaken, Outbox};
 use super::ledger::{Ledger, facts_note};
+use super::linger::Linger;
 use super::plan::{Plan, Role};
 use super::queue::{self, Job};
 use super::refused::RefusedFile;
@@ -11,14 +13,15 @@ use super::report::Reporter;
 use super::topic::{Readiness, State, Topic};
 use super::trouble::Trouble;
 use super::verdict::{Refusal, Verdict};
-use crate::config::{Compression, SpoolTopic};
+use crate::config::SpoolTopic;
 use crate::sync::Vital;
 use crate::telemetry::metrics::AllMetrics;
 use crate::upstream::{Network, TopicFacts};
+use kafka_view::compression::Codec;
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{self, FileStorage};
 use kafka_view_client::outbox::{OutboxConfig, OutboxError, Status};
-use kafka_view_client::producer::{self, Memory};
+use kafka_view_client::producer::Memory;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,6 +62,8 @@ struct Worker {
     intake: Intake,
     /// Whether the topic has LogAppendTime, as far as the outbox was last seen to know.
     has_append_time: bool,
+    /// The codec of the topic's producers, as far as the outbox was last seen to know.
+    codec: Codec,
     /// The free bytes that the latest batch without room needed.
     needed_len: u64,
     resize_at: Instant,
@@ -71,14 +76,35 @@ enum Closed {
     Done,
 }
 
+/// How far the outbox may go in one turn.
+#[derive(Clone, Copy)]
+enum Pace {
+    Forward,
+    /// It ends its open round, and starts no other.
+    Settle,
+    /// It does not run for this long.
+    Wait(Duration),
+}
+
 type Failure = OutboxError<io::Error>;
 
 /// Starts the worker of a topic. It ends after [`Role::Stopping`], and then drops the sender of the topic's state.
 pub fn spawn(name: &str, folder: Folder, plans: watch::Receiver<Plan>, metrics: Arc<AllMetrics>) -> io::Result<Topic> {
     let ((sender, jobs), (state, receiver)) = (queue::channel(), watch::channel(State::default()));
     let (name, intake) = (name.to_owned(), Intake::new(name.into()));
-    let (has_append_time, needed_len, resize_at) = (false, 0, Instant::now());
-    let worker = Worker { name, folder, jobs, plans, state, metrics, intake, has_append_time, needed_len, resize_at };
+    let worker = Worker {
+        name,
+        folder,
+        jobs,
+        plans,
+        state,
+        metrics,
+        intake,
+        has_append_time: false,
+        codec: Codec::None,
+        needed_len: 0,
+        resize_at: Instant::now(),
+    };
     let (started, result) = std::sync::mpsc::channel();
     // A runtime must not be dropped within another, so the thread builds its own.
     std::thread::Builder::new().name("spool".into()).spawn(move || {
@@ -166,14 +192,10 @@ impl Worker {
             config.producer.producer_expiry_ms = seconds.saturating_mul(1000).try_into().unwrap_or(u32::MAX);
         }
         config.producer.log_append_time = self.has_append_time;
-        config.producer.compression = plan.forwarding.compress.map(|compression| match compression {
-            Compression::Gzip => producer::Compression::GZIP,
-            Compression::Lz4 => producer::Compression::LZ4,
-            Compression::Zstd => producer::Compression::ZSTD,
-        });
+        config.producer.compression = compression(plan.forwarding.codec(self.codec));
         let network = Network::new(move || plans.borrow().upstream.clone()).map_err(OutboxError::Storage)?;
         // The largest record may be within the topic's limit only as a compressed copy, which needs room beside it.
-        let round_len = if plan.forwarding.compress.is_some() { 2 * ROUND_LEN } else { ROUND_LEN };
+        let round_len = if config.producer.compression.is_some() { 2 * ROUND_LEN } else { ROUND_LEN };
         let mut memory = Memory::on_heap(config.buffer_len + round_len);
         let ledger = Ledger::new(RefusedFile::new(self.folder.refused(), refused_size));
         let mut outbox = adapters::Outbox::new(storage, network, &config, &mut memory)?.with_handler(ledger);
@@ -196,7 +218,9 @@ impl Worker {
         let mut reporter = Reporter::new(self.name.clone(), metrics, status);
         let (mut plan, mut has_forwarded) = (opened_with.clone(), false);
         let mut backoff = Backoff::default();
+        let mut linger = Linger::after(&status);
         self.announce(outbox, plan.role);
+        repartition(outbox, plan.role);
         loop {
             // A sync does not notice a file that has been moved away.
             if self.folder.has_lost_outbox() {
@@ -218,7 +242,6 @@ impl Worker {
             if turn == Turn::Retry {
                 outbox.network().forget_failures();
             }
-            let may_forward = turn != Turn::Pause;
             let is_full = self.is_full(&status);
             reporter.report(&plan, status, trouble, !is_full);
             self.publish(&facts, is_full, reporter.outage());
@@ -250,6 +273,19 @@ impl Worker {
                 _ => {}
             }
 
+            // Reopening would put a round in doubt. One from before the start is so already, and needs its codec's memory.
+            if self.has_other_codec(outbox, &plan) && (outbox.machine().is_settled() || !has_forwarded) {
+                self.codec = outbox.machine().handler().codec;
+                return Ok(Closed::ToReopen);
+            }
+            if is_full {
+                linger = Linger::after(&status);
+            }
+            let pace = match turn {
+                Turn::Pause => Pace::Wait(TICK),
+                Turn::Run | Turn::Retry => self.pace(outbox, &plan, &mut linger),
+            };
+
             has_forwarded = true;
             tokio::select! {
                 biased;
@@ -259,18 +295,36 @@ impl Worker {
                     if plan.role != old.role {
                         self.announce(outbox, plan.role);
                     }
+                    repartition(outbox, plan.role);
                 }
                 Some(job) = self.jobs.recv() => {
                     plan.upstream.spooled.mark_used(&self.name);
                     self.store(outbox, &facts, job).await?;
                     // However busy the clients are, forwarding gets its turn.
-                    if may_forward {
-                        self.forwarded(outbox.run_for(Duration::ZERO).await)?;
+                    if turn != Turn::Pause {
+                        let pace = self.pace(outbox, &plan, &mut linger);
+                        self.forwarded(forward(outbox, pace, Duration::ZERO).await)?;
                     }
                 }
-                result = outbox.run_for(TICK), if may_forward => self.forwarded(result)?,
-                () = sleep(TICK), if !may_forward => {}
+                result = forward(outbox, pace, TICK) => self.forwarded(result)?,
             }
+        }
+    }
+
+    /// Whether the outbox was opened with another codec than it should forward with.
+    fn has_other_codec(&self, outbox: &Outbox<'_>, plan: &Plan) -> bool {
+        plan.forwarding.codec(outbox.machine().handler().codec) != plan.forwarding.codec(self.codec)
+    }
+
+    /// Keeps new rounds from starting while the records linger, or wait for another codec.
+    fn pace(&self, outbox: &mut Outbox<'_>, plan: &Plan, linger: &mut Linger) -> Pace {
+        let remaining = linger.remaining(plan.role.linger(), &outbox.status());
+        let wait = if self.has_other_codec(outbox, plan) { Some(Duration::ZERO) } else { remaining };
+        match wait {
+            // The end of a round would start the next, with the few records that have arrived meanwhile.
+            _ if !outbox.machine().is_settled() && (wait.is_some() || linger.is_gathering()) => Pace::Settle,
+            Some(duration) => Pace::Wait(duration),
+            None => Pace::Forward,
         }
     }
 
@@ -375,6 +429,9 @@ impl Worker {
             Role::Retired if records > 0 => info!(topic, records, "no listener has this topic: its backlog drains"),
             _ => {}
         }
+        if matches!(role, Role::Configured(SpoolTopic { repartition: true, .. })) && records > 0 {
+            info!(topic, records, "waiting records are partitioned again if the cluster lacks their partition");
+        }
     }
 
     fn is_full(&mut self, status: &Status) -> bool {
@@ -394,6 +451,29 @@ impl Worker {
             }
             std::mem::replace(old, state.clone()) != state
         });
+    }
+}
+
+/// Gives the outbox a turn of at most `limit`.
+async fn forward(outbox: &mut Outbox<'_>, pace: Pace, limit: Duration) -> Result<(), Failure> {
+    match pace {
+        Pace::Forward => outbox.run_for(limit).await,
+        Pace::Settle => outbox.settle(limit).await.map(drop),
+        // Even an empty sleep lasts until the timer's next millisecond.
+        Pace::Wait(_) if limit.is_zero() => Ok(()),
+        Pace::Wait(duration) => {
+            sleep(duration.min(limit)).await;
+            Ok(())
+        }
+    }
+}
+
+/// Lets the present backlog leave the partitions that the cluster lacks, if the operator wants that.
+///
+/// Each new plan needs it, because batches are checked against the old number of partitions until then.
+fn repartition(outbox: &mut Outbox<'_>, role: Role) {
+    if let Role::Configured(SpoolTopic { repartition: true, .. }) = role {
+        outbox.machine_mut().repartition();
     }
 }
 

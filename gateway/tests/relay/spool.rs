@@ -3,8 +3,10 @@
 mod apis;
 mod check;
 mod cluster;
+mod codecs;
 mod golden;
 mod intake;
+mod linger;
 mod operations;
 mod records;
 mod refusals;

@@ -31,6 +31,7 @@ fn it_explains_each_conflict() {
         (twice(&SPOOL.replace("16MiB", "32MiB")), shared),
         (twice(&with("spool.producer_expiry_seconds = 60")), shared),
         (twice(&with("compress = 'lz4'")), shared),
+        (twice(&SPOOL.replace("= 2", "= 2, linger_seconds = '60s'")), shared),
         (twice(&with("spool.cluster_id = 'other'")), shared),
     ] {
         let error = scratch.check(&listener).expect_err(&listener);

@@ -23,7 +23,6 @@ fn records_of_each_codec_arrive_unchanged() {
         assert_eq!(site.produce("readings", 1, &batch(&varied(), PLAIN, codec)), NONE, "{codec:?}");
     }
     assert_eq!(site.forward("readings", 20), vec![varied(); 5].concat());
-    assert_eq!(site.cluster.state().codec, Some(Codec::None));
 }
 
 #[test]
@@ -69,13 +68,15 @@ fn records_and_batches_have_limits_of_size() {
 
 #[test]
 fn a_record_that_fits_the_topic_only_when_compressed_is_forwarded_compressed() {
-    let site = Site::online(&format!("{READINGS}\ncompress = 'zstd'"), &[]);
     // It shrinks to three quarters.
     let value = Rng::new(1).bytes(1_100_000).iter().map(|byte| char::from(b'0' + byte % 64)).collect();
     let sent = [Record { value: Some(value), ..record("") }];
-    assert_eq!(site.produce("readings", 0, &batch(&sent, PLAIN, Codec::Zstd)), NONE);
-    assert!(site.forward("readings", 1) == sent);
-    assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
+    for setting in ["compress = 'zstd'", ""] {
+        let site = Site::online(&format!("{READINGS}\n{setting}"), &[]);
+        assert_eq!(site.produce("readings", 0, &batch(&sent, PLAIN, Codec::Zstd)), NONE);
+        assert!(site.forward("readings", 1) == sent);
+        assert_eq!(site.cluster.state().codec, Some(Codec::Zstd));
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use super::site::{BOTH, READINGS, Site};
 use crate::relay::node::eventually;
 use crate::support::NONE;
 use kafka_view::ErrorCode;
+use kafka_view::records::partition_for_key;
 use std::fs;
 
 #[test]
@@ -119,6 +120,48 @@ fn a_missing_partition_holds_the_topic_until_it_is_added() {
     eventually(|| site.partitions("readings") == 5);
     assert_eq!(site.send("readings", PLAIN, &fifth), NONE);
     assert_eq!(site.forward("readings", 2), [second, fifth].concat());
+}
+
+/// Records for partitions 0 to 5 with Java's choice of partition among them, and one without a key.
+fn for_six_partitions() -> Vec<Record> {
+    let keyed = (0..24).map(|number| {
+        let key = format!("sensor-{}", number % 12);
+        let partition = partition_for_key(key.as_bytes(), 6).unwrap();
+        Record { partition, key: Some(key), ..record(&number.to_string()) }
+    });
+    keyed.chain([Record { partition: 5, key: None, ..record("keyless") }]).collect()
+}
+
+#[test]
+fn repartition_frees_a_backlog_that_was_taken_with_too_many_partitions() {
+    let too_many = READINGS.replace("= 2", "= 6");
+    let remedy = READINGS.replace("= 2", "= 6, repartition = true");
+    for is_set_early in [false, true] {
+        let site = Site::offline(if is_set_early { &remedy } else { &too_many });
+        let sent = for_six_partitions();
+        assert!(sent.iter().filter(|record| record.partition >= 4).count() > 2);
+        for record in &sent {
+            assert_eq!(site.send("readings", PLAIN, std::slice::from_ref(record)), NONE);
+        }
+        site.cluster.state().partitions = 4;
+        site.cluster.state().is_up = true;
+        if !is_set_early {
+            site.gateway.wait_for("set repartition = true");
+            site.expect("readings", &[("held", 1)]);
+            site.reload(&remedy);
+        }
+
+        let stored = site.drain("readings", 25);
+        site.expect("readings", &[("held", 0), ("possible_duplicates_total", 0), ("refused_records_total", 0)]);
+        let keyless = stored.iter().find(|record| record.key.is_none()).unwrap().partition;
+        assert!((0..4).contains(&keyless));
+        let mut expected = sent;
+        for record in expected.iter_mut().filter(|record| record.partition >= 4) {
+            record.partition = record.key.as_ref().map_or(keyless, |key| partition_for_key(key.as_bytes(), 4).unwrap());
+        }
+        expected.sort_by_key(|record| record.partition);
+        assert_eq!(stored, expected);
+    }
 }
 
 #[test]

@@ -1,0 +1,84 @@
+//! Lets a topic's records gather, so that they share one request and compress well.
+//!
+//! The outbox's own linger also delays the end of a round. With one of minutes, stored records would still count as backlog, and
+//! a power cut would always find a round in doubt.
+
+use kafka_view_client::outbox::Status;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// A backlog of this many bytes is about a full round, so waiting saves nothing more.
+const MAX_GATHERED_LEN: u64 = 1 << 20;
+
+pub struct Linger {
+    /// The records before this number have waited long enough.
+    due_end: u64,
+    /// When the first of the later records arrived.
+    since: Option<Instant>,
+}
+
+impl Linger {
+    /// The present backlog is due at once, and only later records wait.
+    pub fn after(status: &Status) -> Self {
+        Linger { due_end: status.accepted, since: None }
+    }
+
+    /// Whether some records were not due at the latest call of [`remaining`](Self::remaining).
+    pub fn is_gathering(&self) -> bool {
+        self.since.is_some()
+    }
+
+    /// How much longer the backlog waits, or `None` if a round may start.
+    pub fn remaining(&mut self, linger: Duration, status: &Status) -> Option<Duration> {
+        let cursor = status.accepted - status.records;
+        if status.accepted <= self.due_end.max(cursor) {
+            self.since = None;
+            return None;
+        }
+        let remaining = linger.saturating_sub(self.since.get_or_insert_with(Instant::now).elapsed());
+        if remaining.is_zero() || status.bytes >= MAX_GATHERED_LEN {
+            *self = Linger::after(status);
+        }
+        (cursor >= self.due_end).then_some(remaining)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::time::advance;
+
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    fn status(forwarded: u64, accepted: u64) -> Status {
+        let mut status = Status::default();
+        status.accepted = accepted;
+        status.records = accepted - forwarded;
+        status.bytes = status.records * 1024;
+        status
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_first_record_sets_the_time_and_those_during_a_round_wait_for_the_next() {
+        let mut linger = Linger::after(&status(0, 0));
+        advance(MINUTE * 5).await;
+        assert_eq!(linger.remaining(MINUTE, &status(0, 1)), Some(MINUTE));
+        advance(MINUTE / 2).await;
+        assert_eq!(linger.remaining(MINUTE, &status(0, 30)), Some(MINUTE / 2));
+        advance(MINUTE / 2).await;
+        assert_eq!(linger.remaining(MINUTE, &status(0, 60)), None);
+        assert_eq!(linger.remaining(MINUTE, &status(59, 61)), None);
+        advance(MINUTE / 2).await;
+        assert_eq!(linger.remaining(MINUTE, &status(60, 90)), Some(MINUTE / 2));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_old_or_large_backlog_does_not_wait() {
+        let mut linger = Linger::after(&status(0, 5));
+        assert_eq!(linger.remaining(MINUTE, &status(0, 6)), None);
+        assert_eq!(linger.remaining(MINUTE, &status(5, 1028)), Some(MINUTE));
+        assert_eq!(linger.remaining(MINUTE, &status(5, 1029)), None);
+        assert_eq!(linger.remaining(MINUTE, &status(1028, 1029)), None);
+        assert_eq!(linger.remaining(Duration::ZERO, &status(1029, 1030)), None);
+    }
+}
