@@ -10,6 +10,7 @@
 
 mod aborted;
 mod agenda;
+mod allowance;
 mod answers;
 mod buffer;
 mod checkpoint;
@@ -34,6 +35,7 @@ mod unreadable;
 
 pub(crate) use aborted::Aborted;
 pub(crate) use agenda::Shelf;
+pub(crate) use allowance::{Allowance, INITIAL_LEN};
 pub(crate) use answers::Answers;
 pub use consume_error::{ConsumeError, TopicName};
 pub(crate) use consume_error::{Problem, ResetCause};

@@ -27,6 +27,8 @@ mod response;
 mod session;
 mod sessions;
 mod state;
+mod transit;
+mod watch;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
 pub use config::ShareConfig;

@@ -92,13 +92,16 @@ impl<'m> Brokers<'m> {
         self.probes.socket(&mut self.links, &self.nodes, &mut self.context)
     }
 
-    /// A socket that can take a request for a broker.
+    /// A socket that can take a request for a broker. It interrupts an idle poll.
     pub fn socket_to(&mut self, node: i32, lane: Lane) -> Option<SocketSlot> {
         if self.refresh.is_due(self.context.now()) {
             self.start_refresh();
         }
         self.cluster_id()?;
         if let Some(socket) = self.links.to_node(node, lane) {
+            if self.links.interrupt(socket) {
+                return None;
+            }
             let link = &mut self.links[socket];
             link.want();
             return link.is_ready().then_some(socket);
@@ -115,10 +118,14 @@ impl<'m> Brokers<'m> {
 
     /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, it is one without long polls.
     pub fn control_socket(&mut self, node: i32) -> Option<SocketSlot> {
+        self.socket_to(node, if self.has_spare_socket() { Lane::Control } else { Lane::Data })
+    }
+
+    /// Whether the leaders leave a socket free.
+    pub(super) fn has_spare_socket(&self) -> bool {
         let leaves_one = |leaders: usize| leaders.max(1) < self.links.limit();
-        let has_spare = IS_HOST && leaves_one(self.nodes.len())
-            || leaves_one(self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count());
-        self.socket_to(node, if has_spare { Lane::Control } else { Lane::Data })
+        IS_HOST && leaves_one(self.nodes.len())
+            || leaves_one(self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count())
     }
 
     /// Notes which broker gets the application's own request.

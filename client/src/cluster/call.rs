@@ -30,7 +30,12 @@ pub(crate) struct Channel {
 
 impl Channel {
     /// Chooses the highest of `versions` that the broker supports. Without one, the connection fails.
+    ///
+    /// It also returns `None` after it has interrupted an idle poll.
     pub fn open(links: &mut Links<'_>, socket: SocketSlot, api: ApiKey, versions: RangeInclusive<i16>) -> Option<Self> {
+        if links.interrupt(socket) {
+            return None;
+        }
         let connection = &mut links[socket].connection;
         let version = connection.version(api, versions).map_err(|error| connection.fail(error)).ok()?;
         Some(Channel { socket, version })
@@ -122,9 +127,21 @@ impl Ticket {
         self.socket
     }
 
+    pub(super) fn id(self) -> i32 {
+        self.id
+    }
+
     /// Whether the request has been finished, or its connection has closed.
     pub fn is_over(self, links: &Links<'_>) -> bool {
         links[self.socket].connection.status(self.id) == Status::Lost
+    }
+
+    /// The length of the response's body, once it is next in its socket's window.
+    pub fn response_len(self, links: &Links<'_>) -> Option<usize> {
+        match links[self.socket].connection.status(self.id) {
+            Status::Arriving { len, .. } => Some(len),
+            Status::Pending | Status::Lost => None,
+        }
     }
 
     /// Whether part of the request has yet to be written.

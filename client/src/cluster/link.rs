@@ -1,7 +1,7 @@
 //! One socket of a cluster, and what it is used for.
 
 use super::nodes::Peer;
-use crate::connection::{Connection, Phase, response_events};
+use crate::connection::{Connection, Phase, Status, response_events};
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::{ChunkedEvents, Window};
 
@@ -23,6 +23,10 @@ pub(crate) struct Link<'m> {
     has_named_brokers: bool,
     /// When another broker may have it.
     turn_ends_at: u64,
+    /// When it was established, or last had work that an idle poll would have held up.
+    quiet_since: u64,
+    /// The correlation ID of the latest idle poll.
+    idle_poll: Option<i32>,
     pub connection: Connection<'m>,
     /// The Metadata response that is arriving.
     metadata: Option<MetadataEvents>,
@@ -47,6 +51,8 @@ impl<'m> Link<'m> {
             is_pinned: false,
             has_named_brokers: false,
             turn_ends_at: 0,
+            quiet_since: 0,
+            idle_poll: None,
             connection: Connection::unused(),
             metadata: None,
         }
@@ -101,6 +107,7 @@ impl<'m> Link<'m> {
 
     pub(super) fn establish(&mut self, now: u64) {
         (self.stage, self.turn_ends_at) = (Stage::Established, now + TURN_MS);
+        self.disturb(now);
         // The check of the cluster ID does not show that the broker serves other requests.
         self.connection.forget_answers();
     }
@@ -124,6 +131,25 @@ impl<'m> Link<'m> {
         self.is_wanted = true;
     }
 
+    pub(super) fn quiet_since(&self) -> u64 {
+        self.quiet_since
+    }
+
+    /// Postpones its next idle poll.
+    pub fn disturb(&mut self, now: u64) {
+        self.quiet_since = now;
+    }
+
+    pub(super) fn set_idle_poll(&mut self, id: i32) {
+        self.idle_poll = Some(id);
+    }
+
+    /// Whether the broker holds back the response to an idle poll.
+    #[inline(never)]
+    pub fn has_idle_poll(&self) -> bool {
+        self.idle_poll.is_some_and(|id| self.connection.status(id) == Status::Pending)
+    }
+
     pub(super) fn is_pinned(&self) -> bool {
         self.is_pinned
     }
@@ -139,16 +165,16 @@ impl<'m> Link<'m> {
         if self.is_draining() {
             self.stage = Stage::Established;
         }
-        if self.peer == Peer::Retired && (is_unused || !self.is_established()) {
+        if self.peer == Peer::Retired && (is_unused || !self.is_established() || self.has_idle_poll()) {
             self.connection.close();
         }
         (self.is_established() && !self.is_pinned).then_some(if is_unused { 0 } else { self.turn_ends_at })
     }
 
-    /// Refuses requests in the next round, and closes if none is in flight.
+    /// Refuses requests in the next round, and closes if none is in flight but an idle poll.
     pub(super) fn drain(&mut self) {
         self.stage = Stage::Draining;
-        if self.connection.is_idle() {
+        if self.connection.is_idle() || self.has_idle_poll() {
             self.connection.close();
         }
     }

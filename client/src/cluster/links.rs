@@ -18,6 +18,8 @@ pub(crate) struct Links<'m> {
     /// By the peer that a socket was last connected to.
     by_peer: Lookup<'m, Peer>,
     spares: OnHeap<Spares<'m>>,
+    /// Whether an idle poll has ever been interrupted.
+    was_interrupted: bool,
 }
 
 /// The sockets that can still be added.
@@ -61,7 +63,7 @@ impl HeapLinks {
 impl<'m> Links<'m> {
     #[inline]
     pub(super) fn new(table: Table<'m, SocketSlot, Link<'m>>) -> Self {
-        Links { table, by_peer: Lookup::SEARCH, spares: OnHeap::NONE }
+        Links { table, by_peer: Lookup::SEARCH, spares: OnHeap::NONE, was_interrupted: false }
     }
 
     /// Lets the table grow to `limit` sockets.
@@ -121,6 +123,22 @@ impl<'m> Links<'m> {
             debug!("reconnecting socket {:?}, which may lead to the wrong broker", socket);
             self[socket].retire();
         }
+    }
+
+    /// Closes a socket whose idle poll is in the way. Returns whether it had one.
+    #[inline(never)]
+    pub fn interrupt(&mut self, socket: SocketSlot) -> bool {
+        let has_idle_poll = self[socket].has_idle_poll();
+        if has_idle_poll {
+            debug!("closing socket {:?} to end its idle poll", socket);
+            self[socket].connection.close();
+            self.was_interrupted = true;
+        }
+        has_idle_poll
+    }
+
+    pub(super) fn was_interrupted(&self) -> bool {
+        self.was_interrupted
     }
 
     /// Makes room for a newer probe, which may have a socket already.

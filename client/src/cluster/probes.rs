@@ -85,8 +85,10 @@ impl Probes {
             let may_answer = link.is_probe() || self.choice == Choice::Any || is_late;
             if may_answer && link.is_established() && link.peer() != Peer::Retired {
                 needs_probe = false;
-                if link.is_ready() && link.connection.in_flight() < least {
-                    (best, least, self.asked) = (Some(socket), link.connection.in_flight(), link.peer());
+                // An idle poll would have to be interrupted.
+                let load = if link.has_idle_poll() { usize::MAX - 1 } else { link.connection.in_flight() };
+                if link.is_ready() && load < least {
+                    (best, least, self.asked) = (Some(socket), load, link.peer());
                 }
             }
         }

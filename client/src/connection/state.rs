@@ -22,6 +22,7 @@ pub struct Connection<'m> {
     pipeline: Pipeline<'m>,
     login: Login,
     generation: u32,
+    was_poll_empty: bool,
 }
 
 impl<'m> Connection<'m> {
@@ -45,6 +46,7 @@ impl<'m> Connection<'m> {
     pub fn open(&mut self) {
         if self.is_closed() {
             self.generation = self.generation.wrapping_add(1);
+            self.was_poll_empty = false;
             self.login.restart();
             self.pipeline.open();
         }
@@ -162,7 +164,7 @@ impl<'m> Connection<'m> {
 impl<'m> Connection<'m> {
     /// A closed connection without memory.
     pub(crate) fn unused() -> Self {
-        Connection { pipeline: Pipeline::unused(), login: Login::new(), generation: 0 }
+        Connection { pipeline: Pipeline::unused(), login: Login::new(), generation: 0, was_poll_empty: false }
     }
 
     pub(crate) fn set_up(&mut self, config: &'m Config<'m>, memory: &'m mut [u8], seed: [u8; 16]) {
@@ -216,6 +218,11 @@ impl<'m> Connection<'m> {
     /// Whether part of the latest request has yet to be written.
     pub(crate) fn is_writing(&self) -> bool {
         self.pipeline.is_writing()
+    }
+
+    /// The bytes of the current response that have not been read.
+    pub(crate) fn unread_len(&self) -> usize {
+        self.pipeline.incoming.left()
     }
 
     pub(crate) fn in_flight(&self) -> usize {
@@ -275,9 +282,15 @@ impl<'m> Connection<'m> {
 
     /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
     pub(crate) fn end_long_poll(&mut self, has_records: bool) {
+        self.was_poll_empty = !has_records;
         if !has_records {
             self.pipeline.timers.pause_polling();
         }
+    }
+
+    /// Whether the latest long poll has come back without records.
+    pub(crate) fn was_poll_empty(&self) -> bool {
+        self.was_poll_empty
     }
 
     /// Holds off the idle timer, until the next request restarts it.

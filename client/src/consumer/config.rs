@@ -1,5 +1,6 @@
 //! The settings of a partition consumer.
 
+use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 use crate::config::Config;
 use crate::fetched::{BatchMode, DEFAULT_WINDOW_LEN};
 
@@ -22,6 +23,11 @@ pub struct ConsumerConfig<'a> {
     pub read_committed: bool,
     /// How long a broker waits for `min_bytes`. Default: 500 ms.
     pub max_wait_ms: u32,
+    /// Replaces `max_wait_ms` while there are no records, which saves bytes and delays none. A seek then reconnects.
+    ///
+    /// It applies only while `max_wait_ms` and `min_bytes` have their defaults, and the coordinator of a `group` has a socket
+    /// of its own. It is limited to two thirds of `request_timeout_ms`, and 0 turns it off. Default: 20 s.
+    pub idle_wait_ms: u32,
     /// The bytes of records that a broker waits for. Default: 1.
     pub min_bytes: u32,
     /// A soft limit for a response, which needs no memory. Default: 50 MiB.
@@ -46,7 +52,8 @@ impl<'a> ConsumerConfig<'a> {
             reset: Reset::Earliest,
             report_resets: true,
             read_committed: false,
-            max_wait_ms: 500,
+            max_wait_ms: DEFAULT_WAIT_MS,
+            idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             min_bytes: 1,
             max_bytes: 50 << 20,
             max_partition_bytes: None,

@@ -2,12 +2,11 @@
 
 mod sessions;
 
-use super::config::ConsumerConfig;
 use super::positions::Positions;
-use crate::cluster::{Brokers, Channel, Lane, Refusal, Ticket, Topics};
+use crate::cluster::{Brokers, Channel, DEFAULT_WAIT_MS, Lane, Refusal, Ticket, Topics};
 use crate::config::IS_HOST;
 use crate::error::Error;
-use crate::fetched::{Aborted, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection, Session};
+use crate::fetched::{Aborted, Allowance, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection, Session};
 use crate::slot::{OnHeap, PartitionSlot, Slot, SocketSlot, Table};
 use core::task::{Poll, ready};
 use kafka_view::ApiKey;
@@ -23,16 +22,20 @@ pub(super) struct Leaders<'m> {
     aborted: Aborted,
     /// No session is opened before this time.
     sessionless_until: OnHeap<u64>,
+    /// Without a heap, the record buffer keeps responses small.
+    allowance: OnHeap<Allowance>,
 }
 
 /// What the consumer has going with the leader at one socket.
 pub(super) struct Leader {
     request: Option<(Ticket, Request)>,
+    /// When its Fetch was sent, unless that is an idle poll.
+    sent_at: OnHeap<u64>,
     session: OnHeap<Session>,
 }
 
 impl Leader {
-    pub const IDLE: Self = Leader { request: None, session: OnHeap::NONE };
+    pub const IDLE: Self = Leader { request: None, sent_at: OnHeap::NONE, session: OnHeap::NONE };
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -43,7 +46,8 @@ pub(super) enum Request {
 
 impl<'m> Leaders<'m> {
     pub fn new(leaders: Table<'m, SocketSlot, Leader>) -> Self {
-        Leaders { leaders, turn: 0, aborted: Aborted::new(-1), sessionless_until: OnHeap::NONE }
+        let allowance = OnHeap::new(|| Some(Allowance::NEW));
+        Leaders { leaders, turn: 0, aborted: Aborted::new(-1), sessionless_until: OnHeap::NONE, allowance }
     }
 
     pub fn is_busy(&self, socket: SocketSlot) -> bool {
@@ -52,6 +56,12 @@ impl<'m> Leaders<'m> {
 
     /// Sends what the partitions are ready for. It fetches only if the application `wants_records`.
     pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
+        // A partition that waits for a Fetch is not ready for ListOffsets.
+        if positions.has_query() {
+            for socket in brokers.links.slots() {
+                brokers.links.interrupt(socket);
+            }
+        }
         self.review(brokers, positions);
         self.ask_all(brokers, positions, Request::ListOffsets, false);
         if wants_records {
@@ -149,12 +159,31 @@ impl<'m> Leaders<'m> {
                 positions.partitions[*slot].set_turn(self.turn);
             }
         }
-        let mut limits = limits(positions.config());
+        let mut limits = self.limits(positions);
         if selection.is_partial() {
             limits.max_wait_ms = limits.max_wait_ms.min(SHARED_WAIT_MS);
+        } else {
+            limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
         }
         let step = OnHeap::new(|| self.open_session(brokers, (socket, leader), selection));
+        self.leaders[socket].sent_at = OnHeap::new(|| limits.idle_wait_ms.is_none().then(|| brokers.context.now()));
         positions.fetcher.send_step(brokers, socket, selection, &limits, step)
+    }
+
+    /// Records are handed over while their response arrives, so its size matters only on a link that breaks. There, the
+    /// responses of the other leaders wait in their sockets, and are lost as a whole.
+    fn limits(&self, positions: &Positions<'_>) -> Limits {
+        let (config, batch_len) = (positions.config(), positions.fetcher.field.batch_len());
+        let allowance = self.allowance.get().filter(|allowance| allowance.has_broken());
+        let link_limit = allowance.map_or(u32::MAX, |allowance| allowance.limit(batch_len).max(config.min_bytes));
+        Limits {
+            max_wait_ms: config.max_wait_ms,
+            idle_wait_ms: None,
+            min_bytes: config.min_bytes,
+            max_bytes: config.max_bytes.min(link_limit).max(1),
+            max_partition_bytes: config.max_partition_bytes,
+            read_committed: config.read_committed,
+        }
     }
 
     /// Reads what has arrived on a socket. A Fetch response that finds the buffer full waits there if it `can_wait`.
@@ -172,7 +201,9 @@ impl<'m> Leaders<'m> {
             Some((ticket, Request::ListOffsets)) => poll_offsets(brokers, positions, ticket, failed),
             Some((ticket, Request::Fetch)) => {
                 let aborted = positions.config().read_committed.then_some(&mut self.aborted);
+                let response_len = self.allowance.get().and_then(|_| ticket.response_len(&brokers.links));
                 positions.fetcher.poll_fetch(brokers, ticket, aborted, can_wait).map(|id| {
+                    self.measure(brokers, socket, response_len);
                     if let Some(session) = self.leaders[socket].session.get_mut() {
                         session.answered(id);
                     }
@@ -181,6 +212,17 @@ impl<'m> Leaders<'m> {
         };
         if ended.is_ready() {
             self.leaders[socket].request = None;
+        }
+    }
+
+    /// Takes the end of a Fetch. Without a response, it is lost.
+    fn measure(&mut self, brokers: &Brokers<'_>, socket: SocketSlot, response_len: Option<usize>) {
+        let (Some(allowance), Some(&sent_at)) = (self.allowance.get_mut(), self.leaders[socket].sent_at.get()) else {
+            return;
+        };
+        match response_len {
+            Some(len) => allowance.answered(len, sent_at, brokers.context.now(), u32::MAX),
+            None => allowance.lost(sent_at, brokers.context.now()),
         }
     }
 }
@@ -206,14 +248,17 @@ fn cost(
     if is_ready { FETCH_PARTITION_LEN } else { 0 }
 }
 
-fn limits(config: &ConsumerConfig<'_>) -> Limits {
-    Limits {
-        max_wait_ms: config.max_wait_ms,
-        min_bytes: config.min_bytes,
-        max_bytes: config.max_bytes.max(1),
-        max_partition_bytes: config.max_partition_bytes,
-        read_committed: config.read_committed,
-    }
+/// The wait of an idle poll, if no record is held, and no partition is about to need the socket.
+#[inline(never)]
+fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
+    let (config, now) = (positions.config(), brokers.context.now());
+    let wait_ms = brokers.poll_idly(socket, config.idle_wait_ms, config.group.is_some())?;
+    let mut due = positions.fetcher.due(&brokers.topics).map(|place| positions.fetcher.slot_at(place));
+    let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
+        && config.min_bytes == 1
+        && !positions.has_query()
+        && due.all(|slot| positions.is_settled(slot, now) && positions.partitions[slot].next_listing().is_none());
+    is_idle.then_some(wait_ms)
 }
 
 #[inline(never)]
@@ -238,6 +283,7 @@ fn list_offsets(
     let isolation_level = positions.config().read_committed.into();
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
     let ticket = channel.send(&mut brokers.links, &request, 0)?;
+    brokers.links[socket].disturb(brokers.context.now());
     positions.fetcher.await_answers(socket, selection);
     Some(ticket)
 }

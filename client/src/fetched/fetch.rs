@@ -28,6 +28,8 @@ pub(super) type Events = ChunkedEvents<FetchResponseView<'static>>;
 
 pub(crate) struct Limits {
     pub max_wait_ms: u32,
+    /// Makes it an idle poll. The timeout still follows `max_wait_ms`.
+    pub idle_wait_ms: Option<u32>,
     pub min_bytes: u32,
     pub max_bytes: u32,
     /// `None` leaves the choice to the reader.
@@ -77,7 +79,7 @@ pub(super) fn send(
         },
     );
     let mut request = FetchRequest {
-        max_wait_ms: signed(limits.max_wait_ms),
+        max_wait_ms: signed(limits.idle_wait_ms.unwrap_or(limits.max_wait_ms)),
         min_bytes: signed(limits.min_bytes),
         max_bytes: signed(limits.max_bytes),
         isolation_level: limits.read_committed.into(),
@@ -101,7 +103,11 @@ pub(super) fn send(
             request.forgotten_topics_data = topics.into();
         }
     }
-    channel.send(&mut brokers.links, &request, limits.max_wait_ms)
+    let ticket = channel.send(&mut brokers.links, &request, limits.max_wait_ms)?;
+    if limits.idle_wait_ms.is_some() {
+        ticket.mark_idle(&mut brokers.links);
+    }
+    Some(ticket)
 }
 
 /// The Fetch response that is being read.

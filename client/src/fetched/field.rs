@@ -20,6 +20,8 @@ pub(crate) struct FieldReader<'m> {
     left: usize,
     /// The last offset of the previous batch in the field, or -1.
     previous_last: i64,
+    /// The size of the latest batch in any field, or 0.
+    batch_len: u32,
     pub(super) batch: Option<Batch>,
     pub(super) is_skipping: bool,
     pub(super) stream: Stream,
@@ -88,7 +90,22 @@ impl<'m> FieldReader<'m> {
     pub(crate) fn new(memory: &'m mut [u8], codecs: Option<&'m mut dyn Codecs>) -> Self {
         let buffer = RecordBuffer::new(memory);
         let (stream, stride) = (Stream::NEW, OnHeap::new(|| Some(Stride::new(buffer.capacity()))));
-        FieldReader { buffer, codecs, left: 0, previous_last: -1, batch: None, is_skipping: false, stream, stride }
+        FieldReader {
+            buffer,
+            codecs,
+            left: 0,
+            previous_last: -1,
+            batch_len: 0,
+            batch: None,
+            is_skipping: false,
+            stream,
+            stride,
+        }
+    }
+
+    /// The size of the latest batch, or 0.
+    pub(crate) fn batch_len(&self) -> u32 {
+        self.batch_len
     }
 
     /// What stands for the records up to the buffer's front one, if that is provisional.
@@ -168,6 +185,7 @@ impl<'m> FieldReader<'m> {
             _ => return Ok(self.truncated(to)),
         };
         self.measure(|stride| stride.batch(header.size()));
+        self.batch_len = u32::try_from(header.size()).unwrap_or(u32::MAX);
         let (base_offset, last_offset) = (header.base_offset(), header.last_offset());
         if base_offset <= self.previous_last || last_offset < base_offset || last_offset == i64::MAX {
             to.progress.fail(Unreadable::Inconsistent, -1);

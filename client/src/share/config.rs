@@ -1,5 +1,6 @@
 //! The settings of a share consumer.
 
+use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 use crate::config::{Config, IS_HOST};
 use crate::fetched::DEFAULT_WINDOW_LEN;
 
@@ -29,7 +30,14 @@ pub struct ShareConfig<'a> {
     pub max_records: u32,
     /// How long a broker waits for a record. Acknowledgements and closing can wait that long. Default: 500 ms.
     pub max_wait_ms: u32,
-    /// A soft limit for a response. The record buffer limits it too, by its bytes or by the records that fit. Default: 50 MiB.
+    /// Replaces `max_wait_ms` while there are no records, which saves bytes. Such a request acquires nothing, so the first
+    /// record after it takes one more round trip.
+    ///
+    /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker has
+    /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`, and 0 turns it off. Default: 20 s.
+    pub idle_wait_ms: u32,
+    /// A soft limit for a response. The link limits it too, and so does the record buffer, by its bytes or by the records
+    /// that fit. Default: 50 MiB.
     pub max_bytes: u32,
     /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
@@ -45,7 +53,8 @@ impl<'a> ShareConfig<'a> {
             group,
             topics,
             max_records: if IS_HOST { GROWING } else { 64 },
-            max_wait_ms: 500,
+            max_wait_ms: DEFAULT_WAIT_MS,
+            idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
             window_len: DEFAULT_WINDOW_LEN,
         }

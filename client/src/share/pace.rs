@@ -71,6 +71,11 @@ impl Pace {
         self.job_ms > 0
     }
 
+    /// Whether the application has done nothing but wait for a record since `time`.
+    pub fn has_waited_since(&self, time: u64) -> bool {
+        matches!(self.activity, Activity::Waiting { since } if since <= time)
+    }
+
     /// Whether the application is slow, and no round has prepared its next job.
     pub fn needs_round(&self) -> bool {
         self.is_slow() && matches!(self.activity, Activity::Busy { .. })

@@ -4,8 +4,9 @@ use super::acks::ACK_RANGES;
 use super::demand::Demand;
 use super::intake::{self, Budget};
 use super::locks::State;
-use super::session::Purpose;
+use super::session::{Purpose, Watch};
 use super::sessions::Sessions;
+use super::watch::{self, NO_RECORDS};
 use crate::cluster::{Brokers, Channel, Lane, Ticket};
 use crate::fetched::{FETCH_PARTITION_LEN, Limits, REQUEST_LEN, Selection, signed};
 use crate::slot::{PartitionSlot, SocketSlot};
@@ -37,6 +38,9 @@ pub(super) fn send<'m>(
     socket: SocketSlot,
 ) {
     let session = &sessions.sockets[socket];
+    if session.watch().is_some() && (demand.is_closing() || has_changes(brokers, sessions, socket)) {
+        brokers.links.interrupt(socket);
+    }
     let (Some(peer), None) = (session.peer(), session.request()) else { return };
     let mut next = NextRequest { brokers, sessions, demand, member_id, socket };
     let Some(purpose) = next.purpose() else { return };
@@ -121,8 +125,13 @@ impl NextRequest<'_, '_> {
             purpose = self.in_place_of_partial(&selection);
             selection = select(self.brokers, self.sessions, self.socket, purpose);
         }
+        let may_watch = purpose == Purpose::Acquire && !has_changes(self.brokers, self.sessions, self.socket);
+        let watch_ms = if may_watch { watch::wait_ms(self.brokers, self.sessions, self.socket) } else { None };
+        if watch_ms.is_some() {
+            purpose = Purpose::Watch(Watch::Started);
+        }
         let ticket = match purpose {
-            Purpose::Acquire => self.share_fetch(&selection),
+            Purpose::Acquire | Purpose::Watch(_) => self.share_fetch(&selection, watch_ms),
             Purpose::Acknowledge | Purpose::Close => self.share_acknowledge(&selection, purpose),
             Purpose::Reread => {
                 if let Some(intake) = self.demand.intake.get_mut() {
@@ -130,6 +139,7 @@ impl NextRequest<'_, '_> {
                 }
                 let limits = Limits {
                     max_wait_ms: self.sessions.config().max_wait_ms,
+                    idle_wait_ms: None,
                     min_bytes: 1,
                     max_bytes: self.max_bytes(),
                     max_partition_bytes: None,
@@ -164,11 +174,15 @@ impl NextRequest<'_, '_> {
 
     fn max_bytes(&self) -> u32 {
         let buffer_len = signed(self.sessions.fetcher.field.buffer.capacity()).unsigned_abs();
-        self.sessions.config().max_bytes.min(buffer_len).max(1)
+        self.sessions.config().max_bytes.min(buffer_len).min(self.sessions.link_limit()).max(1)
     }
 
     fn amount(&mut self) -> Amount {
         let buffer_bytes = self.max_bytes();
+        // A broker sends a whole batch, which the link may never carry. Each attempt uses up a delivery of its records.
+        if self.sessions.allowance.keeps_breaking() {
+            return Amount { records: 1, bytes: buffer_bytes, mode: ShareAcquireMode::RECORD_LIMIT };
+        }
         let (sessions, Demand { pace, intake, .. }) = (&*self.sessions, &mut *self.demand);
         let (room, count, lock_ms) = (sessions.room(self.socket).len(), sessions.count(), sessions.lock_ms());
         let whole = intake.get_mut().filter(|_| room >= intake::MIN_ROOM).and_then(|intake| {
@@ -179,7 +193,8 @@ impl NextRequest<'_, '_> {
             let records = intake.plan(pace.job_ms(), &Budget { time_ms, buffer_len })?;
             // Kafka divides the bytes among the partitions, and sends the torn batch at the end of each part that it
             // uses up. So the number of records should end a response first.
-            let bytes = if intake.is_wary() { buffer_bytes } else { sessions.config().max_bytes.max(1) };
+            let link_bytes = sessions.config().max_bytes.min(sessions.link_limit()).max(1);
+            let bytes = if intake.is_wary() { buffer_bytes } else { link_bytes };
             Some(Amount { records, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED })
         });
         let most = sessions.config().record_limit().min(signed(room).unsigned_abs());
@@ -187,11 +202,14 @@ impl NextRequest<'_, '_> {
         whole.unwrap_or(Amount { records, bytes: buffer_bytes, mode: ShareAcquireMode::RECORD_LIMIT })
     }
 
-    /// Acquires records. It also acknowledges, and changes the partitions of the session.
+    /// Acquires records, or watches for `watch_ms`. It also acknowledges, and changes the partitions of the session.
     #[inline(never)]
-    fn share_fetch(&mut self, selection: &Selection) -> Option<Ticket> {
+    fn share_fetch(&mut self, selection: &Selection, watch_ms: Option<u32>) -> Option<Ticket> {
         let channel = Channel::open(&mut self.brokers.links, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
-        let Amount { records, bytes, mode } = self.amount();
+        let Amount { records, bytes, mode } = match watch_ms {
+            Some(_) => Amount { records: 1, bytes: self.max_bytes(), mode: ShareAcquireMode::RECORD_LIMIT },
+            None => self.amount(),
+        };
         let (brokers, sessions, socket) = (&mut *self.brokers, &mut *self.sessions, self.socket);
         let (config, max_records) = (sessions.config(), signed(records));
         // The partitions that found no room in this request would have to wait for its long poll.
@@ -231,17 +249,21 @@ impl NextRequest<'_, '_> {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),
             share_session_epoch,
-            max_wait_ms: signed(max_wait_ms),
+            max_wait_ms: signed(watch_ms.unwrap_or(max_wait_ms)),
             min_bytes: 1,
             max_bytes: signed(bytes),
-            max_records,
+            max_records: if watch_ms.is_some() { NO_RECORDS } else { max_records },
             batch_size: max_records,
             share_acquire_mode: mode.0,
             topics: topics.into(),
             forgotten_topics_data: forgotten.into(),
             ..Default::default()
         };
-        channel.send(&mut brokers.links, &request, max_wait_ms)
+        let ticket = channel.send(&mut brokers.links, &request, max_wait_ms)?;
+        if watch_ms.is_some() {
+            ticket.mark_idle(&mut brokers.links);
+        }
+        Some(ticket)
     }
 
     /// Acknowledges, renews the locks of unread records, or closes the session.
@@ -306,6 +328,16 @@ fn select(brokers: &Brokers<'_>, sessions: &Sessions<'_>, socket: SocketSlot, pu
             }
             _ => 0,
         }
+    })
+}
+
+/// Whether the session has acknowledgements to send, or its partitions have changed.
+#[inline(never)]
+fn has_changes(brokers: &Brokers<'_>, sessions: &Sessions<'_>, socket: SocketSlot) -> bool {
+    sessions.partitions.active().any(|slot| {
+        let partition = &sessions.partitions[slot];
+        partition.is_at(socket)
+            && (!partition.acks.queued().is_empty() || partition.is_listed() != is_wanted(brokers, sessions, slot))
     })
 }
 

@@ -6,10 +6,12 @@ use super::ranges::{Run, Span};
 use super::receipt::SESSION_LOST;
 use super::session::Purpose;
 use super::sessions::Sessions;
+use super::transit::Transit;
+use super::watch;
 use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket, Topics};
 use crate::connection::response_events;
 use crate::error::{Error, ProtocolError, Resource};
-use crate::fetched::Position;
+use crate::fetched::{INITIAL_LEN, Position};
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
@@ -21,6 +23,9 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 const API: ApiKey = ApiKey::SHARE_FETCH;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 
+/// A response may take this fraction of a lock. The jobs get half of it.
+const RESPONSES_PER_LOCK: u32 = 4;
+
 /// It reads one ShareFetch response at a time: the one that has the record buffer.
 pub(super) struct Responses {
     findings: Findings,
@@ -30,6 +35,7 @@ pub(super) struct Responses {
     last_offset: i64,
     /// When the locks of the response's records expire.
     locked_until: u64,
+    transit: Transit,
     topic_id: Uuid,
     events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
 }
@@ -50,7 +56,15 @@ impl Findings {
 impl Responses {
     pub const fn new() -> Self {
         let (findings, room, topic_id) = (Findings::NONE, Span::EMPTY, Uuid::ZERO);
-        Responses { findings, room, last_offset: -1, locked_until: 0, topic_id, events: None }
+        Responses {
+            findings,
+            room,
+            last_offset: -1,
+            locked_until: 0,
+            transit: Transit::new(0, 0),
+            topic_id,
+            events: None,
+        }
     }
 
     /// Reads what has arrived for a session. Once it has started, it never waits for the application, because heartbeats
@@ -64,15 +78,43 @@ impl Responses {
         socket: SocketSlot,
     ) {
         let Some((ticket, purpose)) = sessions.sockets[socket].request() else { return };
+        let response_len = ticket.response_len(&brokers.links);
+        let is_watch = matches!(purpose, Purpose::Watch(_));
+        if is_watch && response_len.is_none() {
+            watch::note_silence(brokers, sessions, socket);
+        }
         let code = match purpose {
             Purpose::Reread => return receive_records(brokers, sessions, ticket),
-            Purpose::Acquire => ticket.poll(brokers, |brokers, arriving| {
+            Purpose::Acquire | Purpose::Watch(_) => ticket.poll(brokers, |brokers, arriving| {
                 ready!(poll_turn(brokers, sessions, demand, socket));
-                self.read(brokers, sessions, ticket, arriving)
+                if ready!(sessions.fetcher.poll_claim(&brokers.links, ticket)) {
+                    self.begin(brokers, sessions, socket, arriving);
+                }
+                match self.read(brokers, sessions, ticket) {
+                    Poll::Pending if self.is_hopeless(brokers, sessions, demand, socket, arriving) => {
+                        Poll::Ready(Err(Error::TimedOut))
+                    }
+                    result => result,
+                }
             }),
             Purpose::Acknowledge | Purpose::Close => poll_results(brokers, sessions, ticket),
         };
-        let Poll::Ready(code) = code else { return };
+        let Poll::Ready(mut code) = code else { return };
+        let (sent_at, now) = (sessions.sockets[socket].sent_at(), brokers.context.now());
+        match (code, response_len) {
+            (Ok(ErrorCode::INVALID_REQUEST), _) if is_watch => {
+                sessions.stop_watching();
+                code = Err(SESSION_LOST);
+            }
+            (Ok(ErrorCode::NONE), _) if is_watch && self.findings.has_acquired => sessions.stop_watching(),
+            _ if is_watch => {}
+            (Err(_), _) => sessions.allowance.lost(sent_at, now),
+            (Ok(ErrorCode::NONE), Some(len)) if purpose == Purpose::Acquire => {
+                let target_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
+                sessions.allowance.answered(len, sent_at, now, target_ms);
+            }
+            _ => {}
+        }
         if let Some(code) = code.ok().filter(|code| !code.is_ok()) {
             Refusal::new(API, code).report(brokers, socket);
             brokers.refresh(); // a topic may have been deleted
@@ -90,20 +132,39 @@ impl Responses {
         }
     }
 
+    fn begin(&mut self, brokers: &Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot, arriving: Arriving) {
+        sessions.sockets[socket].set_awaits_batches(false);
+        self.findings = Findings::NONE;
+        self.room = sessions.room(socket);
+        self.transit = Transit::new(arriving.len, brokers.context.now());
+        self.events = response_events(arriving.len, arriving.version);
+    }
+
+    /// Whether to give up a response whose locks would expire in transit. That helps only if a smaller one is possible.
+    fn is_hopeless(
+        &mut self,
+        brokers: &Brokers<'_>,
+        sessions: &Sessions<'_>,
+        demand: &Demand,
+        socket: SocketSlot,
+        arriving: Arriving,
+    ) -> bool {
+        let (unread_len, now) = (brokers.links[socket].connection.unread_len(), brokers.context.now());
+        let period_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
+        let smallest_len = sessions.fetcher.field.batch_len().max(INITIAL_LEN) as usize;
+        arriving.len / 2 > smallest_len
+            && period_ms > 0
+            && self.transit.is_too_slow(&demand.pace, unread_len, now, period_ms, self.locked_until)
+    }
+
     /// Reads a ShareFetch response. The result is its error code.
     fn read(
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut Sessions<'_>,
         ticket: Ticket,
-        arriving: Arriving,
     ) -> Poll<Result<ErrorCode, Error>> {
         let socket = ticket.socket();
-        if ready!(sessions.fetcher.poll_claim(&brokers.links, ticket)) {
-            sessions.sockets[socket].set_awaits_batches(false);
-            (self.findings, self.room) = (Findings::NONE, sessions.room(socket));
-            self.events = response_events(arriving.len, arriving.version);
-        }
         loop {
             ready!(sessions.fetcher.poll_records(&mut brokers.links, socket, None, false));
             let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.links[socket].connection.window());
@@ -159,9 +220,11 @@ impl Responses {
 
     fn start_locks(&mut self, brokers: &Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
         let (lock_ms, max_wait_ms) = (sessions.lock_ms(), sessions.config().max_wait_ms);
+        let watched_until = sessions.sockets[socket].watch().map(|_| watch::ends_at(brokers, sessions, socket));
         let session = &mut sessions.sockets[socket];
         // The response may have waited in the socket while the application was busy.
-        let acquired_at = brokers.context.now().min(session.sent_at() + u64::from(max_wait_ms));
+        let acquired_at =
+            brokers.context.now().min(watched_until.unwrap_or(session.sent_at() + u64::from(max_wait_ms)));
         self.locked_until = acquired_at + u64::from(lock_ms);
         session.set_must_yield(brokers.links[socket].is_draining());
     }
@@ -229,7 +292,13 @@ impl Responses {
     /// Acts on the findings of a complete response, and returns its error code.
     fn conclude(&self, brokers: &mut Brokers<'_>, sessions: &Sessions<'_>, socket: SocketSlot) -> ErrorCode {
         let Findings { has_acquired, has_foreign_error, refusal } = &self.findings;
-        brokers.links[socket].connection.end_long_poll(*has_acquired);
+        let has_news =
+            sessions.sockets[socket].watch().is_some_and(|it| watch::has_news(brokers, sessions, socket, it));
+        brokers.links[socket].connection.end_long_poll(*has_acquired || has_news);
+        // More jobs may follow, and a watch would cost each of them a round trip.
+        if *has_acquired {
+            brokers.links[socket].disturb(brokers.context.now());
+        }
         // This may replace the connection, so it waits until no records are at stake.
         if let (Some((code, backoff)), false) = (refusal, has_acquired) {
             brokers.doubt_leader(Some(socket), *code, backoff);

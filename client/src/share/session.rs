@@ -36,6 +36,16 @@ pub(super) enum Purpose {
     Close,
     /// A Fetch for acquired records that found no room.
     Reread,
+    Watch(Watch),
+}
+
+/// What is known of a watch in flight.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Watch {
+    /// Its response may have come early, however late the application lets the consumer read it.
+    Started,
+    /// A round in the second half of its wait has found no response.
+    Silent,
 }
 
 impl Session {
@@ -83,6 +93,15 @@ impl Session {
     pub fn start_request(&mut self, ticket: Ticket, purpose: Purpose) {
         debug_assert!(self.request.is_none() && self.peer.is_some(), "a session has one request at a time");
         self.request = Some((ticket, purpose));
+    }
+
+    pub fn set_purpose(&mut self, purpose: Purpose) {
+        self.request = self.request.map(|(ticket, _)| (ticket, purpose));
+    }
+
+    /// The state of the request in flight, if that is a watch.
+    pub fn watch(&self) -> Option<Watch> {
+        if let Some((_, Purpose::Watch(watch))) = self.request { Some(watch) } else { None }
     }
 
     pub fn end_request(&mut self) {

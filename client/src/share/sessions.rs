@@ -10,7 +10,7 @@ use super::receipt::SESSION_LOST;
 use super::session::{Peer, Purpose, Session};
 use crate::cluster::{Brokers, Context, Lane, Topics};
 use crate::error::{Error, Resource};
-use crate::fetched::Fetcher;
+use crate::fetched::{Allowance, Fetcher};
 use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 use kafka_view::messages::share_group_heartbeat::AssignmentView;
@@ -22,6 +22,9 @@ pub(super) struct Sessions<'m> {
     pub ranges: Ranges<'m>,
     /// How long a lock lasts, or 0 until a broker has said so.
     lock_ms: u32,
+    /// Whether a broker has acquired records for a watch, or has refused one.
+    lacks_watches: bool,
+    pub allowance: Allowance,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -33,7 +36,17 @@ impl<'m> Sessions<'m> {
         ranges: Ranges<'m>,
         fetcher: Fetcher<'m>,
     ) -> Self {
-        Sessions { config, partitions: Partitions::new(partitions), sockets, ranges, lock_ms: 0, fetcher }
+        let partitions = Partitions::new(partitions);
+        Sessions {
+            config,
+            partitions,
+            sockets,
+            ranges,
+            lock_ms: 0,
+            lacks_watches: false,
+            allowance: Allowance::NEW,
+            fetcher,
+        }
     }
 
     pub fn config(&self) -> &'m ShareConfig<'m> {
@@ -47,6 +60,16 @@ impl<'m> Sessions<'m> {
     /// Takes the lock duration of a response. Without one, it uses the request timeout.
     pub fn set_lock_ms(&mut self, lock_ms: i32) {
         self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { self.config.client.request_timeout_ms };
+    }
+
+    /// The most bytes that the link should have to carry in one response.
+    pub fn link_limit(&self) -> u32 {
+        self.allowance.limit(self.fetcher.field.batch_len())
+    }
+
+    /// Whether the buffer has a record that does not wait for the acquired offsets, which follow it in its response.
+    pub fn has_deliverable(&mut self) -> bool {
+        self.fetcher.field.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_waiting())
     }
 
     // Partitions
@@ -97,7 +120,7 @@ impl<'m> Sessions<'m> {
     }
 
     /// The active partitions of the session on a socket. Most sockets of a host have none, and cost no search.
-    fn at(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
+    pub fn at(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
         let is_open = self.sockets[socket].peer().is_some();
         self.partitions.iter().take_while(move |_| is_open).filter(move |partition| partition.is_at(socket))
     }
@@ -231,6 +254,17 @@ impl<'m> Sessions<'m> {
 
     pub fn has_request(&self, purpose: Purpose) -> bool {
         self.sockets.iter().any(|session| session.request().is_some_and(|(_, sent)| sent == purpose))
+    }
+
+    /// Whether the broker at a socket is fit for a watch. With ShareFetch 1, the end of an interrupted one's connection
+    /// could end the next session.
+    pub fn may_watch(&self, socket: SocketSlot) -> bool {
+        self.sockets[socket].can_renew() && !self.lacks_watches
+    }
+
+    pub fn stop_watching(&mut self) {
+        info!("the broker cannot wait for records without acquiring them, so idle_wait_ms is not used");
+        self.lacks_watches = true;
     }
 
     /// Whether closing the socket would release records.

@@ -297,7 +297,7 @@ impl<'m> ShareConsumer<'m> {
         let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
         demand.pace.update(brokers.context.now(), demand.wants_records());
         if let Some(intake) = demand.intake.get_mut() {
-            intake.update(brokers.context.now(), sessions.fetcher.field.buffer.front().is_some());
+            intake.update(brokers.context.now(), sessions.has_deliverable());
         }
         for socket in sessions.sockets.slots() {
             self.responses.receive(brokers, sessions, demand, socket);

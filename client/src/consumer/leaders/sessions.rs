@@ -3,7 +3,7 @@
 //! Each leader has a fetch session, so a partition without records takes no part in requests. It is shelved, and so takes
 //! no part in rounds either.
 
-use super::{Leaders, Request, cost, limits, next_request};
+use super::{Leaders, Request, cost, idle_wait_ms, next_request};
 use crate::cluster::{Brokers, Lane};
 use crate::consumer::positions::Positions;
 use crate::fetched::{Selection, Session, Shelf, Step};
@@ -67,7 +67,8 @@ impl Leaders<'_> {
             (None, Some(listed)) if !cursor.is_in_step(now) => listed.socket,
             (None, _) => return Some(Shelf::Quiet),
         };
-        self.is_busy(socket).then_some(Shelf::Parked)
+        // One that is parked could not interrupt an idle poll.
+        (self.is_busy(socket) && !brokers.links[socket].has_idle_poll()).then_some(Shelf::Parked)
     }
 
     fn avoid_sessions(&mut self, brokers: &Brokers<'_>) {
@@ -146,12 +147,15 @@ impl Leaders<'_> {
         }
         self.turn = self.turn.wrapping_add(1);
         selection.slots().iter().for_each(|slot| positions.partitions[*slot].set_turn(self.turn));
-        let mut limits = limits(positions.config());
+        let mut limits = self.limits(positions);
         // The broker would repeat the records of the partitions that have to wait for the next request. It sends one batch.
         if selection.is_partial() || forgotten.is_partial() {
             (limits.max_wait_ms, limits.max_bytes) = (0, 1);
+        } else {
+            limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
         }
         let step = OnHeap::new(|| Some(session.step(has_forgotten.then_some(&forgotten))));
+        self.leaders[socket].sent_at = OnHeap::new(|| limits.idle_wait_ms.is_none().then_some(now));
         let ticket = positions.fetcher.send_step(brokers, socket, &selection, &limits, step);
         self.leaders[socket].request = ticket.map(|ticket| (ticket, Request::Fetch));
     }

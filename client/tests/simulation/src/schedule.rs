@@ -1,6 +1,7 @@
 //! Seeded schedules. Each works through a storm of faults, and then has to recover. One in five has no faults at all,
 //! and allows no error.
 
+mod backlog;
 mod consumer;
 mod fleet;
 mod group;

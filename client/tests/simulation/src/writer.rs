@@ -82,6 +82,17 @@ impl Writer {
         self.append(world, partition, BatchSettings::default(), 0..count);
     }
 
+    /// Appends an uncompressed batch whose values have `len` bytes each.
+    pub fn write_sized(&mut self, world: &mut World, partition: usize, count: usize, len: usize) {
+        let timestamp = world.cluster.unix_ms();
+        let entry = |at: usize| {
+            let value = value(self.records.len() + at, len);
+            Entry { offset: at as i64, timestamp, value, ..Default::default() }
+        };
+        let entries = Vec::from_iter((0..count).map(entry));
+        self.store(world, partition, batch(BatchSettings::default(), &entries));
+    }
+
     /// Appends a batch to a producer's transaction. `aborts` counts only for the first one.
     pub fn write_in_transaction(
         &mut self,

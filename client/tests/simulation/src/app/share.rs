@@ -66,6 +66,16 @@ impl ShareApp<'_, '_> {
         if codec != Codec::None {
             consumer.set_decompressor(&mut decompressor);
         }
+        Self::around(world, consumer, codec, script);
+    }
+
+    /// Like `with`, for a member that has memory of its own.
+    pub fn around(
+        world: &mut World,
+        consumer: ShareConsumer<'_>,
+        codec: Codec,
+        script: impl FnOnce(&mut ShareApp<'_, '_>),
+    ) {
         let (verdicts, received, acks, errors, held) = Default::default();
         let mut app = ShareApp {
             world,

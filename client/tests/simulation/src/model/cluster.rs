@@ -41,6 +41,8 @@ pub struct Cluster {
     pub consumer_group: ConsumerGroup,
     pub group: ShareGroup,
     pub share_sessions: Vec<ShareSession>,
+    /// Whether a ShareFetch with a negative `max_records` acquires records. In Kafka, it does not.
+    pub reads_negative_as_unlimited: bool,
     /// Every request, with its node and the time at which it was read.
     pub requests: Vec<(ApiKey, i32, u64)>,
     /// The topics that the latest Metadata request has named, unless it named none.
@@ -122,6 +124,7 @@ impl Cluster {
             consumer_group: ConsumerGroup::default(),
             group: ShareGroup::default(),
             share_sessions: Vec::new(),
+            reads_negative_as_unlimited: false,
             requests: Vec::new(),
             described: Vec::new(),
             changes: 0,

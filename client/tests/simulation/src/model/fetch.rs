@@ -57,6 +57,7 @@ impl Cluster {
         });
         let deadline = request.started_at + view.max_wait_ms as u64;
         if !is_urgent && total < view.min_bytes as usize && self.now < deadline && request.fault != Fault::NoWait {
+            request.note_wait(view.max_wait_ms, self.now);
             self.fetches.suspend(context);
             return Reply::Wait(deadline);
         }

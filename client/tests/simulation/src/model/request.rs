@@ -49,6 +49,13 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// Counts a long poll that waits for longer than any schedule's `max_wait_ms`.
+    pub fn note_wait(&self, max_wait_ms: i32, now: u64) {
+        if max_wait_ms > 3000 && now == self.started_at {
+            event!("idle poll", "c{} for {max_wait_ms} ms", self.connection);
+        }
+    }
+
     pub fn throttle_ms(&self) -> i32 {
         if let Fault::Throttle(ms) = self.fault { ms } else { 0 }
     }

@@ -76,10 +76,18 @@ impl Cluster {
             if let Fault::Unrequested(at) = request.fault {
                 wanted.insert(at);
             }
-            let mut room = (view.max_records, view.max_bytes);
+            let is_unlimited = view.max_records < 0 && self.reads_negative_as_unlimited;
+            let mut room = (if is_unlimited { i32::MAX } else { view.max_records }, view.max_bytes);
             reads.extend(wanted.iter().filter_map(|at| Some((*at, self.acquire(request, &view, *at, &mut room)?))));
             let deadline = request.started_at + view.max_wait_ms as u64;
-            if reads.is_empty() && !wanted.is_empty() && self.now < deadline && request.fault != Fault::NoWait {
+            // Available records end the wait, even if the request may acquire none.
+            let has_records = |at: &usize| {
+                let Partition { log, share, .. } = &self.partitions[*at];
+                !log.batches_from(share.first_available()).is_empty()
+            };
+            let has_news = !reads.is_empty() || view.max_records < 0 && wanted.iter().any(has_records);
+            if !has_news && !wanted.is_empty() && self.now < deadline && request.fault != Fault::NoWait {
+                request.note_wait(view.max_wait_ms, self.now);
                 return Reply::Wait(deadline);
             }
         }
@@ -124,7 +132,7 @@ impl Cluster {
         let (epoch, node, connection) = (view.share_session_epoch, request.node, request.connection);
         let limits = [view.max_wait_ms, view.min_bytes, view.max_bytes, view.max_records];
         // With limits of 0, Kafka 4.1 logs an exception, and other brokers acquire records all the same.
-        assert!(view.max_bytes > 0 && view.max_records > 0, "a ShareFetch should ask for records");
+        assert!(view.max_bytes > 0 && view.max_records != 0, "a ShareFetch should ask for records");
         assert!(!view.is_renew_ack && epoch != FINAL_EPOCH, "a ShareFetch that renews or closes must not fetch");
         if epoch == INITIAL_EPOCH {
             self.share_sessions.retain(|session| session.node != node || session.member != member);
@@ -245,8 +253,14 @@ impl Cluster {
         let is_strict = view.share_acquire_mode == ShareAcquireMode::RECORD_LIMIT.0;
         let batches = log.batches_from(share.first_available());
         let mut ranges: Vec<AcquiredRecords> = Vec::new();
+        let mut cut = &[][..];
         for batch in batches {
             if *records <= 0 || *bytes <= 0 {
+                break;
+            }
+            // Only the first batch of a response may exceed the limit. A later one is cut, and not acquired.
+            if batch.bytes.len() > *bytes as usize && *bytes < view.max_bytes {
+                cut = &batch.bytes[..std::mem::take(bytes) as usize];
                 break;
             }
             *bytes -= batch.bytes.len() as i32;
@@ -271,7 +285,8 @@ impl Cluster {
         }
         let last = ranges.last()?.last_offset;
         trace!("  p{at}: acquires {:?}", each(&ranges, |it| (it.first_offset..=it.last_offset, it.delivery_count)));
-        let records = transmit(request, &batches[..batches.partition_point(|it| it.first <= last)]);
+        let mut records = transmit(request, &batches[..batches.partition_point(|it| it.first <= last)]);
+        records.extend(cut);
         share.transferred += records.len();
         Some(Read { error: None, records, ranges })
     }

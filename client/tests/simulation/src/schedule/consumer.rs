@@ -26,6 +26,7 @@ pub fn run(world: &mut World) {
     world.cluster.fetches.max_sessions = rng.choose(&[0, 1, 1000, 1000, 1000]);
     // Without leader epochs, no client can notice a truncation.
     let truncates = is_stormy && world.cluster.profile != Profile::EventHubs;
+    setting::narrow_the_link(world);
 
     ConsumerApp::with(world, &config, size, codec, |app| {
         (0..app.world.rng.below(12)).for_each(|_| app.writer.write_any(app.world));
@@ -59,6 +60,7 @@ pub fn run(world: &mut World) {
                     app.pause(partition, false);
                 }
                 7..15 => app.writer.write_any(app.world),
+                15 if count < 3 => setting::rest(app),
                 _ => {
                     app.appetite = app.world.rng.choose(&[0, 1, 4, usize::MAX, usize::MAX, usize::MAX]);
                     setting::pass_time(app);

@@ -26,7 +26,7 @@ pub fn run(world: &mut World) {
     config.consumer.client = setting::config(world);
     let (rng, group) = (&mut world.rng, &mut world.cluster.consumer_group);
     config.consumer.read_committed = rng.one_in(2);
-    config.consumer.max_wait_ms = rng.choose(&[1500, 3000]);
+    config.consumer.max_wait_ms = rng.choose(&[500, 1500, 3000]);
     config.consumer.window_len = setting::window_len(rng, Codec::None);
     config.auto_commit_ms = rng.choose(&[None, Some(700), Some(5000), Some(5000)]);
     config.session_timeout_ms = if is_clean { 45_000 } else { rng.choose(&[20_000, 45_000]) };
@@ -36,6 +36,7 @@ pub fn run(world: &mut World) {
     group.fences_rejoins = rng.one_in(2);
     let size = setting::size(rng);
     let job_ms = rng.choose(&[[0, 0, 0], [0, 0, 0], [0, 3, 40], [0, 0, 900]]);
+    setting::narrow_the_link(world);
 
     GroupApp::with(world, &config, (MEMBERS, size), |app| {
         (app.job_ms, app.is_orderly) = (job_ms.into(), !is_stormy);

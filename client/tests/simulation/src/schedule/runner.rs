@@ -1,6 +1,6 @@
 //! Runs schedules, and reports the first that fails.
 
-use super::{consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share};
+use super::{backlog, consumer, fleet, group, hostile, narrow_link, outbox, producer, setting, share};
 use crate::trace::{self, TALLY, Tally};
 
 use std::ops::Range;
@@ -40,6 +40,9 @@ impl Client {
             Client::Producer if has_narrow_link => narrow_link::run_producer(world),
             Client::Outbox if has_narrow_link => narrow_link::run_outbox(world),
             Client::Producer => producer::run(world),
+            Client::Consumer if has_narrow_link => backlog::consumer(world),
+            Client::Share if has_narrow_link => backlog::share(world),
+            Client::Group if has_narrow_link => backlog::group(world),
             Client::Consumer => consumer::run(world),
             Client::Share if world.rng.one_in(8) => fleet::run(world),
             Client::Share => share::run(world),

@@ -1,6 +1,7 @@
 //! The random choices that the schedules of all clients share.
 
 use crate::app::{App, Size};
+use crate::bottleneck::Bottleneck;
 use crate::choose::Choose;
 use crate::incident::Incident;
 use crate::model::{DAY, PASSWORD, Profile, TOKEN, Topic, USER};
@@ -88,6 +89,21 @@ pub fn window_len(rng: &mut Rng, codec: Codec) -> usize {
 
 pub fn is_stormy(world: &World) -> bool {
     world.cluster.faults.percent > 0
+}
+
+/// Adds a narrow link to some of the storms.
+pub fn narrow_the_link(world: &mut World) {
+    if is_stormy(world) && world.rng.one_in(8) {
+        let link = world.rng.choose(&[Bottleneck::SATELLITE, Bottleneck::FLAKY, Bottleneck::TUNNEL]);
+        event!("storm on a narrow link", "{link:?}");
+        world.network.bottleneck = Some(link);
+    }
+}
+
+/// Runs for long enough that a consumer without records may have an idle poll in flight.
+pub fn rest(app: &mut impl App) {
+    let ms = 6000 + app.world().rng.duration(30_000);
+    app.run_for(ms);
 }
 
 pub fn any_partition(world: &mut World) -> usize {

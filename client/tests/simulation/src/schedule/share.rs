@@ -28,6 +28,7 @@ pub fn run(world: &mut World) {
     config.max_bytes = rng.choose(&[400, 1 << 20]);
     let (size, codec) = (setting::size(rng), setting::codec(rng));
     config.window_len = setting::window_len(rng, codec);
+    setting::narrow_the_link(world);
 
     ShareApp::with(world, &config, size, codec, |app| {
         (0..app.world.rng.below(8)).for_each(|_| app.writer.write_any(app.world));
@@ -43,6 +44,7 @@ pub fn run(world: &mut World) {
                 6 | 7 => app.verdicts.extend((0..=skip).map(|_| app.world.rng.choose(&verdicts))),
                 8 => app.consumer.flush(),
                 9..16 => app.writer.write_any(app.world),
+                16 if skip < 2 && !app.holds => setting::rest(app),
                 _ => {
                     app.holds = (is_stormy || !app.holds) && app.world.rng.one_in(5);
                     setting::pass_time(app);
@@ -81,7 +83,8 @@ fn check_calm(app: &mut ShareApp<'_, '_>) {
             .filter(|ack| (ack.offset, ack.partition, ack.kind) == (offset, at, AcknowledgeType::RELEASE));
         assert!(count as usize <= 1 + releases.count(), "the client used up a delivery of p{at} offset {offset}");
     }
-    app.world.sleep(2000);
+    // A broker notices a closed connection when its idle poll ends.
+    app.world.sleep(22_000);
     let cluster = &app.world.cluster;
     assert!(cluster.group.joins <= 1 && cluster.group.members.is_empty(), "the member did not join and leave once");
     assert!(cluster.share_sessions.is_empty(), "a share session is left");

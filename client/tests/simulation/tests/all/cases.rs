@@ -2,8 +2,10 @@
 
 mod connection;
 mod consumer;
+mod consumer_links;
 mod diagnosis;
 mod group;
+mod idle_polls;
 mod idle_topics;
 mod keyless;
 mod limits;

@@ -12,6 +12,11 @@ fn run(client: Client, events: &[&str]) {
     for event in ["other cluster reached", "rebootstrap required"] {
         assert!(matches!(client, Client::Hostile) || tally.contains_key(event), "no schedule has the event '{event}'");
     }
+    if matches!(client, Client::Consumer | Client::Share | Client::Group) {
+        for event in ["narrow link", "storm on a narrow link", "link broken", "idle poll"] {
+            assert!(tally.contains_key(event), "no schedule has the event '{event}'");
+        }
+    }
     assert!(matches!(client, Client::Hostile) || !tally.contains_key("unsupported version"));
 }
 

@@ -43,7 +43,8 @@ fn a_job_that_is_shorter_than_a_lock_is_done_once_and_in_time() {
         let mut world = World::new(0, brokers);
         world.cluster.create(Topic::new(TOPIC, brokers as i32));
         (0..brokers).for_each(|partition| Writer::new(Codec::None).write(&mut world, partition, 30));
-        let (world, config) = (RefCell::new(world), ShareConfig::new("broker-0", "group", &[TOPIC]));
+        let (world, mut config) = (RefCell::new(world), ShareConfig::new("broker-0", "group", &[TOPIC]));
+        config.idle_wait_ms = 0; // on a `Wire`, a long poll holds up all sockets
         let mut memory = Memory::on_heap(4 << 20);
         let mut consumer = ShareConsumer::new(Wire::new(&world), &config, &mut memory).unwrap();
         let mut done = 0;
