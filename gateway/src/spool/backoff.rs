@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 
-/// A pause is this part of the fault's age, so an early repair is noticed soon.
+/// A pause is the fault's age divided by this, so an early repair is noticed soon.
 const PAUSE_DIVISOR: u32 = 4;
 
 /// How long the outbox runs between two pauses on a fast link. That covers its own backoff.
@@ -42,29 +42,29 @@ pub enum Turn {
     Pause,
 }
 
-/// What a trouble calls for.
+/// When to retry after a trouble.
 #[derive(Clone, Copy)]
-pub enum Fault {
-    /// The cluster refuses the gateway, or lacks the topic. Discovery finds out when that has ended.
-    Watched,
-    /// The cluster does not take this topic's records.
-    Topic,
-    /// The cluster answers, but not at the leader's address.
-    Leader,
+pub enum RetryPolicy {
+    /// The cluster refuses the login, or lacks the topic. Discovery notices the repair.
+    AfterDiscovery,
+    /// The cluster refuses this topic's records.
+    BackOff,
+    /// The leader is unreachable, but other brokers answer. An election may be under way.
+    BackOffAfterElection,
     /// The cluster is unreachable, which may end at any moment.
-    Outage,
+    Immediately,
 }
 
-impl Fault {
+impl RetryPolicy {
     pub fn of(trouble: &Trouble, topic: &str, upstream: &Upstream) -> Option<Self> {
         match trouble {
             // Trying again costs nothing on the link.
             Trouble::Obstacle(Obstacle::Handler(_)) => None,
-            _ if trouble.is_link_down() && upstream.needs_operator() => Some(Fault::Watched),
-            _ if trouble.needs_operator() && upstream.spooled.is_missing(topic) => Some(Fault::Watched),
-            _ if trouble.needs_operator() => Some(Fault::Topic),
-            _ if upstream.is_down(None) => Some(Fault::Outage),
-            Trouble::Unanswered(_) => Some(Fault::Leader),
+            _ if trouble.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
+            _ if trouble.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
+            _ if trouble.needs_operator() => Some(RetryPolicy::BackOff),
+            _ if upstream.is_down(None) => Some(RetryPolicy::Immediately),
+            Trouble::Unanswered(_) => Some(RetryPolicy::BackOffAfterElection),
             Trouble::Obstacle(_) => None,
         }
     }
@@ -77,20 +77,20 @@ impl Backoff {
     }
 
     /// `latency` is how long it takes to connect, log in and get an answer.
-    pub fn turn(&mut self, fault: Option<Fault>, latency: Duration) -> Turn {
+    pub fn turn(&mut self, policy: Option<RetryPolicy>, latency: Duration) -> Turn {
         let now = Instant::now();
-        let patience = match fault {
-            Some(Fault::Watched) => {
+        let patience = match policy {
+            Some(RetryPolicy::AfterDiscovery) => {
                 self.since = None;
                 self.phase = Phase::Paused(now);
                 return Turn::Pause;
             }
-            Some(Fault::Outage) => {
+            Some(RetryPolicy::Immediately) => {
                 self.reset();
                 return Turn::Run;
             }
-            Some(Fault::Leader) => Some(LEADER_PATIENCE),
-            Some(Fault::Topic) => Some(Duration::ZERO),
+            Some(RetryPolicy::BackOffAfterElection) => Some(LEADER_PATIENCE),
+            Some(RetryPolicy::BackOff) => Some(Duration::ZERO),
             None => None,
         };
         let trial = Phase::Trying(now + MIN_TRIAL + latency * 2);
@@ -123,10 +123,10 @@ mod tests {
     use tokio::time::advance;
 
     /// The seconds in which the outbox runs.
-    async fn running(backoff: &mut Backoff, fault: Fault, seconds: u64) -> Vec<u64> {
+    async fn running(backoff: &mut Backoff, policy: RetryPolicy, seconds: u64) -> Vec<u64> {
         let mut running = Vec::new();
         for second in 0..seconds {
-            if backoff.turn(Some(fault), Duration::ZERO) != Turn::Pause {
+            if backoff.turn(Some(policy), Duration::ZERO) != Turn::Pause {
                 running.push(second);
             }
             advance(Duration::from_secs(1)).await;
@@ -136,29 +136,33 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn pauses_grow_to_five_minutes_and_a_reset_ends_them() {
-        for fault in [Fault::Topic, Fault::Leader] {
+        for policy in [RetryPolicy::BackOff, RetryPolicy::BackOffAfterElection] {
             let mut backoff = Backoff::default();
-            let seconds = running(&mut backoff, fault, 3000).await;
+            let seconds = running(&mut backoff, policy, 3000).await;
             assert!(seconds.windows(2).all(|pair| pair[1] - pair[0] <= (pair[0] / 4 + 3).min(301)));
-            assert_eq!(running(&mut backoff, fault, 3020).await.len(), 20);
+            assert_eq!(running(&mut backoff, policy, 3020).await.len(), 20);
             backoff.reset();
-            assert_eq!(running(&mut backoff, fault, 2).await, [0, 1]);
+            assert_eq!(running(&mut backoff, policy, 2).await, [0, 1]);
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn neither_an_outage_nor_an_election_causes_a_pause() {
         let mut backoff = Backoff::default();
-        for (fault, seconds) in [(Fault::Leader, 60), (Fault::Outage, 1000), (Fault::Leader, 60)] {
-            assert_eq!(running(&mut backoff, fault, seconds).await.len() as u64, seconds);
+        for (policy, seconds) in [
+            (RetryPolicy::BackOffAfterElection, 60),
+            (RetryPolicy::Immediately, 1000),
+            (RetryPolicy::BackOffAfterElection, 60),
+        ] {
+            assert_eq!(running(&mut backoff, policy, seconds).await.len() as u64, seconds);
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_watched_fault_is_left_to_discovery() {
         let mut backoff = Backoff::default();
-        assert_eq!(running(&mut backoff, Fault::Watched, 1000).await, [0; 0]);
+        assert_eq!(running(&mut backoff, RetryPolicy::AfterDiscovery, 1000).await, [0; 0]);
         // The outbox shows its old fault until it has run.
-        assert_eq!(running(&mut backoff, Fault::Topic, 2).await, [0, 1]);
+        assert_eq!(running(&mut backoff, RetryPolicy::BackOff, 2).await, [0, 1]);
     }
 }

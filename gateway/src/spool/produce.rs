@@ -88,7 +88,7 @@ pub async fn submit(
             }
             Ok((Next::Event(ProduceRequestEvent::TopicProduceData(part)), _)) if part.is_start() => {
                 let name = part.name().unwrap_or_default();
-                topic = whole.clone().and_then(|()| find(topics, name));
+                topic = find(topics, name).and_then(|topic| whole.clone().map(|()| topic));
                 receipt.topics.push((name.as_bytes().into(), Vec::new()));
                 (name.as_bytes().len() + PART_LEN, None)
             }

@@ -1,6 +1,6 @@
 //! The thread of one topic. It appends and syncs batches, and forwards them in between.
 
-use super::backoff::{Backoff, Fault, Turn};
+use super::backoff::{Backoff, RetryPolicy, Turn};
 use super::codec::compression;
 use super::folder::Folder;
 use super::intake::{self, Intake, NotTaken, Outbox};
@@ -237,8 +237,8 @@ impl Worker {
                 backoff.reset();
             }
             let trouble = Trouble::of(&status, outbox.network().unanswered());
-            let fault = trouble.as_ref().and_then(|trouble| Fault::of(trouble, &self.name, &plan.upstream));
-            let turn = backoff.turn(fault, plan.upstream.latency());
+            let policy = trouble.as_ref().and_then(|trouble| RetryPolicy::of(trouble, &self.name, &plan.upstream));
+            let turn = backoff.turn(policy, plan.upstream.latency());
             if turn == Turn::Retry {
                 outbox.network().forget_failures();
             }

@@ -1,4 +1,4 @@
-//! The connection that a gateway with a spool keeps, because a login costs as much as hours of questions.
+//! A gateway with a spool keeps one connection open, because a login costs as many bytes as hours of Metadata requests.
 
 use super::client::{self, BUFFER_LEN, CONFIG, Client};
 use super::error::{Cause, Error};
