@@ -214,7 +214,8 @@ impl Forwarder<'_> {
             Phase::Sending(flight) if flight.gate != Gate::Closed => {
                 flight.cause = self.courier.review(&mut |failed| flight.note_failure(&mut self.checkpoint, failed));
                 if self.courier.is_empty() {
-                    self.due_at = self.due_at.min(flight.next_at);
+                    // No round follows while the outbox settles, so there is nothing to linger for.
+                    self.due_at = if self.is_settling { 0 } else { self.due_at.min(flight.next_at) };
                 } else if self.is_paused {
                     // The clock may be wrong, so it cannot tell yet whether the round has to be counted.
                 } else if flight.cause.is_some() && has_shrunk(&self.checkpoint, &self.courier, self.repartition_end) {

@@ -111,3 +111,15 @@ fn a_settling_outbox_ends_its_round_and_starts_no_other() {
         app.drain();
     });
 }
+
+#[test]
+fn settling_does_not_wait_for_the_linger_time() {
+    let mut rig = Rig::new(FLASH);
+    rig.config.producer.linger_ms = 60_000;
+    rig.boot(|app| {
+        app.store(0, 5);
+        app.run_until("the round has started", |app| !app.outbox.is_settled());
+        app.outbox.set_settling(true);
+        assert!(app.run(1000, |app| app.outbox.is_settled()));
+    });
+}
