@@ -14,7 +14,7 @@ use kafka_view_client::blocking::{Cluster, ShareConsumer};
 use kafka_view_client::cluster::{self, Target};
 use kafka_view_client::producer::Record;
 use kafka_view_client::share::{ConsumeError, Memory, RecordPart, ShareConfig, Unreadable};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Creates a topic, and a group of the same name that reads its committed records from the start.
 fn create_with_group(name: &'static str) -> &'static str {
@@ -88,6 +88,43 @@ fn a_group_is_shared_with_a_java_member() {
     member.close().unwrap();
     accepted.sort_unstable();
     assert_eq!((accepted, has_met_java, members(topic)), (Vec::from_iter(0..sent), true, 0));
+}
+
+/// The protocol does not promise that a negative `max_records` waits for records and acquires none.
+#[test]
+#[ignore = "needs Kafka 4: tests/kafka/run client"]
+fn the_idle_polls_of_closed_members_use_up_no_delivery() {
+    let mut broker = connection(tcp(), config(Plain));
+    broker.call(&ApiVersionsRequest::new("test", "1")).unwrap();
+    let has_idle_polls = *broker.machine().versions(ApiKey::SHARE_FETCH).end() >= 2;
+    if !has_idle_polls || std::env::var("KAFKA_VERSION").is_ok_and(|broker| broker == "kfake") {
+        return;
+    }
+    client_simulation::trace::enable();
+    let topic = create_with_group("idle");
+    let mut producer = producer(tcp(), config(Plain), |_| ());
+    let mut members = Vec::from_iter((0..6).map(|_| join::<4>(Plain, topic, 1 << 16)));
+    let mut assigned_at = Instant::now();
+    while assigned_at.elapsed() < Duration::from_secs(12) {
+        for member in &mut members {
+            assert_eq!(accept(member, 20), None);
+            if member.machine().assignment().count() == 0 {
+                assigned_at = Instant::now();
+            }
+        }
+    }
+    let mut survivor = members.remove(0);
+    members.iter_mut().for_each(|member| member.close().unwrap());
+    let log = client_simulation::trace::take_client_log(log::Level::Debug);
+    assert!(log.iter().any(|line| line.contains("to end its idle poll")), "no member had an idle poll");
+    send(&mut producer, topic, 0..30);
+    producer.flush().unwrap();
+    for _ in 0..30 {
+        let receipt = survivor.recv_timeout(Duration::from_secs(10)).unwrap().unwrap().receipt;
+        assert_eq!(receipt.delivery_count(), 1);
+        survivor.accept(receipt).unwrap();
+    }
+    survivor.close().unwrap();
 }
 
 /// Two sockets serve three leaders, and the batches are larger than the record buffer.
