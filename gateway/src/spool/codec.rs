@@ -18,8 +18,9 @@ impl CodecChoice {
     /// The codec that follows the `chosen` one if a batch with the codec `sent` is taken.
     pub fn next(&self, chosen: Codec, sent: Codec, has_backlog: bool) -> Codec {
         let is_in_use = chosen != Codec::None && self.used_at.is_some_and(|at| at.elapsed() < PATIENCE);
-        // A waiting record may be within the topic's limit only while it is compressed.
-        if is_in_use || sent == Codec::None && has_backlog { chosen } else { sent }
+        // A waiting record may be within the topic's limit only with the codec that it was admitted with.
+        let is_needed = chosen != Codec::None && has_backlog;
+        if is_in_use || is_needed { chosen } else { sent }
     }
 
     /// Notes that a batch with the chosen codec has been taken.
@@ -51,8 +52,9 @@ mod tests {
         advance(PATIENCE - Duration::from_secs(1)).await;
         assert_eq!([Codec::None, Codec::Lz4].map(|sent| choice.next(Codec::Gzip, sent, false)), [Codec::Gzip; 2]);
         advance(Duration::from_secs(1)).await;
-        assert_eq!(choice.next(Codec::Gzip, Codec::Lz4, true), Codec::Lz4);
-        assert_eq!(choice.next(Codec::Gzip, Codec::None, true), Codec::Gzip);
-        assert_eq!(choice.next(Codec::Gzip, Codec::None, false), Codec::None);
+        for sent in [Codec::None, Codec::Lz4] {
+            assert_eq!(choice.next(Codec::Gzip, sent, true), Codec::Gzip);
+            assert_eq!(choice.next(Codec::Gzip, sent, false), sent);
+        }
     }
 }
