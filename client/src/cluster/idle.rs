@@ -12,18 +12,21 @@ use crate::slot::SocketSlot;
 pub(crate) const DEFAULT_WAIT_MS: u32 = 500;
 pub(crate) const DEFAULT_IDLE_WAIT_MS: u32 = 20_000;
 
-/// How long a connection has to be quiet first. The second is for an application that has interrupted an idle poll before.
+/// How long a connection has to be quiet before its first idle poll.
 const QUIET_MS: u64 = 5000;
+/// Replaces `QUIET_MS` once any idle poll has been interrupted, so that regular requests do not cost a login each.
 const WARY_QUIET_MS: u64 = 60_000;
 
 impl Brokers<'_> {
-    /// The wait of an idle poll. It ends well within the timeout of a usual poll, so a dead link is noticed just as soon.
+    /// Limits `idle_wait_ms`. An idle poll keeps the timeout of a normal poll, so its response has to arrive well before that.
     pub fn idle_wait_ms(&self, idle_wait_ms: u32) -> u32 {
         idle_wait_ms.min(self.context.config().request_timeout_ms / 3 * 2)
     }
 
-    /// The wait of an idle poll, if the socket is ready for one. The coordinator of a client that `has_group` needs another.
-    pub fn poll_idly(&self, socket: SocketSlot, idle_wait_ms: u32, has_group: bool) -> Option<u32> {
+    /// The wait of an idle poll, if the socket is ready for one.
+    ///
+    /// A client that `has_group` also needs a spare socket, because requests to the coordinator would interrupt the poll.
+    pub fn idle_wait_if_ready(&self, socket: SocketSlot, idle_wait_ms: u32, has_group: bool) -> Option<u32> {
         let (link, wait_ms) = (&self.links[socket], self.idle_wait_ms(idle_wait_ms));
         let quiet_ms = if self.links.was_interrupted() { WARY_QUIET_MS } else { QUIET_MS };
         let is_ready = link.connection.was_poll_empty()

@@ -107,7 +107,7 @@ impl<'m> Link<'m> {
 
     pub(super) fn establish(&mut self, now: u64) {
         (self.stage, self.turn_ends_at) = (Stage::Established, now + TURN_MS);
-        self.disturb(now);
+        self.postpone_idle_poll(now);
         // The check of the cluster ID does not show that the broker serves other requests.
         self.connection.forget_answers();
     }
@@ -135,8 +135,7 @@ impl<'m> Link<'m> {
         self.quiet_since
     }
 
-    /// Postpones its next idle poll.
-    pub fn disturb(&mut self, now: u64) {
+    pub fn postpone_idle_poll(&mut self, now: u64) {
         self.quiet_since = now;
     }
 

@@ -23,14 +23,16 @@ pub struct ConsumerConfig<'a> {
     pub read_committed: bool,
     /// How long a broker waits for `min_bytes`. Default: 500 ms.
     pub max_wait_ms: u32,
-    /// Replaces `max_wait_ms` while there are no records, which saves bytes and delays none. A seek then reconnects.
+    /// Replaces `max_wait_ms` while there are no records, which saves bytes. A new record ends the wait at once.
+    /// A seek during the wait reconnects.
     ///
     /// It applies only while `max_wait_ms` and `min_bytes` have their defaults, and the coordinator of a `group` has a socket
-    /// of its own. It is limited to two thirds of `request_timeout_ms`, and 0 turns it off. Default: 20 s.
+    /// of its own. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
     pub idle_wait_ms: u32,
     /// The bytes of records that a broker waits for. Default: 1.
     pub min_bytes: u32,
-    /// A soft limit for a response, which needs no memory. Default: 50 MiB.
+    /// A soft limit for a response, which needs no memory. A host asks for less after a broken connection.
+    /// Default: 50 MiB.
     pub max_bytes: u32,
     /// The same for each partition in it. Default: `None`, the size of the record buffer. On hosts with a heap, that grows
     /// to 16 batches, because a broker cuts the last one.

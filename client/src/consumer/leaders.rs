@@ -56,7 +56,7 @@ impl<'m> Leaders<'m> {
 
     /// Sends what the partitions are ready for. It fetches only if the application `wants_records`.
     pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
-        // A partition that waits for a Fetch is not ready for ListOffsets.
+        // An idle poll would delay the query, because a partition gets no ListOffsets while its Fetch is in flight.
         if positions.has_query() {
             for socket in brokers.links.slots() {
                 brokers.links.interrupt(socket);
@@ -215,7 +215,7 @@ impl<'m> Leaders<'m> {
         }
     }
 
-    /// Takes the end of a Fetch. Without a response, it is lost.
+    /// Adjusts the allowance after a Fetch. `response_len` is `None` if the Fetch is lost.
     fn measure(&mut self, brokers: &Brokers<'_>, socket: SocketSlot, response_len: Option<usize>) {
         let (Some(allowance), Some(&sent_at)) = (self.allowance.get_mut(), self.leaders[socket].sent_at.get()) else {
             return;
@@ -252,7 +252,7 @@ fn cost(
 #[inline(never)]
 fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
     let (config, now) = (positions.config(), brokers.context.now());
-    let wait_ms = brokers.poll_idly(socket, config.idle_wait_ms, config.group.is_some())?;
+    let wait_ms = brokers.idle_wait_if_ready(socket, config.idle_wait_ms, config.group.is_some())?;
     let mut due = positions.fetcher.due(&brokers.topics).map(|place| positions.fetcher.slot_at(place));
     let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
         && config.min_bytes == 1
@@ -283,7 +283,7 @@ fn list_offsets(
     let isolation_level = positions.config().read_committed.into();
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
     let ticket = channel.send(&mut brokers.links, &request, 0)?;
-    brokers.links[socket].disturb(brokers.context.now());
+    brokers.links[socket].postpone_idle_poll(brokers.context.now());
     positions.fetcher.await_answers(socket, selection);
     Some(ticket)
 }

@@ -1,8 +1,10 @@
 //! Sizes responses by what the link has shown.
 //!
-//! A broken connection takes its response with it, and locks run while records are in transit. So a response should arrive
-//! within a *target time*, which is a fraction of the time between two breaks, and of the lock. The allowance starts small,
-//! grows while responses are prompt, and shrinks when one is late or lost. All brokers share it, as they share the link.
+//! A response is lost when its connection breaks, and acquisition locks can expire while it is in transit. So it should arrive
+//! within a *target time*, which is a fraction of the time between two breaks, and of the lock duration.
+//!
+//! The *allowance* limits the `max_bytes` of a request. It starts small, grows while responses are prompt, and shrinks when
+//! one is late or lost. All brokers share it, because they share the link.
 
 use crate::time::NEVER;
 
@@ -30,7 +32,9 @@ pub(crate) struct Allowance {
 impl Allowance {
     pub const NEW: Self = Allowance { len: INITIAL_LEN, steady_since: NEVER, lifetime_ms: None, breaks: 0 };
 
-    /// The bytes to ask for. A broker cuts the batch that exceeds them, so they end just after one of `batch_len` bytes.
+    /// The bytes to ask for, rounded up to whole batches of `batch_len` bytes, with a margin.
+    ///
+    /// A broker truncates the batch that exceeds the limit, and that part is sent in vain.
     pub fn limit(&self, batch_len: u32) -> u32 {
         match self.len.checked_next_multiple_of(batch_len) {
             Some(len) if batch_len < self.len => len.saturating_add(batch_len / 32),
@@ -42,12 +46,12 @@ impl Allowance {
         self.lifetime_ms.is_some()
     }
 
-    /// Whether a smaller response has been lost too.
+    /// Whether the link has broken more than once since the latest response.
     pub fn keeps_breaking(&self) -> bool {
         self.breaks > 1
     }
 
-    /// Takes a complete response of `len` bytes. The target time is `max_target_ms` at most.
+    /// Learns from a complete response of `len` bytes. The target time is `max_target_ms` at most.
     pub fn answered(&mut self, len: usize, sent_at: u64, now: u64, max_target_ms: u32) {
         self.start(sent_at);
         self.breaks = 0;
@@ -62,7 +66,7 @@ impl Allowance {
         }
     }
 
-    /// Takes a request whose connection has failed.
+    /// Learns from a request whose connection has failed.
     pub fn lost(&mut self, sent_at: u64, now: u64) {
         self.start(sent_at);
         // One break ends the requests of all connections.

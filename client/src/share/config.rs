@@ -34,7 +34,7 @@ pub struct ShareConfig<'a> {
     /// record after it takes one more round trip.
     ///
     /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker has
-    /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`, and 0 turns it off. Default: 20 s.
+    /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
     pub idle_wait_ms: u32,
     /// A soft limit for a response. The link limits it too, and so does the record buffer, by its bytes or by the records
     /// that fit. Default: 50 MiB.

@@ -23,7 +23,7 @@ use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
 const API: ApiKey = ApiKey::SHARE_FETCH;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 
-/// A response may take this fraction of a lock. The jobs get half of it.
+/// A response may take the lock duration divided by this, because the jobs need half of that duration.
 const RESPONSES_PER_LOCK: u32 = 4;
 
 /// It reads one ShareFetch response at a time: the one that has the record buffer.
@@ -297,7 +297,7 @@ impl Responses {
         brokers.links[socket].connection.end_long_poll(*has_acquired || has_news);
         // More jobs may follow, and a watch would cost each of them a round trip.
         if *has_acquired {
-            brokers.links[socket].disturb(brokers.context.now());
+            brokers.links[socket].postpone_idle_poll(brokers.context.now());
         }
         // This may replace the connection, so it waits until no records are at stake.
         if let (Some((code, backoff)), false) = (refusal, has_acquired) {

@@ -36,13 +36,14 @@ pub(super) enum Purpose {
     Close,
     /// A Fetch for acquired records that found no room.
     Reread,
+    /// An idle poll, which acquires nothing.
     Watch(Watch),
 }
 
 /// What is known of a watch in flight.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Watch {
-    /// Its response may have come early, however late the application lets the consumer read it.
+    /// Its response may have come early. A late read does not rule that out, because the application may have been busy.
     Started,
     /// A round in the second half of its wait has found no response.
     Silent,

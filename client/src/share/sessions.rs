@@ -67,7 +67,7 @@ impl<'m> Sessions<'m> {
         self.allowance.limit(self.fetcher.field.batch_len())
     }
 
-    /// Whether the buffer has a record that does not wait for the acquired offsets, which follow it in its response.
+    /// Whether the first buffered record can be handed over. That needs the acquired offsets, which follow the records.
     pub fn has_deliverable(&mut self) -> bool {
         self.fetcher.field.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_waiting())
     }
@@ -256,8 +256,9 @@ impl<'m> Sessions<'m> {
         self.sockets.iter().any(|session| session.request().is_some_and(|(_, sent)| sent == purpose))
     }
 
-    /// Whether the broker at a socket is fit for a watch. With ShareFetch 1, the end of an interrupted one's connection
-    /// could end the next session.
+    /// Whether the broker at a socket supports watches. They need ShareFetch 2, as renewals do.
+    ///
+    /// With ShareFetch 1, the broker could close the next session when it notices that an interrupted watch has disconnected.
     pub fn may_watch(&self, socket: SocketSlot) -> bool {
         self.sockets[socket].can_renew() && !self.lacks_watches
     }

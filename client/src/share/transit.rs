@@ -18,8 +18,9 @@ impl Transit {
         Transit { unread_len, waited_ms: 0, latest_round: now }
     }
 
-    /// Takes a round that has left `unread_len` bytes. Returns whether they would arrive after `locked_until`, at the rate of
-    /// a period that has lasted for `period_ms`.
+    /// Notes that `unread_len` bytes are left after a round. Returns whether they would arrive after `locked_until`.
+    ///
+    /// It measures the rate over `period_ms`, and returns false until such a period is complete.
     pub fn is_too_slow(&mut self, pace: &Pace, unread_len: usize, now: u64, period_ms: u32, locked_until: u64) -> bool {
         if !pace.has_waited_since(self.latest_round) {
             *self = Transit::new(unread_len, now);

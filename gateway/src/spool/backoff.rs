@@ -50,7 +50,7 @@ pub enum RetryPolicy {
     /// The cluster refuses this topic's records.
     BackOff,
     /// The leader is unreachable, but other brokers answer. An election may be under way.
-    BackOffAfterElection,
+    BackOffAfterGracePeriod,
     /// The cluster is unreachable, which may end at any moment.
     Immediately,
 }
@@ -64,7 +64,7 @@ impl RetryPolicy {
             _ if trouble.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
             _ if trouble.needs_operator() => Some(RetryPolicy::BackOff),
             _ if upstream.is_down(None) => Some(RetryPolicy::Immediately),
-            Trouble::Unanswered(_) => Some(RetryPolicy::BackOffAfterElection),
+            Trouble::Unanswered(_) => Some(RetryPolicy::BackOffAfterGracePeriod),
             Trouble::Obstacle(_) => None,
         }
     }
@@ -89,7 +89,7 @@ impl Backoff {
                 self.reset();
                 return Turn::Run;
             }
-            Some(RetryPolicy::BackOffAfterElection) => Some(LEADER_PATIENCE),
+            Some(RetryPolicy::BackOffAfterGracePeriod) => Some(LEADER_PATIENCE),
             Some(RetryPolicy::BackOff) => Some(Duration::ZERO),
             None => None,
         };
@@ -136,7 +136,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn pauses_grow_to_five_minutes_and_a_reset_ends_them() {
-        for policy in [RetryPolicy::BackOff, RetryPolicy::BackOffAfterElection] {
+        for policy in [RetryPolicy::BackOff, RetryPolicy::BackOffAfterGracePeriod] {
             let mut backoff = Backoff::default();
             let seconds = running(&mut backoff, policy, 3000).await;
             assert!(seconds.windows(2).all(|pair| pair[1] - pair[0] <= (pair[0] / 4 + 3).min(301)));
@@ -150,16 +150,16 @@ mod tests {
     async fn neither_an_outage_nor_an_election_causes_a_pause() {
         let mut backoff = Backoff::default();
         for (policy, seconds) in [
-            (RetryPolicy::BackOffAfterElection, 60),
+            (RetryPolicy::BackOffAfterGracePeriod, 60),
             (RetryPolicy::Immediately, 1000),
-            (RetryPolicy::BackOffAfterElection, 60),
+            (RetryPolicy::BackOffAfterGracePeriod, 60),
         ] {
             assert_eq!(running(&mut backoff, policy, seconds).await.len() as u64, seconds);
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_watched_fault_is_left_to_discovery() {
+    async fn the_outbox_pauses_until_discovery_notices_the_repair() {
         let mut backoff = Backoff::default();
         assert_eq!(running(&mut backoff, RetryPolicy::AfterDiscovery, 1000).await, [0; 0]);
         // The outbox shows its old fault until it has run.

@@ -1,7 +1,7 @@
 //! Lets a topic's records gather, so that they share one request and compress well.
 //!
-//! The outbox's own linger also delays the end of a round. With one of minutes, stored records would still count as backlog, and
-//! a power cut would always find a round in doubt.
+//! The outbox's `linger_ms` does not suit this, because it also delays the end of a round. If it were minutes long, records
+//! that the cluster has stored would still count as backlog, and a power cut would always find a round in doubt.
 
 use kafka_view_client::outbox::Status;
 use std::time::Duration;

@@ -62,7 +62,7 @@ struct Worker {
     intake: Intake,
     /// Whether the topic has LogAppendTime, as far as the outbox was last seen to know.
     has_append_time: bool,
-    /// The codec of the topic's producers, as far as the outbox was last seen to know.
+    /// The codec of the topic's producers. It is a copy of the ledger's, because the outbox needs it before it reads its notes.
     codec: Codec,
     /// The free bytes that the latest batch without room needed.
     needed_len: u64,
@@ -273,7 +273,8 @@ impl Worker {
                 _ => {}
             }
 
-            // Reopening would put a round in doubt. One from before the start is so already, and needs its codec's memory.
+            // A new codec waits for the open round, because reopening would put that round in doubt.
+            // A round from before the start is in doubt already, and resending it needs the memory for its codec.
             if self.has_other_codec(outbox, &plan) && (outbox.machine().is_settled() || !has_forwarded) {
                 self.codec = outbox.machine().handler().codec;
                 return Ok(Closed::ToReopen);
@@ -311,7 +312,7 @@ impl Worker {
         }
     }
 
-    /// Whether the outbox was opened with another codec than it should forward with.
+    /// Whether the codec to forward with has changed since the outbox was opened.
     fn has_other_codec(&self, outbox: &Outbox<'_>, plan: &Plan) -> bool {
         plan.forwarding.codec(outbox.machine().handler().codec) != plan.forwarding.codec(self.codec)
     }

@@ -67,7 +67,7 @@ impl Leaders<'_> {
             (None, Some(listed)) if !cursor.is_in_step(now) => listed.socket,
             (None, _) => return Some(Shelf::Quiet),
         };
-        // One that is parked could not interrupt an idle poll.
+        // A parked partition would wait for the idle poll to end, instead of interrupting it.
         (self.is_busy(socket) && !brokers.links[socket].has_idle_poll()).then_some(Shelf::Parked)
     }
 
