@@ -5,6 +5,8 @@
 //!
 //! The *allowance* limits the `max_bytes` of a request. It starts small, grows while responses are prompt, and shrinks when
 //! one is late or lost. All brokers share it, because they share the link.
+//!
+//! The producer's `SendWindow` is separate, because it times pipelined requests, and has no long polls to allow for.
 
 use crate::time::NEVER;
 
@@ -57,7 +59,7 @@ impl Allowance {
         self.breaks = 0;
         let (len, elapsed_ms) = (u32::try_from(len).unwrap_or(u32::MAX), ms_between(sent_at, now));
         let target_ms = self.target_ms(now).min(max_target_ms);
-        let fitting = len.checked_div(elapsed_ms).unwrap_or(len).saturating_mul(target_ms);
+        let fitting = carried_in(target_ms, len, elapsed_ms);
         // A small response is late because of its long poll, not because of its size.
         if elapsed_ms > target_ms.saturating_add(target_ms / 4) && len >= INITIAL_LEN.min(self.len / 2) {
             self.len = fitting.clamp(MIN_LEN, self.len.max(MIN_LEN));
@@ -89,6 +91,15 @@ impl Allowance {
         let Some(lifetime_ms) = self.lifetime_ms else { return u32::MAX };
         (lifetime_ms.max(ms_between(self.steady_since, now)) / TARGETS_PER_BREAK).max(MIN_TARGET_MS)
     }
+}
+
+/// The bytes that arrive in `target_ms`, if `len` of them take `elapsed_ms`.
+fn carried_in(target_ms: u32, len: u32, elapsed_ms: u32) -> u32 {
+    // The remainder matters if a response takes more milliseconds than it has bytes.
+    let per_ms = len.checked_div(elapsed_ms).unwrap_or(len);
+    let remainder = len.checked_rem(elapsed_ms).unwrap_or(0);
+    let of_remainder = remainder.saturating_mul(target_ms).checked_div(elapsed_ms).unwrap_or(0);
+    per_ms.saturating_mul(target_ms).saturating_add(of_remainder)
 }
 
 fn ms_between(start: u64, end: u64) -> u32 {
@@ -131,6 +142,13 @@ mod tests {
         allowance.lost(now, now + 10);
         allowance.lost(now + 20, now + 30);
         assert_eq!((allowance.limit(0), allowance.keeps_breaking()), (INITIAL_LEN / 2, true));
+    }
+
+    #[test]
+    fn the_smallest_allowance_grows_despite_a_long_round_trip() {
+        let mut allowance = Allowance { len: MIN_LEN, ..Allowance::NEW };
+        allowance.answered(1000, 0, 2000, TARGET_MS);
+        assert_eq!(allowance.limit(0), 4000);
     }
 
     #[test]
