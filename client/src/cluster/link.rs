@@ -112,6 +112,11 @@ impl<'m> Link<'m> {
         self.connection.forget_answers();
     }
 
+    /// Starts its turn again, because the next request needs the same connection.
+    pub fn extend_turn(&mut self, now: u64) {
+        self.turn_ends_at = now + TURN_MS;
+    }
+
     pub(super) fn is_established(&self) -> bool {
         self.connection.is_open() && self.stage != Stage::Opening
     }

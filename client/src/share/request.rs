@@ -214,14 +214,17 @@ impl NextRequest<'_, '_> {
         let (config, max_records) = (sessions.config(), signed(records));
         // The partitions that found no room in this request would have to wait for its long poll.
         let max_wait_ms = if selection.is_partial() { 0 } else { config.max_wait_ms };
+        let mut adds_partitions = false;
         for slot in selection.slots() {
             let is_wanted = is_wanted(brokers, sessions, *slot);
             let partition = &mut sessions.partitions[*slot];
+            adds_partitions |= is_wanted && !partition.is_listed();
             partition.set_listed(is_wanted);
             partition.acks.send();
         }
         let session = &mut sessions.sockets[socket];
         session.set_version(channel.version);
+        session.set_growing(adds_partitions && selection.is_partial());
         session.set_awaits_batches(mode == ShareAcquireMode::BATCH_OPTIMIZED);
         let share_session_epoch = session.next_epoch(brokers.context.now());
         let (names, states) = (&brokers.topics, &sessions.partitions);

@@ -367,6 +367,11 @@ fn receive_records(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticke
 
 /// Ends a request after which the session goes on.
 fn end_request(brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, socket: SocketSlot) {
+    let is_fetch = matches!(sessions.sockets[socket].request(), Some((_, Purpose::Acquire)));
+    // If the socket went to another broker now, each new session would start with the same partitions.
+    if is_fetch && sessions.sockets[socket].is_growing() {
+        brokers.links[socket].extend_turn(brokers.context.now());
+    }
     sessions.sockets[socket].end_request();
     let mut walk = sessions.partitions.walk();
     while let Some(slot) = walk.next(&sessions.partitions) {

@@ -14,6 +14,8 @@ pub(super) struct Session {
     must_yield: bool,
     /// Whether the response in flight brings whole batches, and none of it has been read.
     awaits_batches: bool,
+    /// Whether the latest ShareFetch has added partitions, and had no room for all.
+    is_growing: bool,
     /// The number of its partitions that rest. The broker's side has all of them.
     resting: [u32; IS_HOST as usize],
     /// When the latest ShareFetch or ShareAcknowledge was sent.
@@ -57,6 +59,7 @@ impl Session {
         can_renew: false,
         must_yield: false,
         awaits_batches: false,
+        is_growing: false,
         resting: [0; IS_HOST as usize],
         sent_at: 0,
         held_until: 0,
@@ -132,6 +135,14 @@ impl Session {
 
     pub fn set_awaits_batches(&mut self, awaits_batches: bool) {
         self.awaits_batches = awaits_batches;
+    }
+
+    pub fn is_growing(&self) -> bool {
+        self.is_growing
+    }
+
+    pub fn set_growing(&mut self, is_growing: bool) {
+        self.is_growing = is_growing;
     }
 
     pub fn has_resting(&self) -> bool {

@@ -60,6 +60,14 @@ fn share_consumer() {
     );
 }
 
+/// In this schedule, a round trip outlasts a leader's turn on its socket, and its partitions need two requests.
+#[test]
+#[cfg_attr(kafka_view_small, ignore = "a microcontroller's schedules make other random choices")]
+fn a_share_session_gets_all_of_its_partitions_before_its_turn_ends() {
+    let tally = schedule::run_all(Client::Share, 31_822..31_823).unwrap_or_else(|failure| panic!("{failure}"));
+    assert!(tally.contains_key("storm on a narrow link"), "the schedule has changed, so choose another seed");
+}
+
 #[test]
 fn group_consumer() {
     let members = ["member left", "member crashed", "member stalled", "member expired", "stale epoch", "clean group"];
