@@ -37,6 +37,11 @@ pub fn run(world: &mut World) {
     let size = setting::size(rng);
     let job_ms = rng.choose(&[[0, 0, 0], [0, 0, 0], [0, 3, 40], [0, 0, 900]]);
     setting::narrow_the_link(world);
+    // With few sockets, a heartbeat waits for each leader's login and long poll, and the session has to outlast those.
+    if world.network.bottleneck.is_some() && size.sockets < 4 {
+        config.session_timeout_ms = 45_000;
+        world.cluster.consumer_group.session_timeout_ms = 45_000;
+    }
 
     GroupApp::with(world, &config, (MEMBERS, size), |app| {
         (app.job_ms, app.is_orderly) = (job_ms.into(), !is_stormy);
