@@ -105,7 +105,10 @@ impl NextRequest<'_, '_> {
             // Only a ShareFetch could make the broker forget the partition, and that needs room.
             Some(Purpose::Close)
         } else {
-            (needs_reread && is_buffer_empty && !sessions.has_request(Purpose::Reread)).then_some(Purpose::Reread)
+            // No lock is renewed during a reread, and whether one has to be is known only before a slow application's next job.
+            let are_locks_checked = demand.wants_records() || !demand.pace.is_slow();
+            let may_reread = is_buffer_empty && are_locks_checked && !sessions.has_request(Purpose::Reread);
+            (needs_reread && may_reread).then_some(Purpose::Reread)
         }
     }
 
