@@ -201,7 +201,7 @@ impl<'m> Offsets<'m> {
         self.call.ticket().map(Ticket::socket)
     }
 
-    /// Sends the pending commits, or else looks up the partitions for which `needs_lookup` is true.
+    /// Sends the pending commits, or looks up the partitions for which `needs_lookup` is true.
     #[inline(never)]
     pub fn send(
         &mut self,
@@ -213,8 +213,11 @@ impl<'m> Offsets<'m> {
         if self.call.ticket().is_some() {
             return;
         }
-        let is_commit = self.is_committing();
-        self.has_reset &= is_commit;
+        let is_committing = self.is_committing();
+        self.has_reset &= is_committing;
+        // On a slow link, one commit may follow another, so lookups take turns with them.
+        let yields = || self.api == ApiKey::OFFSET_COMMIT && brokers.topics.partition_slots().any(&needs_lookup);
+        let is_commit = is_committing && !yields();
         let is_needed = |slot| if is_commit { self.partitions[slot].wanted.is_some() } else { needs_lookup(slot) };
         let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { PARTITION_LEN } else { 0 };
         let first = brokers.topics.partition_slots().find(|slot| cost(*slot) > 0);

@@ -75,6 +75,14 @@ fn group_consumer() {
     run(Client::Group, &[&members[..], &errors, &["record", "commit", "assigned", "revoked", "lost"]].concat());
 }
 
+/// In this schedule, the coordinator's turn on the only socket has time for one request, and a commit is always due.
+#[test]
+#[cfg(kafka_view_small)] // a host's schedules make other random choices
+fn commits_do_not_starve_the_lookup_of_an_offset() {
+    let tally = schedule::run_all(Client::Group, 15_760..15_761).unwrap_or_else(|failure| panic!("{failure}"));
+    assert!(tally.contains_key("storm on a narrow link"), "the schedule has changed, so choose another seed");
+}
+
 #[test]
 fn outbox() {
     let cuts = ["cut in a write", "cut in an erase", "cut in a sync", "cut during recovery", "crash", "weak unit"];
