@@ -7,7 +7,7 @@
 //! - `NNN.json`: when they arrived, as `{"chunks": [[direction, offset, length, microseconds], ..]}`;
 //!   direction 0 is client to server.
 //!
-//! CUT closes connections, even in the middle of a message: `30000` closes the first one after that many bytes from the
+//! CUT closes connections, even in the middle of a message: `30000` closes the first one that gets that many bytes from the
 //! server, and `8%` closes any at 8 of 100 chunks, in both directions. A chunk is what arrives at once.
 //!
 //! It needs only rustc, and is also used by `firmware/try`.
@@ -17,6 +17,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -65,7 +66,10 @@ impl Cut {
     /// Returns how many bytes of a chunk to forward before the connection is closed, if it is.
     fn at(self, name: &str, dir: usize, forwarded: usize, chunk: usize) -> Option<usize> {
         match self {
-            Cut::After(limit) if dir == 1 && forwarded + chunk >= limit => Some(limit - forwarded),
+            Cut::After(limit) if dir == 1 && forwarded + chunk >= limit => {
+                static HAS_CUT: AtomicBool = AtomicBool::new(false);
+                (!HAS_CUT.swap(true, Ordering::Relaxed)).then(|| limit - forwarded)
+            }
             Cut::Percent(percent) => {
                 let mut hasher = DefaultHasher::new();
                 (name, dir, forwarded).hash(&mut hasher);
@@ -141,7 +145,6 @@ fn main() -> io::Result<()> {
         let (client, folder) = (client?, Arc::clone(&folder));
         std::thread::spawn(move || {
             let name = format!("{:03}", i + 1);
-            let cut = if i > 0 && matches!(cut, Cut::After(_)) { Cut::Never } else { cut };
             if let Err(error) = relay(client, target, &folder, &name, cut) {
                 eprintln!("relay: connection {name}: {error}");
             }
