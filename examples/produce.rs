@@ -1,4 +1,4 @@
-//! Sends values to partition 0, as one batch: `cargo run --example produce -- localhost:9092 orders first second third`
+//! Sends values to partition 0: `cargo run --example produce -- localhost:9092 orders first second third`
 
 use kafka_view_client::producer::{Memory, Outcome, ProducerConfig, Record};
 use kafka_view_client::{adapters::StdNetwork, blocking::Producer};

@@ -414,7 +414,8 @@ fn the_produce_example_sends_records() {
     assert_eq!(produce("orders", &["first", "second"]), Ok(42));
     assert_eq!(all.recv().unwrap(), ["first", "second"]);
     assert_eq!(produce("orders", &["x".repeat(10_000).as_str(); 104]), Ok(42));
-    assert_eq!(all.recv().unwrap().len(), 104);
+    // The first request is small, until the link has shown what it carries.
+    assert!(all.iter().flatten().take(104).all(|value| value.len() == 10_000));
     assert!(produce("secret", &["lost"]).unwrap_err().ends_with("Metadata failed with TOPIC_AUTHORIZATION_FAILED"));
     let refusal = if kafka_view::IS_MICROCONTROLLER { "INVALID_RECORD" } else { "INVALID_RECORD no key" };
     assert!(produce("orders", &["invalid"]).unwrap_err().ends_with(refusal));
