@@ -81,6 +81,8 @@ enum State {
     Flushed,
     Closed,
     InFlight(Ticket, Departure),
+    /// The broker no longer recognizes the batch, so only the acknowledgement of a later one can confirm it.
+    AwaitingSuccessor,
     Done(Outcome),
 }
 
@@ -283,6 +285,38 @@ impl Block {
         if may_be_stored {
             self.doubt = self.doubt.max(Doubt::Front);
         }
+    }
+
+    // Awaiting a successor
+
+    /// Whether `next` continues this batch's sequence numbers, and the broker may have stored both, each as a whole.
+    pub fn can_be_confirmed_by(&self, next: &Block) -> bool {
+        let is_whole = self.doubt == Doubt::Front && self.batch.held_back == 0;
+        let next_sequence = self.sequence().map(|first| sequence_after(first, self.batch.record_count()));
+        let is_consecutive = next_sequence.is_some() && next.sequence() == next_sequence;
+        is_whole && is_consecutive && (next.is_stored() || next.is_queued() && next.is_in_doubt())
+    }
+
+    /// Stops repeating the batch. The next one is repeated in its place, within this batch's delivery timeout.
+    pub fn await_successor(&mut self) {
+        debug_assert!(self.is_queued() && self.is_in_doubt());
+        self.state = State::AwaitingSuccessor;
+    }
+
+    pub fn awaits_successor(&self) -> bool {
+        matches!(self.state, State::AwaitingSuccessor)
+    }
+
+    /// Makes the delivery timeout end with that of an earlier batch.
+    pub fn share_timeout(&mut self, earlier: &Block) {
+        self.since = earlier.since;
+        self.had_grace = earlier.had_grace;
+    }
+
+    /// Marks the batch as stored, because the broker has acknowledged a later one. Its offsets stay unknown.
+    pub fn confirm(&mut self) {
+        debug_assert!(self.awaits_successor());
+        self.state = State::Done(Outcome::Stored { base_offset: None });
     }
 
     // Done

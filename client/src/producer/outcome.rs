@@ -14,7 +14,7 @@ pub enum Outcome {
     /// The partition has the record once, after the stored records that this producer accepted earlier.
     #[non_exhaustive]
     Stored {
-        /// The offset of the delivery's first record, unless the broker left it out.
+        /// The offset of the delivery's first record, unless the broker left it out or only acknowledged a later batch.
         base_offset: Option<i64>,
     },
     /// The partition does not have the record.

@@ -424,9 +424,11 @@ impl Partitions<'_> {
             || is_resting && !Sequencer::is_safe(&self.pool, head, clock)
         {
             self.give_up(brokers, slot, head);
+        } else if is_resting && self.sequencers[slot].expire_predecessors(&mut self.pool, head, clock) {
+            brokers.context.wake();
         } else if is_resting {
             let limit = self.split_limit(self.window.len());
-            Sequencer::probe_if_above(&mut self.pool, head, limit, clock);
+            self.sequencers[slot].probe_if_above(&mut self.pool, head, limit, clock);
             self.sequencers[slot].prepare(&mut self.pool, head, identity, clock);
         }
     }

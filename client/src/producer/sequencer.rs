@@ -15,6 +15,9 @@
 //!    because the leader answers from its own log before replication, so the whole batch ends as unknown.
 //! 7. A batch in doubt that exceeds the send window is split in the same way, into a small *probe* and the rest. If the broker
 //!    refuses the probe, the whole batch is sent again with more time, so that the broker can confirm it as a duplicate.
+//! 8. A broker that restarts keeps only the last batch, and answers the repeat of an earlier one with
+//!    `OUT_OF_ORDER_SEQUENCE_NUMBER`. That batch then *awaits its successor*, which becomes the head. A broker that
+//!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both.
 
 use super::batch::Numbers;
 use super::block::Block;
@@ -28,7 +31,7 @@ use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{BlockSlot, SocketSlot};
 use crate::time::Time;
-use kafka_view::{ErrorAction, ErrorCode};
+use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
 /// A wall clock that shows an earlier time (September 2001) has not been set.
 pub(super) const MIN_UNIX_MS: i64 = 1_000_000_000_000;
@@ -83,12 +86,13 @@ pub(super) struct Sequencer {
     /// Why the latest attempt failed.
     error: Option<Error>,
     numbering: Numbering,
-    /// The stamp of the last stored batch, or `UNCONFIRMED` after a failure.
-    confirmed: i64,
+    /// The broker's last batch has at least this stamp, unless that batch is the head or a later one.
+    last_stamp: i64,
+    /// Whether a head has been stored in this epoch, and no attempt has failed since.
+    is_confirmed: bool,
 }
 
-/// A stamp before every horizon.
-const UNCONFIRMED: i64 = i64::MIN;
+const OUT_OF_ORDER: Error = Error::Broker(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 
 impl Sequencer {
     pub const NEW: Self = Sequencer {
@@ -97,7 +101,8 @@ impl Sequencer {
         backoff: Backoff::NONE,
         error: None,
         numbering: Numbering::NEW,
-        confirmed: UNCONFIRMED,
+        last_stamp: i64::MIN,
+        is_confirmed: false,
     };
 
     /// The size to which batches are split.
@@ -111,10 +116,11 @@ impl Sequencer {
         self.error
     }
 
-    /// The oldest batch that is not stored.
+    /// The oldest batch that is neither stored nor awaits its successor.
     #[cfg_attr(target_os = "none", inline(never))]
     pub fn head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
-        pool.iter(self.queue.first()).find(|(_, block)| !block.is_stored()).map(|(slot, _)| slot)
+        let mut blocks = pool.iter(self.queue.first());
+        blocks.find(|(_, block)| !block.is_stored() && !block.awaits_successor()).map(|(slot, _)| slot)
     }
 
     /// The head, unless it has failed and waits for its outcome to be taken.
@@ -149,7 +155,7 @@ impl Sequencer {
     }
 
     /// Shortens the resting head to a probe if it needs one, unless the probe's own timestamps are too old to repeat it.
-    pub fn probe_if_above(pool: &mut Pool<'_>, head: BlockSlot, limit: usize, clock: &Clock) {
+    pub fn probe_if_above(&mut self, pool: &mut Pool<'_>, head: BlockSlot, limit: usize, clock: &Clock) {
         let (block, memory) = pool.with_memory(head);
         if !block.needs_probe(limit) {
             return;
@@ -158,7 +164,34 @@ impl Sequencer {
         probe.start_probe(memory);
         if !clock.has_expired(&probe) {
             *block = probe;
+            self.note_possibly_stored(&probe);
         }
+    }
+
+    /// Notes records that may be the broker's last batch, although they may no longer be the head when that matters.
+    fn note_possibly_stored(&mut self, block: &Block) {
+        self.last_stamp = self.last_stamp.min(block.stamp().unwrap_or(i64::MIN));
+    }
+
+    /// Gives up the batches that await the resting head, once the broker may accept the head after a gap.
+    pub fn expire_predecessors(&mut self, pool: &mut Pool<'_>, head: BlockSlot, clock: &Clock) -> bool {
+        self.last_stamp <= clock.horizon && self.give_up_predecessors(pool, head)
+    }
+
+    /// Ends the batches that await the head as unknown. Returns whether there were any.
+    fn give_up_predecessors(&mut self, pool: &mut Pool<'_>, head: BlockSlot) -> bool {
+        let has_predecessors = self.awaiting(pool, head).is_some();
+        while let Some(slot) = self.awaiting(pool, head) {
+            self.numbering.require(Renewal::Epoch, "a batch that was given up may leave a gap");
+            pool.give_up(slot, OUT_OF_ORDER);
+        }
+        has_predecessors
+    }
+
+    /// The oldest batch that awaits the acknowledgement of `successor`.
+    fn awaiting(&self, pool: &Pool<'_>, successor: BlockSlot) -> Option<BlockSlot> {
+        let mut earlier = pool.iter(self.queue.first()).take_while(|(slot, _)| *slot != successor);
+        earlier.find(|(_, block)| block.awaits_successor()).map(|(slot, _)| slot)
     }
 
     /// Starts a new epoch if one is needed and the resting head allows it.
@@ -173,7 +206,7 @@ impl Sequencer {
             if clock.append_time.unwrap_or(batch.front.max_timestamp) <= clock.horizon {
                 self.numbering
                     .require(Renewal::ProducerId, "old timestamps would make the broker forget a repeated batch");
-                self.confirmed = UNCONFIRMED;
+                self.is_confirmed = false;
             }
         }
         if self.numbering.needs_renewal() {
@@ -217,7 +250,7 @@ impl Sequencer {
 
     pub fn forget_numbers(&mut self) {
         self.numbering.forget();
-        self.confirmed = UNCONFIRMED;
+        self.is_confirmed = false;
     }
 
     /// The batch that may be sent next.
@@ -226,7 +259,7 @@ impl Sequencer {
         if self.resting_head(pool).is_some() {
             return (!self.numbering.needs_renewal() || pool[head].is_in_doubt()).then_some(head);
         }
-        if self.confirmed <= clock.horizon || !Self::is_remembered(pool, head, clock) {
+        if !self.is_confirmed || self.last_stamp <= clock.horizon || !Self::is_remembered(pool, head, clock) {
             return None;
         }
         let is_passed = |block: &Block| block.is_stored() || block.ticket().is_some() && block.batch.held_back == 0;
@@ -254,12 +287,46 @@ impl Sequencer {
 
     pub fn stored(&mut self, pool: &mut Pool<'_>, slot: BlockSlot, base_offset: Option<i64>) {
         let is_head = self.head(pool) == Some(slot);
-        let block = &mut pool[slot];
-        block.stored(base_offset);
+        pool[slot].stored(base_offset);
         self.max_len = self.max_len.saturating_add(self.max_len / GROWTH_DIVISOR + 1);
-        if is_head && !self.numbering.needs_renewal() {
-            (self.confirmed, self.backoff, self.error) = (block.stamp().unwrap_or(UNCONFIRMED), Backoff::NONE, None);
+        if is_head {
+            self.confirm_up_to(pool, slot);
         }
+    }
+
+    /// Handles an acknowledgement that covers all earlier batches.
+    fn confirm_up_to(&mut self, pool: &mut Pool<'_>, stored: BlockSlot) {
+        while let Some(slot) = self.awaiting(pool, stored) {
+            pool[slot].confirm();
+        }
+        if self.numbering.needs_renewal() {
+            return;
+        }
+        // A later batch may have been acknowledged first.
+        let later = pool.iter(Some(stored)).take(MAX_IN_FLIGHT).filter(|(_, block)| block.is_stored()).last();
+        let last = later.map_or(&pool[stored], |(_, block)| block);
+        self.last_stamp = last.stamp().unwrap_or(i64::MIN);
+        self.is_confirmed = true;
+        self.backoff = Backoff::NONE;
+        self.error = None;
+    }
+
+    /// Lets the next batch decide the outcome of a head that the broker does not recognize. Returns whether it can.
+    fn defer_to_successor(&mut self, pool: &mut Pool<'_>, head: BlockSlot) -> bool {
+        let block = pool[head];
+        let Some(next) = pool.next(head).filter(|next| block.can_be_confirmed_by(&pool[*next])) else { return false };
+        // After a batch was given up, the error may be for the gap that it left.
+        if self.numbering.needs_renewal() {
+            return false;
+        }
+        debug!("the broker does not recognize a batch in doubt, so the next batch has to confirm it");
+        pool[head].await_successor();
+        if pool[next].is_stored() {
+            self.confirm_up_to(pool, next);
+        } else {
+            pool[next].share_timeout(&block);
+        }
+        true
     }
 
     /// Takes the refusal of an attempt, or the reason why its response is lost.
@@ -270,7 +337,7 @@ impl Sequencer {
         if answer.is_ok() {
             block.rule_out_probe(); // the link has carried the batch
         }
-        self.confirmed = UNCONFIRMED;
+        self.is_confirmed = false;
         if !is_head {
             return;
         }
@@ -288,7 +355,10 @@ impl Sequencer {
                 _ if refusal.code == ErrorCode::INVALID_PRODUCER_EPOCH && !block.is_in_doubt() => {
                     self.numbering.require(Renewal::ProducerId, "the broker knows a later epoch");
                 }
-                _ if refusal.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && block.restore_after_probe(memory) => {
+                _ if error == OUT_OF_ORDER => {
+                    if !block.restore_after_probe(memory) && !self.defer_to_successor(pool, slot) {
+                        self.give_up(pool, slot, error);
+                    }
                     return;
                 }
                 _ => return self.give_up(pool, slot, error),
@@ -302,7 +372,8 @@ impl Sequencer {
             self.numbering.require(Renewal::Epoch, "a batch that was given up leaves a gap");
         }
         self.clear_doubts_after_gap(pool, head);
-        self.confirmed = UNCONFIRMED;
+        self.is_confirmed = false;
+        self.give_up_predecessors(pool, head);
         pool.give_up(head, error);
     }
 }
@@ -375,7 +446,6 @@ mod tests {
     use super::super::pool::{Terms, with_pool};
     use super::super::window::SendWindow;
     use super::*;
-    use kafka_view::ApiKey;
 
     const NOW: i64 = 2 * MIN_UNIX_MS;
 

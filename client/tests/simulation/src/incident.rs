@@ -25,6 +25,7 @@ pub enum Incident {
     },
     MoveCoordinator(i32),
     Stop(i32),
+    /// A node that was stopped remembers only each producer's last batch in the partitions that it still leads.
     Start(i32),
     ChangePort(i32, u16),
     /// The node hands its work to node 0, and another cluster takes its address. It can start again on a new port.
@@ -91,7 +92,13 @@ impl Incident {
                 cluster.nodes[node as usize].is_up = false;
                 network.cut(cluster, node, false);
             }
-            Incident::Start(node) => cluster.nodes[node as usize].is_up = true,
+            Incident::Start(node) => {
+                if !std::mem::replace(&mut cluster.nodes[node as usize].is_up, true) {
+                    for partition in cluster.partitions.iter_mut().filter(|partition| partition.leader == node) {
+                        partition.log.reload_producers();
+                    }
+                }
+            }
             Incident::ChangePort(node, port) => {
                 cluster.nodes[node as usize].port = port;
                 network.cut(cluster, node, false);

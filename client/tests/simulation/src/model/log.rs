@@ -144,6 +144,13 @@ impl Log {
         }
     }
 
+    /// Keeps only each producer's last batch, as the snapshot from which a broker restarts does.
+    pub fn reload_producers(&mut self) {
+        for retained in self.producers.values_mut() {
+            retained.drain(..retained.len() - 1);
+        }
+    }
+
     /// Forgets each producer whose last batch has no timestamp after `horizon`, as `ProducerStateManager` does.
     pub(super) fn expire_producers(&mut self, horizon: i64) {
         self.producers.retain(|id, retained| {

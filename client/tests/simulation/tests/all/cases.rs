@@ -1,5 +1,6 @@
 //! Mistakes that Kafka clients have made, each as a scripted situation. The applications check their invariants here too.
 
+mod broker_restart;
 mod connection;
 mod consumer;
 mod consumer_links;
