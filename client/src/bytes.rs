@@ -3,7 +3,6 @@
 use core::ops::Range;
 
 /// Copies as much of `from` as fits to the start of `to`.
-#[inline]
 pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
     let len = to.len().min(from.len());
     if let (Some(to), Some(from)) = (to.get_mut(..len), from.get(..len)) {
@@ -28,7 +27,6 @@ pub(crate) fn shift(bytes: &mut [u8], from: Range<usize>, to: usize) {
 }
 
 /// Cuts up to `len` bytes from the front of `bytes`.
-#[inline]
 pub(crate) fn take<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
     let len = len.min(bytes.len());
     let (front, rest) = core::mem::take(bytes).split_at_mut_checked(len).unwrap_or_default();
@@ -55,18 +53,15 @@ pub(crate) struct Writer<'b> {
 }
 
 impl<'b> Writer<'b> {
-    #[inline]
     pub fn new(buffer: &'b mut [u8]) -> Self {
         Writer { buffer, len: 0 }
     }
 
     /// The number of bytes appended, including those that did not fit.
-    #[inline]
     pub fn len(&self) -> usize {
         self.len
     }
 
-    #[inline]
     pub fn byte(&mut self, byte: u8) {
         if let Some(place) = self.buffer.get_mut(self.len) {
             *place = byte;
@@ -74,7 +69,6 @@ impl<'b> Writer<'b> {
         self.len = self.len.saturating_add(1);
     }
 
-    #[inline]
     pub fn bytes(&mut self, bytes: &[u8]) {
         copy(self.buffer.get_mut(self.len..).unwrap_or_default(), bytes);
         self.len = self.len.saturating_add(bytes.len());

@@ -33,12 +33,10 @@ macro_rules! slots {
         }
 
         impl Slot for $name {
-            #[inline]
             fn at(index: usize) -> Self {
                 $name(NonZeroUsize::MIN.saturating_add(index))
             }
 
-            #[inline]
             fn index(self) -> usize {
                 self.0.get() - 1
             }
@@ -71,13 +69,11 @@ slots! {
 }
 
 /// The first `len` slots. The iterator borrows nothing, so a loop can change the table.
-#[inline]
 pub(crate) fn slots<S: Slot>(len: usize) -> impl Iterator<Item = S> {
     (0..len).map(S::at)
 }
 
 /// All `len` slots, starting at the index `first` and wrapping around.
-#[inline]
 pub(crate) fn slots_from<S: Slot>(first: usize, len: usize) -> impl Iterator<Item = S> {
     (first..first + len).map(move |index| S::at(if index < len { index } else { index - len }))
 }
@@ -100,50 +96,41 @@ impl<'m, S: Slot, T> Table<'m, S, T> {
     /// # Errors
     ///
     /// There is no row.
-    #[inline]
     pub fn new(rows: &'m mut [T]) -> Result<Self, Error> {
         let (first, rest) = rows.split_first_mut().ok_or(Resource::Memory.needs(1))?;
         Ok(Table { first, rest, more: OnHeap::NONE, slot: PhantomData })
     }
 
-    #[inline]
     pub fn len(&self) -> usize {
         self.rest.len() + 1 + self.more.get().map_or(0, |more| more.rows.len())
     }
 
-    #[inline]
     pub fn capacity(&self) -> usize {
         self.rest.len() + 1 + self.more.get().map_or(0, |more| more.rows.capacity())
     }
 
-    #[inline]
     pub fn slots(&self) -> impl Iterator<Item = S> + use<S, T> {
         slots(self.len())
     }
 
     /// The slot with this index, if the table has it.
-    #[inline]
     pub fn slot(&self, index: usize) -> Option<S> {
         (index < self.len()).then(|| S::at(index))
     }
 
-    #[inline]
     pub fn checked(&self, slot: S) -> Option<&T> {
         (slot.index() < self.len()).then(|| &self[slot])
     }
 
-    #[inline]
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.slots().map(|slot| &self[slot])
     }
 
-    #[inline]
     pub fn for_each(&mut self, mut change: impl FnMut(&mut T)) {
         self.slots().for_each(|slot| change(&mut self[slot]));
     }
 
     /// The slot of the first row that matches.
-    #[inline]
     pub fn find(&self, mut matches: impl FnMut(&T) -> bool) -> Option<S> {
         self.slots().find(|slot| matches(&self[*slot]))
     }
@@ -153,7 +140,6 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
     type Output = T;
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: S) -> &T {
         debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
         if let (Some(beyond), Some(more)) = (slot.index().checked_sub(self.rest.len() + 1), self.more.get()) {
@@ -165,7 +151,6 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
 
 impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     fn index_mut(&mut self, slot: S) -> &mut T {
         debug_assert!(slot.index() < self.capacity(), "slot {} is beyond its table", slot.index());
         if let (Some(beyond), Some(more)) = (slot.index().checked_sub(self.rest.len() + 1), self.more.get_mut()) {
@@ -188,14 +173,12 @@ enum Fixed<T, const N: usize> {
 }
 
 impl<T: Copy, const N: usize> Rows<T, N> {
-    #[inline]
     pub const fn filled(row: T) -> Self {
         Rows { fixed: if N > 0 { Fixed::Array([row; N]) } else { Fixed::Spare(row) }, more: OnHeap::NONE }
     }
 }
 
 impl<T, const N: usize> Rows<T, N> {
-    #[inline]
     pub fn from_fn(row: impl Fn() -> T) -> Self {
         let fixed = if N > 0 { Fixed::Array(core::array::from_fn(|_| row())) } else { Fixed::Spare(row()) };
         Rows { fixed, more: OnHeap::NONE }
@@ -207,7 +190,6 @@ impl<T, const N: usize> Rows<T, N> {
         self.more = OnHeap::new(|| Some(MoreRows::new(capacity.saturating_sub(N.max(1)), blank)));
     }
 
-    #[inline]
     pub fn table<S: Slot>(&mut self) -> Result<Table<'_, S, T>, Error> {
         let fixed = match &mut self.fixed {
             Fixed::Array(rows) => rows,
@@ -224,7 +206,6 @@ pub(crate) struct SocketRows<T, const N: usize> {
 }
 
 impl<T, const N: usize> SocketRows<T, N> {
-    #[inline]
     pub fn new(blank: impl Fn() -> T) -> Self {
         SocketRows { fixed: core::array::from_fn(|_| blank()), more: OnHeap::NONE }
     }
@@ -235,7 +216,6 @@ impl<T, const N: usize> SocketRows<T, N> {
         self.more = OnHeap::new(|| Some(MoreRows::new(limits::SOCKETS.saturating_sub(N), blank)));
     }
 
-    #[inline]
     pub fn table(&mut self) -> Result<Table<'_, SocketSlot, T>, Error> {
         Ok(Table { more: self.more.lend(), ..Table::new(&mut self.fixed)? })
     }

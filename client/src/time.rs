@@ -32,7 +32,6 @@ pub(crate) const NEVER: u64 = u64::MAX;
 pub(crate) const LATE_MS: u64 = 1000;
 
 /// A duration in milliseconds, rounded up.
-#[inline]
 pub(crate) fn millis(duration: Duration) -> u64 {
     duration.as_secs().saturating_mul(1000).saturating_add(duration.subsec_nanos().div_ceil(1_000_000).into())
 }

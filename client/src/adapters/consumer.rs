@@ -26,7 +26,6 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// # Errors
     ///
     /// A setting is invalid, the memory is too small, or the network has too few sockets.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
         mut network: N,
         config: &'m ConsumerConfig<'m>,
@@ -41,7 +40,6 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// # Errors
     ///
     /// Those of [`poll`](consumer::Consumer::poll).
-    #[inline]
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
             self.wait(NEVER).await;
@@ -54,7 +52,6 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// # Errors
     ///
     /// Those of `recv`.
-    #[inline]
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
             self.wait(millis(timeout)).await;

@@ -36,7 +36,6 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// # Errors
     ///
     /// A setting is invalid, the memory is too small, or the network has too few sockets.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
         mut network: N,
         config: &'m GroupConfig<'m>,
@@ -80,7 +79,6 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// # Errors
     ///
     /// Those of [`poll`](group::GroupConsumer::poll).
-    #[inline]
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if !self.has_record() {
             self.wait_for_record(NEVER).await;
@@ -93,7 +91,6 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// # Errors
     ///
     /// Those of `recv`.
-    #[inline]
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.has_record() || self.wait_for_record(millis(timeout)).await.is_some() {
             return self.machine.take_record().map(Some);
@@ -106,7 +103,6 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// # Errors
     ///
     /// Those of `recv`.
-    #[inline]
     pub async fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
         if !self.has_event() {
             self.wait_for_event(NEVER).await;
@@ -119,7 +115,6 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// # Errors
     ///
     /// Those of `recv`.
-    #[inline]
     pub async fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.has_event() || self.wait_for_event(millis(timeout)).await.is_some() {
             return self.machine.take().map(Some);
@@ -229,19 +224,16 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     }
 
     /// Whether a record or an error can be taken without a round.
-    #[inline]
     pub(crate) fn has_record(&mut self) -> bool {
         self.machine.poll_record_ready().is_ready() && self.is_up_to_date()
     }
 
     /// Whether an event or an error can be taken without a round.
-    #[inline]
     pub(crate) fn has_event(&mut self) -> bool {
         self.machine.poll_ready().is_ready() && self.is_up_to_date()
     }
 
     /// Any job may have been a long one, so every record costs a look at the clock.
-    #[inline]
     fn is_up_to_date(&mut self) -> bool {
         self.network.now().uptime() < self.machine.context().now() + ROUND_MS
     }

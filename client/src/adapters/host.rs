@@ -85,7 +85,6 @@ impl Suspects {
 
 impl HostClock {
     /// Reads the wall clock, and the monotonic one only once per millisecond.
-    #[inline]
     pub fn now(&mut self) -> Time {
         let wall = SystemTime::now();
         if !self.valid.contains(&wall) {

@@ -38,7 +38,6 @@ impl<'m, S: Storage, N: Network> Outbox<'m, S, N> {
     /// # Errors
     ///
     /// A setting or the geometry is invalid, the memory is too small, or the network has too few sockets.
-    #[inline]
     pub fn new<const K: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         storage: S,
         mut network: N,
@@ -83,7 +82,6 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// # Errors
     ///
     /// Those of `send_record`.
-    #[inline]
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), OutboxError<S::Error>> {
         let mut record = Record::new(topic, value);
         record.key = key;
@@ -114,7 +112,6 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// # Errors
     ///
     /// The record is invalid or can never fit, or the storage has failed or is full ([`OutboxError::Full`]).
-    #[inline]
     pub fn try_send<'a>(
         &'a mut self,
         record: &'a Record<'_>,
@@ -128,7 +125,6 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// The storage has failed or is no outbox. After a failure with records that were not synced, one call also fails with
     /// [`OutboxError::Unconfirmed`].
-    #[inline]
     pub fn sync(&mut self) -> impl Future<Output = Result<(), OutboxError<S::Error>>> {
         self.machine.sync()
     }

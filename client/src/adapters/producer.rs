@@ -47,7 +47,6 @@ impl<'m, N: Network> Producer<'m, N> {
     /// # Errors
     ///
     /// A setting is invalid, the memory is too small, or the network has too few sockets.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         mut network: N,
         config: &'m ProducerConfig<'m>,
@@ -102,7 +101,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// # Errors
     ///
     /// Those of `send_record`.
-    #[inline]
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
         let mut record = Record::new(topic, value);
         record.key = key;
@@ -117,7 +115,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
     /// retrying is unlikely to fix. The producer stays usable.
-    #[inline]
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
         self.accept(|machine, now| machine.send(record, now)).await
     }
@@ -196,7 +193,6 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     }
 
     /// All waiting comes before the record is accepted. That makes cancellation unambiguous.
-    #[inline]
     async fn accept(
         &mut self,
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,

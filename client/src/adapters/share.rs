@@ -46,7 +46,6 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
     /// # Errors
     ///
     /// A setting is invalid, the memory is too small, or the network has too few sockets.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const B: usize>(
         mut network: N,
         config: &'m ShareConfig<'m>,
@@ -209,13 +208,11 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     }
 
     /// Whether there is something to take, and no round is due first.
-    #[inline]
     pub(crate) fn is_ready(&mut self) -> bool {
         !self.needs_round() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
     }
 
     /// The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
-    #[inline]
     fn needs_round(&mut self) -> bool {
         self.network.now().uptime() > self.machine.context().now()
     }

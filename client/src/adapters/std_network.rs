@@ -224,7 +224,6 @@ impl<S> Link<S> {
 impl<S: Read + Write> Network for StdNetwork<S> {
     const SOCKETS: usize = super::host::SOCKETS;
 
-    #[inline]
     fn now(&mut self) -> Time {
         self.host.clock.now()
     }

@@ -186,7 +186,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
     const SOCKETS: usize = super::host::SOCKETS;
 
-    #[inline]
     fn now(&mut self) -> Time {
         self.host.clock.now()
     }

@@ -54,7 +54,6 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
     }
 
     /// Waits for the next record or change of partitions. See [`adapters::GroupConsumer::recv_event`].
-    #[inline]
     pub fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
         if !self.0.has_event() {
             block_on(self.0.wait_for_event(NEVER));
@@ -63,7 +62,6 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
     }
 
     /// Waits for the next event for a time. See [`adapters::GroupConsumer::recv_event_timeout`].
-    #[inline]
     pub fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.0.has_event() || block_on(self.0.wait_for_event(millis(timeout))).is_some() {
             return self.0.machine.take().map(Some);

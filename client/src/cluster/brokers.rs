@@ -194,7 +194,6 @@ impl<'m> Brokers<'m> {
     }
 
     /// Forgets the partition counts once they are past their maximum age, so that records wait for new ones.
-    #[inline]
     pub fn expire_partition_counts(&mut self, now: u64) {
         if self.refresh.take_expiry(now) {
             self.topics.forget_partition_counts();

@@ -155,7 +155,6 @@ impl Ticket {
     /// # Errors
     ///
     /// The request is lost, or `read` cannot read the response, which fails the connection. An error code is a value.
-    #[inline]
     pub fn poll<'m, T>(
         self,
         brokers: &mut Brokers<'m>,
@@ -171,7 +170,6 @@ impl Ticket {
     }
 
     /// Like `poll`, for a response that fits into the window. It obeys the throttle time.
-    #[inline]
     pub fn poll_whole<R: WholeResponse, T>(
         self,
         brokers: &mut Brokers<'_>,
@@ -245,7 +243,6 @@ impl Call {
     }
 
     /// Polls the attempt in flight with `poll`, and forgets it once it has ended. It is pending if there is none.
-    #[inline]
     pub fn poll<T>(&mut self, poll: impl FnOnce(Ticket) -> Poll<T>) -> Poll<(SocketSlot, T)> {
         let Some(ticket) = self.ticket else { return Poll::Pending };
         let result = ready!(poll(ticket));

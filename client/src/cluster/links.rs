@@ -38,7 +38,6 @@ pub(super) struct SetUp<'m> {
 }
 
 impl<'m> SetUp<'m> {
-    #[inline]
     pub fn apply(&self, link: &mut Link<'m>, socket: SocketSlot, buffer: &'m mut [u8]) {
         let seed = u128::from_ne_bytes(self.secret) ^ socket.index() as u128;
         link.connection.set_up(self.config, buffer, seed.to_ne_bytes());
@@ -61,7 +60,6 @@ impl HeapLinks {
 }
 
 impl<'m> Links<'m> {
-    #[inline]
     pub(super) fn new(table: Table<'m, SocketSlot, Link<'m>>) -> Self {
         Links { table, by_peer: Lookup::SEARCH, spares: OnHeap::NONE, was_interrupted: false }
     }
@@ -74,7 +72,6 @@ impl<'m> Links<'m> {
     }
 
     /// The number of sockets that the table can grow to.
-    #[inline]
     pub fn limit(&self) -> usize {
         self.len() + self.spares.get().map_or(0, |spares| spares.buffers.len())
     }
@@ -110,7 +107,6 @@ impl<'m> Links<'m> {
     }
 
     /// Lets [`to_node`](Self::to_node) find the sockets that have been opened or identified.
-    #[inline]
     pub(super) fn index_peers(&mut self) {
         if self.by_peer.len().is_some() {
             self.table.iter().enumerate().for_each(|(row, link)| self.by_peer.set(row, &link.peer()));
@@ -178,14 +174,12 @@ impl<'m> Links<'m> {
 impl<'m> Deref for Links<'m> {
     type Target = Table<'m, SocketSlot, Link<'m>>;
 
-    #[inline]
     fn deref(&self) -> &Self::Target {
         &self.table
     }
 }
 
 impl DerefMut for Links<'_> {
-    #[inline]
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.table
     }

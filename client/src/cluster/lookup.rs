@@ -26,20 +26,17 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     }
 
     /// The number of rows that have a key, if there is an index.
-    #[inline]
     pub fn len(&self) -> Option<usize> {
         self.index.get().map(|index| index.len())
     }
 
     /// Gives a row a key, in place of any other.
-    #[inline]
     pub fn set(&mut self, row: usize, key: &K) {
         if let Some(index) = self.index.get_mut() {
             index.set(row, index.digest(key));
         }
     }
 
-    #[inline]
     pub fn remove(&mut self, row: usize) {
         if let Some(index) = self.index.get_mut() {
             index.remove(row);
@@ -47,7 +44,6 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     }
 
     /// Of a table's `len` rows, at least those with a key. The caller has to check each.
-    #[inline]
     pub fn candidates<'a>(&'a self, key: &K, len: usize) -> impl Iterator<Item = usize> + use<'a, K> {
         let index = OnHeap::new(|| self.index.get().map(|index| &**index).filter(|_| len > SEARCHED_LEN));
         let (mut next, len) = index.get().map_or((0, len), |index| index.ring(index.digest(key)));
@@ -58,7 +54,6 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
     }
 
     /// The position of a row that `has_key`.
-    #[inline]
     pub fn position<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
         match self.index.get() {
             Some(_) => self.candidates(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key)),

@@ -38,7 +38,6 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
-    #[inline]
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.tables.offer_sockets(sockets)
     }
@@ -112,7 +111,6 @@ struct HeapTables {
 }
 
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
-    #[inline]
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
         let links = SocketRows::new(Link::unused);
@@ -141,7 +139,6 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     /// # Errors
     ///
     /// They are fewer than `SOCKETS`.
-    #[inline]
     pub fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         // A network that does not name its sockets may have only those of the memory's type.
         if let Some(heap) = self.heap.get_mut().filter(|_| sockets != usize::MAX) {
@@ -151,7 +148,6 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     }
 
     /// Checks the settings, and divides `bytes` among the sockets.
-    #[inline]
     pub(super) fn brokers(
         &'m mut self,
         config: &'m Config<'m>,

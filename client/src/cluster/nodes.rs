@@ -188,7 +188,6 @@ impl<'m> Nodes<'m> {
     }
 
     /// Tells the lookup where the brokers are after some were removed.
-    #[inline]
     fn renumber(&mut self, old_len: usize) {
         (self.len()..old_len).for_each(|row| self.by_id.remove(row));
         self.nodes.iter().enumerate().for_each(|(row, node)| self.by_id.set(row, &node.id));

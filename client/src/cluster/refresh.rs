@@ -107,7 +107,6 @@ impl Refresh {
     }
 
     /// Returns `true` once, when the partition counts are past their maximum age.
-    #[inline]
     pub fn take_expiry(&mut self, now: u64) -> bool {
         let has_expired = now > self.expires_at;
         if has_expired {

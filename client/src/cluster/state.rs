@@ -33,7 +33,6 @@ impl<'m> Cluster<'m> {
         Self::with_tables(config, tables, bytes, entropy)
     }
 
-    #[inline]
     pub(crate) fn with_tables<const S: usize, const P: usize, const T: usize, const N: usize>(
         config: &'m Config<'m>,
         tables: &'m mut Tables<'m, S, P, T, N>,

@@ -105,7 +105,6 @@ impl Partition {
         Partition { topic, index, leader: -1, leader_epoch: -1 }
     }
 
-    #[inline]
     fn is(&self, topic: TopicSlot, index: i32) -> bool {
         self.topic == topic && self.index == index
     }
@@ -146,12 +145,10 @@ impl<'m> Topics<'m> {
     }
 
     /// On a host, a number that grows whenever a topic, a partition or a leader may have changed. It saves searches.
-    #[inline]
     pub fn revision(&self) -> Option<u64> {
         self.revision.get().copied()
     }
 
-    #[inline]
     fn revise(&mut self) {
         if let Some(revision) = self.revision.get_mut() {
             *revision += 1;
@@ -173,7 +170,6 @@ impl<'m> Topics<'m> {
         slot.index() < self.len()
     }
 
-    #[inline]
     fn topic(&self, slot: TopicSlot) -> Option<&Topic> {
         debug_assert!(self.contains(slot), "topic slot {slot:?} is not in use");
         self.topics.get(slot.index())
@@ -188,13 +184,11 @@ impl<'m> Topics<'m> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn name(&self, slot: TopicSlot) -> &str {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }
 
     /// The name in a slot that has passed through the application. It is empty if the slot is another client's.
-    #[inline]
     pub fn checked_name(&self, slot: TopicSlot) -> &str {
         if self.contains(slot) { self.name(slot) } else { "" }
     }
@@ -206,7 +200,6 @@ impl<'m> Topics<'m> {
     }
 
     /// Zero while unknown.
-    #[inline]
     pub fn partition_count(&self, slot: TopicSlot) -> usize {
         self.topic(slot).map_or(0, |topic| topic.partition_count)
     }
@@ -231,7 +224,6 @@ impl<'m> Topics<'m> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find(&self, name: &[u8]) -> Option<TopicSlot> {
         self.by_name.position(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
     }
@@ -246,7 +238,6 @@ impl<'m> Topics<'m> {
     }
 
     /// Finds or adds a topic. The cluster asks for the metadata of a new one, unless it takes the slot of a retired one.
-    #[inline]
     pub fn add(&mut self, name: &str, coverage: Coverage) -> Result<TopicSlot, Error> {
         let is_in_use = |topic: &Topic| topic.name.as_str() == name && !topic.is_retired;
         match self.latest.get() {
@@ -333,7 +324,6 @@ impl<'m> Topics<'m> {
     // Partitions
 
     /// The number of partition slots that have ever been used.
-    #[inline]
     pub fn partition_len(&self) -> usize {
         self.partitions.len()
     }
@@ -348,29 +338,24 @@ impl<'m> Topics<'m> {
     }
 
     /// The partition in a slot, unless that is vacant.
-    #[inline]
     pub fn partition(&self, slot: PartitionSlot) -> Option<&Partition> {
         self.partitions.get(slot.index())?.as_ref()
     }
 
-    #[inline]
     pub fn partitions(&self) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
         self.partitions.iter().enumerate().filter_map(|(index, partition)| Some((Slot::at(index), partition.as_ref()?)))
     }
 
     /// The partitions of a topic, in no particular order. On the heap, the others cost nothing.
-    #[inline]
     pub fn partitions_of(&self, topic: TopicSlot) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
         self.select(&self.by_topic, Some(topic), move |partition| partition.topic == topic)
     }
 
     /// Like `partitions_of`, for the partitions that a broker leads. For -1, those without a leader.
-    #[inline]
     pub fn led_by(&self, node: i32) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
         self.select(&self.by_leader, node, move |partition| partition.leader == node)
     }
 
-    #[inline]
     fn select<'a, K: Hash>(
         &'a self,
         lookup: &'a Lookup<'m, K>,
@@ -392,7 +377,6 @@ impl<'m> Topics<'m> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn find_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         let guess = Slot::at(self.topic(topic)?.first_slot.wrapping_add(index as usize));
         if self.partition(guess).is_some_and(|partition| partition.is(topic, index)) {
@@ -409,7 +393,6 @@ impl<'m> Topics<'m> {
     }
 
     /// Finds or adds a partition.
-    #[inline]
     pub fn add_partition(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
         self.find_partition(topic, index).map_or_else(|| self.push_partition(topic, index), Ok)
     }
@@ -433,7 +416,6 @@ impl<'m> Topics<'m> {
     }
 
     /// Tells the lookups of a new partition.
-    #[inline]
     fn set_keys(&mut self, row: usize, topic: TopicSlot, index: i32) {
         self.revise();
         self.by_index.set(row, &(topic, index));
@@ -548,7 +530,6 @@ impl core::ops::Index<PartitionSlot> for Topics<'_> {
     type Output = Partition;
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: PartitionSlot) -> &Partition {
         debug_assert!(self.partition(slot).is_some(), "partition slot {slot:?} is not in use");
         self.partition(slot).unwrap_or(const { &Partition::new(TopicSlot::FIRST, -1) })

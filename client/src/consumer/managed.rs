@@ -53,13 +53,11 @@ impl<'m> Consumer<'m> {
 
     // Records
 
-    #[inline]
     pub(crate) fn has_record(&mut self) -> bool {
         self.positions.find_record().is_some()
     }
 
     /// The partition of the next record, and what may be committed until that is finished.
-    #[inline]
     pub(crate) fn before_record(&mut self) -> Option<(PartitionSlot, Position)> {
         let slot = self.positions.find_record()?;
         Some((slot, self.positions.partitions[slot].position()?))

@@ -68,7 +68,6 @@ impl Partition {
     }
 
     /// Moves within the same topic.
-    #[inline]
     pub fn move_to(&mut self, position: Position) {
         match &mut self.place {
             Place::At(old) | Place::Orphaned(old) => *old = position,

@@ -33,7 +33,6 @@ pub struct Fetched<'a> {
 impl<'a> Deref for Fetched<'a> {
     type Target = Record<'a>;
 
-    #[inline]
     fn deref(&self) -> &Record<'a> {
         &self.record
     }
@@ -224,7 +223,6 @@ impl<'m> Positions<'m> {
     }
 
     /// Whether any partition may need its committed offset.
-    #[inline]
     pub fn has_lookups(&self, brokers: &Brokers<'_>) -> bool {
         let mut due = self.fetcher.due(&brokers.topics).map(|place| self.fetcher.slot_at(place));
         !IS_HOST || due.any(|slot| self.needs_committed(slot, brokers.context.now()))
@@ -289,7 +287,6 @@ impl<'m> Positions<'m> {
     // Handing over
 
     /// Moves the buffer to its next record, and returns the partition of that.
-    #[inline]
     pub fn find_record(&mut self) -> Option<PartitionSlot> {
         self.fetcher.field.buffer.front()
     }

@@ -42,7 +42,6 @@ impl<'m> Consumer<'m> {
     /// # Errors
     ///
     /// A setting is invalid, or the memory is too small.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
         config: &'m ConsumerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
@@ -221,7 +220,6 @@ impl Consumer<'_> {
     }
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
-    #[inline]
     pub fn poll_ready(&mut self) -> Poll<()> {
         (self.wants_records, self.has_new_start) = (true, false);
         if self.positions.find_record().is_some() {
@@ -232,7 +230,6 @@ impl Consumer<'_> {
     }
 
     /// Whether [`poll_ready`](Self::poll_ready) is ready.
-    #[inline]
     #[deprecated = "use `poll_ready`, whose name shows that it makes the consumer fetch"]
     pub fn is_ready(&mut self) -> bool {
         self.poll_ready().is_ready()
@@ -370,7 +367,6 @@ impl Consumer<'_> {
     /// `recreated` gets each partition whose topic has been recreated, or is in another cluster now.
     ///
     /// Returns whether the topics may have changed since the previous round.
-    #[inline]
     pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) -> bool {
         self.cluster.begin(now);
         let has_changed = self.positions.fetcher.begin(&mut self.cluster.brokers, assigned_by);

@@ -74,14 +74,12 @@ pub(crate) trait Sender: Copy {
 pub(crate) struct Outsider;
 
 impl Sender for Outsider {
-    #[inline]
     fn member(&self) -> Option<&Membership> {
         None
     }
 }
 
 impl Sender for &Membership {
-    #[inline]
     fn member(&self) -> Option<&Membership> {
         Some(self)
     }
@@ -191,7 +189,6 @@ impl<'m> Offsets<'m> {
     }
 
     /// Whether [`send`](Self::send) may have anything to do but lookups.
-    #[inline]
     pub fn has_work(&self) -> bool {
         self.has_commit() || self.has_reset || self.coordinator.is_asking()
     }

@@ -34,25 +34,21 @@ pub(crate) enum Shelf {
 }
 
 impl Agenda {
-    #[inline]
     pub fn new() -> Self {
         Agenda(OnHeap::new(|| Some(Starts::default())))
     }
 
     /// The places of the due slots, of `len` in all. A loop over them may touch any slot, and shelve the current one.
-    #[inline]
     pub fn due(&self, len: usize) -> Range<usize> {
         self.0.get().map_or(0, |starts| starts.due)..len
     }
 
-    #[inline]
     pub fn slot_at(cursors: &Cursors<'_>, place: usize) -> PartitionSlot {
         let row = Slot::at(place);
         OnHeap::new(|| cursors[row].seat.occupant.get().copied()).get().copied().unwrap_or(row)
     }
 
     /// Makes a slot due.
-    #[inline]
     pub fn touch(&mut self, cursors: &mut Cursors<'_>, slot: PartitionSlot) {
         let Some(starts) = self.0.get_mut() else { return };
         for start in [&mut starts.parked, &mut starts.due] {
@@ -64,7 +60,6 @@ impl Agenda {
     }
 
     /// Makes the parked slots due.
-    #[inline]
     pub fn unpark(&mut self) {
         if let Some(starts) = self.0.get_mut() {
             starts.due = starts.parked;
@@ -72,7 +67,6 @@ impl Agenda {
     }
 
     /// Takes a due slot out of the rounds.
-    #[inline]
     pub fn shelve(&mut self, cursors: &mut Cursors<'_>, slot: PartitionSlot, shelf: Shelf) {
         let Some(starts) = self.0.get_mut() else { return };
         debug_assert!(place_of(cursors, slot) >= starts.due, "slot {slot:?} should be due");

@@ -85,7 +85,6 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Moves to the next record, past discarded ones, and returns its partition.
-    #[inline]
     pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
         if self.next < self.entry_end { Some(self.slot) } else { self.next_entry() }
     }
@@ -112,7 +111,6 @@ impl<'m> RecordBuffer<'m> {
     }
 
     /// Whether the record that [`front`](Self::front) found has yet to be verified.
-    #[inline]
     pub(super) fn is_provisional(&self) -> bool {
         self.is_provisional
     }

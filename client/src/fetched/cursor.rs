@@ -112,7 +112,6 @@ impl Cursor {
     }
 
     /// What a fetch session knows of the partition.
-    #[inline]
     pub fn listed(&self) -> Option<&Listed> {
         self.listed.get()
     }
@@ -128,7 +127,6 @@ impl Cursor {
     }
 
     /// Whether a session fetches the right records for the partition, without being asked again.
-    #[inline]
     pub fn is_in_step(&self, now: u64) -> bool {
         self.listed().is_some_and(|listed| listed.knowledge == Knowledge::Offset(self.progress.offset))
             && self.is_free(now)

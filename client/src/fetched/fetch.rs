@@ -131,7 +131,6 @@ impl Reading {
     }
 
     /// Lets the answer for a partition of a session count, if the broker has its position. Its end counts in any case.
-    #[inline]
     fn admit(&mut self, cursor: Option<&mut Cursor>, socket: SocketSlot, now: u64, end: Option<i64>) {
         if self.session_id.get().is_none() {
             return;

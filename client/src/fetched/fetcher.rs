@@ -54,7 +54,6 @@ pub(crate) struct Layout<'m> {
 }
 
 impl<'m> Layout<'m> {
-    #[inline]
     pub fn new(
         config: &Config<'_>,
         window_len: usize,
@@ -71,7 +70,6 @@ impl<'m> Layout<'m> {
 }
 
 impl<'m> Fetcher<'m> {
-    #[inline]
     pub fn new(
         config: &Config<'_>,
         window_len: usize,
@@ -116,29 +114,24 @@ impl<'m> Fetcher<'m> {
     }
 
     /// The places of the partitions that a round has to visit. See [`Agenda`].
-    #[inline]
     pub fn due(&self, topics: &Topics<'_>) -> Range<usize> {
         self.agenda.due(topics.partition_len())
     }
 
-    #[inline]
     pub fn slot_at(&self, place: usize) -> PartitionSlot {
         Agenda::slot_at(&self.cursors, place)
     }
 
     /// Makes the rounds visit a partition.
-    #[inline]
     pub fn touch(&mut self, slot: PartitionSlot) {
         self.agenda.touch(&mut self.cursors, slot);
     }
 
-    #[inline]
     pub fn touch_all(&mut self) {
         self.agenda = Agenda::new();
     }
 
     /// Makes the rounds leave out a partition, until it is touched.
-    #[inline]
     pub fn shelve(&mut self, slot: PartitionSlot, shelf: Shelf) {
         self.agenda.shelve(&mut self.cursors, slot, shelf);
     }
@@ -166,7 +159,6 @@ impl<'m> Fetcher<'m> {
         self.discard(slot);
     }
 
-    #[inline]
     fn discard(&mut self, slot: PartitionSlot) {
         self.field.buffer.discard(slot);
         self.touch(slot);

@@ -109,7 +109,6 @@ impl<'m> FieldReader<'m> {
     }
 
     /// What stands for the records up to the buffer's front one, if that is provisional.
-    #[inline]
     pub(crate) fn provisional(&self) -> Option<Digest> {
         self.buffer.is_provisional().then_some(self.stream.seen)
     }
@@ -122,7 +121,6 @@ impl<'m> FieldReader<'m> {
         self.measure(Stride::end_response);
     }
 
-    #[inline]
     fn measure(&mut self, note: impl FnOnce(&mut Stride)) {
         if let Some(stride) = self.stride.get_mut() {
             note(stride);

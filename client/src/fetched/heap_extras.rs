@@ -56,7 +56,6 @@ impl<'m> HeapExtras<'m> {
 
 impl HeapExtras<'_> {
     /// The bytes that each window has beyond `window_len`. A program that asks for little memory has little to spare.
-    #[inline]
     pub fn window_len(&self) -> usize {
         if self.len() >= 2 * BATCH_LEN { BATCH_LEN } else { 0 }
     }

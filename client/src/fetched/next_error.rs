@@ -32,7 +32,6 @@ pub(crate) enum AssignedBy {
 impl NextError {
     pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None, checked: OnHeap::NONE };
 
-    #[inline]
     pub fn is_none(&self) -> bool {
         self.error.is_none()
     }

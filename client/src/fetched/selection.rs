@@ -80,7 +80,6 @@ impl Selection {
     }
 
     /// Builds the topics of a request. `partition` fills in each partition, and `topic` each run of one topic.
-    #[inline]
     pub fn group<'p, 't, P, T>(
         &self,
         topics: &Topics<'_>,
@@ -103,7 +102,6 @@ impl Selection {
     }
 
     /// Like `group`, for a request that lists each partition as a topic of its own.
-    #[inline]
     pub fn singly<'p, 't, P, T>(
         &self,
         (partition_room, topic_room): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),

@@ -45,13 +45,11 @@ impl BatchMode {
     /// Compressed batches, and those that fit into the buffer, are read as with [`VERIFIED`](Self::VERIFIED).
     pub const STREAMED: Self = BatchMode(Some(read));
 
-    #[inline]
     pub(crate) fn is_streamed(self) -> bool {
         self.0.is_some()
     }
 
     /// Like [`FieldReader::read`].
-    #[inline]
     pub(super) fn read(
         self,
         field: &mut FieldReader<'_>,
@@ -65,7 +63,6 @@ impl BatchMode {
     }
 
     /// The bytes to ask of each partition, so that few are transferred in vain.
-    #[inline]
     pub(super) fn partition_limit(self, field: &FieldReader<'_>) -> usize {
         match self.0 {
             None => field.partition_limit(),

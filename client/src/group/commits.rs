@@ -34,7 +34,6 @@ impl Commits {
     }
 
     /// Keeps the record that is about to be handed over out of the commits.
-    #[inline]
     pub fn begin_record(&mut self, consumer: &mut Consumer<'_>) {
         if let Some(record) = consumer.before_record() {
             self.latest = Some(record);
@@ -42,7 +41,6 @@ impl Commits {
         }
     }
 
-    #[inline]
     pub fn finish_record(&mut self) {
         self.is_finished = true;
     }

@@ -30,12 +30,10 @@ pub struct Memory<
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
-    #[inline]
     pub fn new(bytes: B) -> Self {
         Self::around(consumer::Memory::new(bytes))
     }
 
-    #[inline]
     fn around(consumer: consumer::Memory<'m, B, S, P, T, N>) -> Self {
         Memory {
             consumer,
@@ -46,13 +44,11 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     }
 
     /// Lets the client use the sockets of its network. It needs at least `S`.
-    #[inline]
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.consumer.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
-    #[inline]
     pub(super) fn divide(
         &'m mut self,
         config: &'m GroupConfig<'m>,

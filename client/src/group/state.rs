@@ -58,7 +58,6 @@ impl<'m> GroupConsumer<'m> {
     /// # Errors
     ///
     /// A setting is invalid, or the memory is too small.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize>(
         config: &'m GroupConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
@@ -113,7 +112,6 @@ impl<'m> GroupConsumer<'m> {
         self.consumer.topic(name)
     }
 
-    #[inline]
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         self.consumer.context()
     }
@@ -166,12 +164,10 @@ impl GroupConsumer<'_> {
         self.intent == Intent::Leave && !self.heartbeats.member().has_joined()
     }
 
-    #[inline]
     pub(crate) fn is_closing(&self) -> bool {
         self.intent != Intent::Stay
     }
 
-    #[inline]
     fn check_open(&self) -> Result<(), Error> {
         if self.is_closing() { Err(Invalid::Closed.into()) } else { Ok(()) }
     }
@@ -192,7 +188,6 @@ impl GroupConsumer<'_> {
 
     /// Ready if [`poll`](Self::poll) returns an event or an error. Like polling, it finishes the previous record, and makes
     /// the consumer fetch.
-    #[inline]
     pub fn poll_ready(&mut self) -> Poll<()> {
         self.wants_records = true;
         self.commits.finish_record();
@@ -217,7 +212,6 @@ impl GroupConsumer<'_> {
     }
 
     /// Like [`poll_ready`](Self::poll_ready), but passes over the changes of partitions.
-    #[inline]
     pub(crate) fn poll_record_ready(&mut self) -> Poll<()> {
         loop {
             let result = self.poll_ready();
@@ -227,13 +221,11 @@ impl GroupConsumer<'_> {
         }
     }
 
-    #[inline]
     pub(crate) fn has_change(&self) -> bool {
         self.ownership.has_event() && self.intent == Intent::Stay
     }
 
     /// Takes what [`poll_ready`](Self::poll_ready) found.
-    #[inline]
     pub(crate) fn take(&mut self) -> Result<Event<'_>, ConsumeError> {
         if self.has_change() {
             let cause = self.context().cause();

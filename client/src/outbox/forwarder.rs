@@ -120,7 +120,6 @@ enum Purpose {
 }
 
 impl<'m> Forwarder<'m> {
-    #[inline]
     pub fn new(courier: Courier<'m>, limits: Limits) -> Self {
         Forwarder {
             courier,

@@ -74,7 +74,6 @@ impl<'m, S: Storage> Outbox<'m, S> {
     /// # Errors
     ///
     /// A setting or the geometry is invalid, or the memory is too small.
-    #[inline]
     pub fn new<const K: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         storage: S,
         config: &'m OutboxConfig<'m>,
@@ -105,7 +104,6 @@ impl<'m, S: Storage> Outbox<'m, S> {
     }
 
     /// Passes refused records to a handler. Add one that keeps notes before the first `send`, at every start.
-    #[inline]
     pub fn with_handler<H: Handler>(self, handler: H) -> Outbox<'m, S, H> {
         let Outbox { when_full, place, after_round, oldest, unconfirmed, discarded, refusals, log, forwarder, .. } =
             self;
@@ -420,7 +418,6 @@ impl<S: Storage, H: Handler> Outbox<'_, S, H> {
         if len > self.log.buffer.max_entry_len() { Err(self.log.buffer.needs(len)) } else { Ok(len) }
     }
 
-    #[inline]
     fn has_room(&self, len: u32) -> bool {
         self.health == Health::Sound && self.log.room(len) == Room::Head && !self.log.buffer.is_full(len)
     }

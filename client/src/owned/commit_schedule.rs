@@ -56,7 +56,6 @@ impl CommitSchedule {
     }
 
     /// Whether an input or an error can be taken, with nothing to do before.
-    #[inline]
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         // After a revocation, a poll would give the partition up.
         !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_change()
@@ -146,7 +145,6 @@ impl CommitSchedule {
         }
     }
 
-    #[inline]
     fn is_due(&self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         self.loss.is_some() || consumer.machine.context().now() >= self.due_at
     }

@@ -64,7 +64,6 @@ macro_rules! forward {
 
         impl<N: Network + adapters::Blocking $(, $H: $handler)?> $client<N $(, $H)?> {
             /// Notes that the application accepts calls that block.
-            #[inline]
             pub(super) fn allow_blocking(&mut self) {
                 $(self.$departure.allow_blocking();)?
             }

@@ -132,7 +132,6 @@ struct Entry {
 
 impl Outcomes {
     /// Offers the next ID to `send`, and returns the future for it if that succeeds.
-    #[inline]
     pub fn queue(&mut self, send: impl FnOnce(u32) -> Result<(), Error>) -> Result<Queued, Error> {
         let key = *self.open.get_or_insert_with(|| {
             let page = Page { outcomes: [const { OnceLock::new() }; PAGE_LEN], waiting: Mutex::default() };

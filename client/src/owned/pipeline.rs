@@ -119,20 +119,17 @@ impl<N: Network> Pipeline<N> {
     }
 
     /// Keeps an input whose output was canceled from counting as finished.
-    #[inline]
     fn repeat_interrupted(&mut self) {
         if core::mem::take(&mut self.output.is_interrupted) {
             self.consumer.with(|consumer| consumer.machine.repeat_record());
         }
     }
 
-    #[inline]
     fn has_input(&mut self) -> bool {
         self.repeat_interrupted();
         self.consumer.with(|consumer| self.schedule.has_input(consumer))
     }
 
-    #[inline]
     fn take(&mut self) -> Result<Input<'_, N>, PipelineError> {
         let input = self.consumer.with(|consumer| consumer.machine.take_record())?;
         Ok((input, &mut self.output))

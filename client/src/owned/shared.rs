@@ -82,7 +82,6 @@ impl SharedProducer {
     /// # Errors
     ///
     /// Those of `send_record`.
-    #[inline]
     pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued, Error> {
         let mut record = Record::new(topic, value);
         record.key = key;
@@ -99,7 +98,6 @@ impl SharedProducer {
     /// # Errors
     ///
     /// The record is invalid or can never fit, or the producer is closed.
-    #[inline]
     pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
         let mut sender = Sender::new(&self.owner.0);
         loop {

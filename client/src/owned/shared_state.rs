@@ -105,7 +105,6 @@ impl State {
     }
 
     /// Queues a record, or gives its sender a `place` in the line.
-    #[inline]
     fn poll_send(
         &mut self,
         record: &Record<'_>,
@@ -163,7 +162,6 @@ impl State {
         BuildHasherDefault::<DefaultHasher>::default().hash_one((record.topic, partition))
     }
 
-    #[inline]
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_due) = self.machine.with_client_mut(|machine| {
             (self.outcomes.queue(|id| machine.send(&record.id(id), now)), machine.is_due(now))
@@ -269,7 +267,6 @@ impl<'a> Sender<'a> {
     }
 
     /// Queues a record. The first poll may return `None`, after which the caller yields and polls again.
-    #[inline]
     pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<Option<Result<Queued, Error>>> {
         let mut state = lock(self.state);
         let now = state.clock.now();

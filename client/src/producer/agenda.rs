@@ -56,7 +56,6 @@ impl Memory {
 }
 
 impl<'m> Agenda<'m> {
-    #[inline]
     pub fn new(memory: Option<&'m mut Memory>) -> Result<Self, Error> {
         let Some(memory) = memory else { return Ok(Agenda(OnHeap::NONE)) };
         let lists = Lists {
@@ -71,12 +70,10 @@ impl<'m> Agenda<'m> {
         Ok(Agenda(OnHeap::new(|| Some(lists))))
     }
 
-    #[inline]
     pub fn is_kept(&self) -> bool {
         self.0.get().is_some()
     }
 
-    #[inline]
     fn with<T>(&mut self, change: impl FnOnce(&mut Lists<'m>) -> T) -> Option<T> {
         self.0.get_mut().map(change)
     }
@@ -84,18 +81,15 @@ impl<'m> Agenda<'m> {
     // Sweeps
 
     /// Asks for a sweep at an uptime.
-    #[inline]
     pub fn sweep_at(&mut self, time: u64) {
         self.with(|lists| lists.sweep_at = lists.sweep_at.min(time));
     }
 
-    #[inline]
     pub fn next_sweep(&self) -> u64 {
         self.0.get().map_or(NEVER, |lists| lists.sweep_at)
     }
 
     /// Returns whether this round is a sweep. That has to ask for the next one again.
-    #[inline]
     pub fn take_sweep(&mut self, links: &Links<'_>, now: u64) -> bool {
         self.with(|lists| {
             let mut is_due = lists.sweep_at <= now;
@@ -116,22 +110,18 @@ impl<'m> Agenda<'m> {
 
     // Changes and outcomes
 
-    #[inline]
     pub fn push_changed(&mut self, slot: PartitionSlot) {
         self.with(|lists| lists.changed.push(&mut lists.chains, slot));
     }
 
-    #[inline]
     pub fn pop_changed(&mut self) -> Option<PartitionSlot> {
         self.with(|lists| lists.changed.pop(&mut lists.chains))?
     }
 
-    #[inline]
     pub fn push_finished(&mut self, slot: PartitionSlot) {
         self.with(|lists| lists.finished.push(&mut lists.chains, slot));
     }
 
-    #[inline]
     pub fn pop_finished(&mut self) -> Option<PartitionSlot> {
         self.with(|lists| lists.finished.pop(&mut lists.chains))?
     }
@@ -139,7 +129,6 @@ impl<'m> Agenda<'m> {
     // Batches that wait for their leader
 
     /// Adds a partition to those of a leader, unless it is among them.
-    #[inline]
     pub fn push_waiting(&mut self, slot: PartitionSlot, node: i32, ready_at: u64) {
         self.with(|Lists { chains, leaders, sweep_at, .. }| {
             let known = leaders.iter().position(|leader| leader.node == node);
@@ -156,25 +145,21 @@ impl<'m> Agenda<'m> {
     }
 
     /// The leader at an index, and when a request to it is due, if ever.
-    #[inline]
     pub fn leader(&self, index: usize) -> Option<(i32, u64)> {
         let leader = self.0.get()?.leaders.get(index)?;
         Some((leader.node, if leader.waiting.is_empty() { NEVER } else { leader.ready_at }))
     }
 
     /// The partition that has waited longest for the leader at an index.
-    #[inline]
     pub fn first_waiting(&self, index: usize) -> Option<PartitionSlot> {
         self.0.get()?.leaders.get(index)?.waiting.first
     }
 
-    #[inline]
     pub fn pop_waiting(&mut self, index: usize) {
         self.with(|lists| lists.leaders.get_mut(index)?.waiting.pop(&mut lists.chains));
     }
 
     /// Moves the partitions that no longer wait for the same leader to the changed ones. The others keep their order.
-    #[inline]
     pub fn retain_waiting(&mut self, mut waits_for: impl FnMut(PartitionSlot, i32) -> bool) {
         self.with(|Lists { chains, leaders, changed, .. }| {
             for leader in leaders.iter_mut() {
@@ -191,21 +176,18 @@ impl<'m> Agenda<'m> {
     }
 
     /// Ends all lingering.
-    #[inline]
     pub fn flush(&mut self) {
         self.with(|lists| lists.leaders.iter_mut().for_each(|leader| leader.ready_at = 0));
     }
 
     // Requests
 
-    #[inline]
     pub fn sent(&mut self, ticket: Ticket, batches: usize) {
         let result = self.with(|lists| lists.requests[ticket.socket()].push((ticket, batches)));
         debug_assert!(!matches!(result, Some(Err(_))), "each round forgets the requests that are over");
     }
 
     /// Takes the answer for one batch of a request.
-    #[inline]
     pub fn answered(&mut self, ticket: Ticket, slot: PartitionSlot, now: u64) {
         self.with(|lists| {
             let request = lists.requests[ticket.socket()].iter_mut().find(|(sent, _)| *sent == ticket);
@@ -216,7 +198,6 @@ impl<'m> Agenda<'m> {
     }
 
     /// Whether an answer is imminent.
-    #[inline]
     pub fn is_flowing(&self, now: u64) -> bool {
         self.0.get().is_some_and(|lists| now < lists.flows_until && lists.requests.iter().any(|sent| !sent.is_empty()))
     }

@@ -94,7 +94,6 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Where a region lies in the [bytes](Self::bytes), without its tail.
-    #[inline]
     pub fn range(&self, slot: BlockSlot) -> Range<usize> {
         let row = &self.rows[slot];
         row.start..row.start + row.len - row.tail_len
@@ -111,7 +110,6 @@ impl<'m, T> Arena<'m, T> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn with_bytes(&mut self, slot: BlockSlot) -> (&mut T, &mut [u8]) {
         let row = &mut self.rows[slot];
         debug_assert!(row.len > 0, "region {slot:?} is not in use");
@@ -124,7 +122,6 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Returns whether regions have moved since the last call, other than by growing themselves.
-    #[inline]
     pub fn take_compacted(&mut self) -> bool {
         core::mem::take(&mut self.has_compacted)
     }
@@ -280,7 +277,6 @@ impl<'m, T> Arena<'m, T> {
 impl<T> Index<BlockSlot> for Arena<'_, T> {
     type Output = T;
 
-    #[inline]
     fn index(&self, slot: BlockSlot) -> &T {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
         &self.rows[slot].value
@@ -288,7 +284,6 @@ impl<T> Index<BlockSlot> for Arena<'_, T> {
 }
 
 impl<T> IndexMut<BlockSlot> for Arena<'_, T> {
-    #[inline]
     fn index_mut(&mut self, slot: BlockSlot) -> &mut T {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
         &mut self.rows[slot].value

@@ -29,7 +29,6 @@ pub(super) struct Extent {
 impl Extent {
     const EMPTY: Self = Extent { len: HEADER_LEN, count: 0, max_timestamp: -1 };
 
-    #[inline]
     fn add(&mut self, end: usize, timestamp: i64) {
         *self = Extent { len: end, count: self.count + 1, max_timestamp: self.max_timestamp.max(timestamp) };
     }
@@ -156,7 +155,6 @@ impl Batch {
         shift(memory, from_len.wrapping_sub(len)..from_len, to_len.wrapping_sub(len));
     }
 
-    #[inline]
     fn prefix(&self, head: &Head) -> Option<RecordPrefix> {
         let (timestamp_delta, content_len) = (head.timestamp.wrapping_sub(self.base_timestamp), head.content_len);
         Some(RecordPrefix { timestamp_delta, offset_delta: self.front.count.try_into().ok()?, content_len })
@@ -168,7 +166,6 @@ impl Batch {
 
     /// Adds a record if the batch stays within `limit`, and returns the place for its content.
     #[cfg_attr(target_os = "none", inline(never))]
-    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn push<'b>(&mut self, memory: &'b mut [u8], limit: usize, head: &Head) -> Option<&'b mut [u8]> {
         let Extent { len, count, .. } = self.front;
         let limit = limit.min(memory.len().checked_sub((count + 1) * ID_LEN)?);
@@ -249,7 +246,6 @@ pub(super) fn id(memory: &[u8], index: usize) -> u32 {
     bytes.map_or(0, |bytes| u32::from_ne_bytes(*bytes))
 }
 
-#[inline]
 fn set_id(memory: &mut [u8], index: usize, id: u32) {
     let end = memory.len().wrapping_sub(index * ID_LEN);
     if let Some(bytes) = memory.get_mut(..end).and_then(<[u8]>::last_chunk_mut) {

@@ -120,7 +120,6 @@ impl Block {
 
     // Queued
 
-    #[inline]
     pub fn is_open(&self) -> bool {
         matches!(self.state, State::Lingering | State::Flushed)
     }
@@ -139,7 +138,6 @@ impl Block {
         }
     }
 
-    #[inline]
     pub fn close(&mut self) {
         debug_assert!(self.is_queued());
         self.state = State::Closed;

@@ -96,7 +96,6 @@ impl Failure {
 
 impl<'m> Courier<'m> {
     /// Also returns `spare_len` bytes of the memory.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,

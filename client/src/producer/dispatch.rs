@@ -82,7 +82,6 @@ impl<'m> Dispatcher<'m> {
     }
 
     /// A socket, with the batches that its latest request refers to.
-    #[inline]
     pub fn socket<'a>(
         &'a mut self,
         cluster: &'a mut Cluster<'m>,
@@ -139,7 +138,6 @@ impl<'m> Dispatcher<'m> {
     }
 
     /// The region of the scratch for a socket's next request. If all are in use, one is free once a request is written.
-    #[inline]
     fn take_region(&mut self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot) -> Option<usize> {
         if !partitions.agenda.is_kept() || self.scratch.is_empty() {
             return Some(socket.index());
@@ -312,7 +310,6 @@ impl<'m> Dispatcher<'m> {
 }
 
 impl Draft {
-    #[inline]
     fn new(brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot, leader: i32, region: usize) -> Self {
         let scratch_len = partitions.pool.batch_len();
         let is_busy = |other: &SocketSlot| *other != socket && brokers.links[*other].connection.in_flight() > 0;

@@ -89,7 +89,6 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     Memory<'_, B, S, P, T, N, Q>
 {
     /// Memory with the bytes of an array, a slice or a `Vec`.
-    #[inline]
     pub fn new(bytes: B) -> Self {
         const { assert!(Q >= 2, "a producer needs two batches") };
         Memory {
@@ -141,13 +140,11 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     Memory<'m, B, S, P, T, N, Q>
 {
     /// Lets the client use the sockets of its network. It needs at least `S`.
-    #[inline]
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.tables.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a producer, and returns them with `spare_len` bytes for its owner.
-    #[inline]
     pub(super) fn divide(
         &'m mut self,
         config: &'m ProducerConfig<'m>,

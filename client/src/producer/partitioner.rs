@@ -127,7 +127,6 @@ impl<'m> Partitioner<'m> {
     }
 
     /// Moves on to the best partition for records without a key.
-    #[inline]
     pub fn next_keyless(
         &mut self,
         brokers: &mut Brokers<'_>,

@@ -82,18 +82,15 @@ impl<'m> Partitions<'m> {
         if self.keeps_batches_whole { usize::MAX } else { len }
     }
 
-    #[inline]
     pub fn config(&self) -> &'m ProducerConfig<'m> {
         self.config
     }
 
     /// The most bytes in a batch of several records, for a partition or for a topic without metadata.
-    #[inline]
     pub fn batch_limit(&self, to: Option<PartitionSlot>) -> usize {
         to.map_or(self.batch_limit, |slot| self.sequencers[slot].max_len().min(self.batch_limit))
     }
 
-    #[inline]
     pub fn next_round(&self) -> u64 {
         self.next_round
     }
@@ -151,7 +148,6 @@ impl Partitions<'_> {
     }
 
     /// Closes a new batch of `len` bytes if it can take no more records, and returns the memory that it needs.
-    #[inline]
     pub fn prepare(&self, block: &mut Block, len: usize) -> usize {
         let (pool, finished) = (&self.pool, block.batch.finished);
         if len > pool.batch_len() || finished.is_some() {

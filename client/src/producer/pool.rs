@@ -129,13 +129,11 @@ impl<'m> Pool<'m> {
     }
 
     /// Where a batch lies in the [bytes](Self::bytes), until the next call that takes memory.
-    #[inline]
     pub fn range(&self, slot: BlockSlot) -> Range<usize> {
         self.arena.range(slot)
     }
 
     /// Returns whether closed batches have moved since the last call.
-    #[inline]
     pub fn take_moved(&mut self) -> bool {
         self.arena.take_compacted()
     }
@@ -144,7 +142,6 @@ impl<'m> Pool<'m> {
         self.bytes().get(self.range(slot)).unwrap_or_default()
     }
 
-    #[inline]
     pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut Block, &mut [u8]) {
         self.arena.with_bytes(slot)
     }
@@ -152,7 +149,6 @@ impl<'m> Pool<'m> {
     // Taking memory and giving it back
 
     /// Checks that a batch of `len` bytes can ever fit.
-    #[inline]
     pub fn check(&self, len: usize) -> Result<(), Error> {
         if len > self.max_len() {
             let capacity = self.capacity();
@@ -399,14 +395,12 @@ impl Pool<'_> {
 impl Index<BlockSlot> for Pool<'_> {
     type Output = Block;
 
-    #[inline]
     fn index(&self, slot: BlockSlot) -> &Block {
         &self.arena[slot]
     }
 }
 
 impl IndexMut<BlockSlot> for Pool<'_> {
-    #[inline]
     fn index_mut(&mut self, slot: BlockSlot) -> &mut Block {
         &mut self.arena[slot]
     }

@@ -106,7 +106,6 @@ impl Sequencer {
     };
 
     /// The size to which batches are split.
-    #[inline]
     pub fn max_len(&self) -> usize {
         self.max_len
     }

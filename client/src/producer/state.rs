@@ -43,7 +43,6 @@ impl<'m> Producer<'m> {
     /// # Errors
     ///
     /// A setting is invalid, or the memory is too small.
-    #[inline]
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
@@ -179,7 +178,6 @@ impl<'m> Producer<'m> {
     }
 
     /// Whether a round should come before the next record: after each full batch, and once per millisecond.
-    #[inline]
     pub(crate) fn is_due(&self, now: Time) -> bool {
         now.uptime() >= self.partitions.next_round() || now.uptime() != self.cluster.brokers.context.now()
     }

@@ -40,7 +40,6 @@ impl Sticky {
     pub const NONE: Self = Sticky { index: -1, checked_at: 0, is_substitute: false };
 
     /// The partition for the next record.
-    #[inline]
     pub fn choose(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<i32> {
         let [low, high, ..] = brokers.context.now().to_le_bytes();
         let now = u16::from_le_bytes([low, high]);

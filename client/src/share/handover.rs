@@ -36,7 +36,6 @@ pub struct Acquired<'a> {
 impl<'a> Deref for Acquired<'a> {
     type Target = Record<'a>;
 
-    #[inline]
     fn deref(&self) -> &Record<'a> {
         &self.record
     }

@@ -71,7 +71,6 @@ impl Intake {
         }
     }
 
-    #[inline]
     pub fn take(&mut self, slot: PartitionSlot, record: &Record<'_>) {
         let len = |part: Option<&[u8]>| part.map_or(0, <[u8]>::len);
         self.bytes += (RECORD_OVERHEAD + len(record.key) + len(record.value) + record.headers.as_bytes().len()) as u64;

@@ -41,7 +41,6 @@ pub struct Memory<
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
-    #[inline]
     pub fn new(bytes: B) -> Self {
         Memory {
             tables: Tables::new(),
@@ -97,13 +96,11 @@ impl ShareConfig<'_> {
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
-    #[inline]
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.tables.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
-    #[inline]
     pub(super) fn divide(
         &'m mut self,
         config: &'m ShareConfig<'m>,

@@ -54,7 +54,6 @@ impl<'m> Partitions<'m> {
     }
 
     /// Makes a partition active. Returns whether it was resting.
-    #[inline]
     pub fn wake(&mut self, slot: PartitionSlot) -> bool {
         let Some(first) = self.first.get_mut().filter(|_| self.table[slot].link.get().is_none()) else { return false };
         self.table[slot].link = Link::new(|| Some(first.replace(slot)));
@@ -76,7 +75,6 @@ impl<'m> Partitions<'m> {
 }
 
 impl Walk {
-    #[inline]
     pub fn next(&mut self, partitions: &Partitions<'_>) -> Option<PartitionSlot> {
         let slot = self.0?;
         self.0 = if partitions.can_rest() {
@@ -91,14 +89,12 @@ impl Walk {
 impl Index<PartitionSlot> for Partitions<'_> {
     type Output = SharePartition;
 
-    #[inline]
     fn index(&self, slot: PartitionSlot) -> &SharePartition {
         &self.table[slot]
     }
 }
 
 impl IndexMut<PartitionSlot> for Partitions<'_> {
-    #[inline]
     fn index_mut(&mut self, slot: PartitionSlot) -> &mut SharePartition {
         &mut self.table[slot]
     }

@@ -75,7 +75,6 @@ impl<'m> Sessions<'m> {
     // Partitions
 
     /// Has the rounds look at a partition again. Whatever changes a partition from outside a round's loops calls this first.
-    #[inline]
     pub fn wake(&mut self, slot: PartitionSlot) {
         if self.partitions.wake(slot) {
             if let Some(socket) = self.partitions[slot].socket() {

@@ -263,7 +263,6 @@ impl ShareConsumer<'_> {
 
 impl<'m> ShareConsumer<'m> {
     /// Does a round. A request that is not the consumer's own gets its turn in `first`.
-    #[inline]
     pub(super) fn round(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut Sessions<'m>)) -> u64 {
         self.cluster.begin(now);
         self.begin();

@@ -16,7 +16,6 @@ impl<T> OnHeap<T> {
     pub const NONE: Self = OnHeap([const { None }; HAS_HEAP as usize]);
 
     /// Calls `make` where there can be a value.
-    #[inline]
     pub fn new(make: impl FnOnce() -> Option<T>) -> Self {
         let mut new = Self::NONE;
         if let Some(place) = new.0.first_mut() {
@@ -25,17 +24,14 @@ impl<T> OnHeap<T> {
         new
     }
 
-    #[inline]
     pub fn get(&self) -> Option<&T> {
         self.0.first()?.as_ref()
     }
 
-    #[inline]
     pub fn get_mut(&mut self) -> Option<&mut T> {
         self.0.first_mut()?.as_mut()
     }
 
-    #[inline]
     pub fn lend(&mut self) -> OnHeap<&mut T> {
         OnHeap::new(|| self.get_mut())
     }
@@ -102,14 +98,12 @@ impl Reserved<u8> {
 impl<T> Deref for Reserved<T> {
     type Target = [T];
 
-    #[inline]
     fn deref(&self) -> &[T] {
         &self.0
     }
 }
 
 impl<T> DerefMut for Reserved<T> {
-    #[inline]
     fn deref_mut(&mut self) -> &mut [T] {
         &mut self.0
     }
@@ -130,12 +124,10 @@ impl<T> MoreRows<T> {
         MoreRows { rows: Reserved::new(capacity), blank: new_blank(), new_blank }
     }
 
-    #[inline]
     pub fn row(&self, index: usize) -> &T {
         self.rows.get(index).unwrap_or(&self.blank)
     }
 
-    #[inline]
     pub fn row_mut(&mut self, index: usize) -> Option<&mut T> {
         if index >= self.rows.len() {
             self.extend_to(index);
@@ -156,7 +148,6 @@ pub(crate) struct List<'m, T> {
 }
 
 impl<'m, T> List<'m, T> {
-    #[inline]
     pub fn new(fixed: &'m mut VecView<T>) -> Self {
         List { fixed, heap: OnHeap::NONE }
     }
@@ -166,17 +157,14 @@ impl<'m, T> List<'m, T> {
         self.heap = OnHeap::new(|| Some(heap));
     }
 
-    #[inline]
     pub fn is_on_heap(&self) -> bool {
         self.heap.get().is_some()
     }
 
-    #[inline]
     pub fn capacity(&self) -> usize {
         self.heap.get().map_or(self.fixed.capacity(), |heap| heap.capacity())
     }
 
-    #[inline]
     pub fn push(&mut self, row: T) -> Result<(), T> {
         match self.heap.get_mut() {
             Some(heap) => heap.push(row),
@@ -184,7 +172,6 @@ impl<'m, T> List<'m, T> {
         }
     }
 
-    #[inline]
     pub fn retain_mut(&mut self, keep: impl FnMut(&mut T) -> bool) {
         match self.heap.get_mut() {
             Some(heap) => heap.retain_mut(keep),
@@ -192,7 +179,6 @@ impl<'m, T> List<'m, T> {
         }
     }
 
-    #[inline]
     pub fn clear(&mut self) {
         match self.heap.get_mut() {
             Some(heap) => heap.retain_mut(|_| false),
@@ -204,14 +190,12 @@ impl<'m, T> List<'m, T> {
 impl<T> Deref for List<'_, T> {
     type Target = [T];
 
-    #[inline]
     fn deref(&self) -> &[T] {
         self.heap.get().map_or(self.fixed, |heap| heap)
     }
 }
 
 impl<T> DerefMut for List<'_, T> {
-    #[inline]
     fn deref_mut(&mut self) -> &mut [T] {
         self.heap.get_mut().map_or(self.fixed, |heap| heap)
     }

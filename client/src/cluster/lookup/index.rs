@@ -39,20 +39,17 @@ impl Index {
     }
 
     /// Two keys can have the same digest, and then share a ring.
-    #[inline]
     #[allow(clippy::cast_possible_truncation, reason = "any bits of a hash will do")]
     pub fn digest(&self, key: impl Hash) -> u32 {
         self.rings.hasher().hash_one(key) as u32
     }
 
     /// The first row of a ring, and the number of its rows.
-    #[inline]
     pub fn ring(&self, digest: u32) -> (usize, usize) {
         self.rings.get(&digest).map_or((0, 0), |ring| (ring.first.into(), ring.len.into()))
     }
 
     /// Returns `row`, and moves it to the next of its ring.
-    #[inline]
     pub fn step(&self, row: &mut usize) -> usize {
         let next = self.member(*row).map_or(0, |member| member.next);
         core::mem::replace(row, next.into())
@@ -92,7 +89,6 @@ impl Index {
         }
     }
 
-    #[inline]
     fn member(&self, row: usize) -> Option<&Member> {
         self.members.get(row)?.as_ref()
     }

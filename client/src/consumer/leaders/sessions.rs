@@ -17,13 +17,11 @@ const SESSIONLESS_MS: u32 = 10_000;
 
 impl Leaders<'_> {
     /// The session of a socket, unless it is closed.
-    #[inline]
     pub(super) fn session(&self, socket: SocketSlot) -> Option<&Session> {
         OnHeap::new(|| self.leaders[socket].session.get()).get().copied().filter(|session| session.is_open())
     }
 
     /// Ends the sessions that cannot go on, and shelves the partitions for which this round has nothing to do.
-    #[inline]
     pub(super) fn review(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
         if brokers.topics.revision().is_none() {
             return;
@@ -100,7 +98,6 @@ impl Leaders<'_> {
     }
 
     /// Fetches in the sessions that have no changed partition to ask for.
-    #[inline]
     pub(super) fn poll_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
         if brokers.topics.revision().is_none() || positions.awaits_empty_buffer() {
             return;
