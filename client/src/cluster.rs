@@ -33,7 +33,6 @@ pub(crate) use coordinator::Coordinator;
 pub(crate) use idle::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 pub(crate) use links::Links;
 pub use memory::Memory;
-pub(crate) use memory::Tables;
 #[cfg(test)]
 pub(crate) use memory::with_brokers;
 #[cfg(feature = "alloc")]

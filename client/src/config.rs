@@ -2,10 +2,8 @@
 
 use crate::address::Address;
 use crate::error::{Error, Invalid, Resource};
+use crate::platform::SIZES;
 use crate::sasl::Sasl;
-
-/// Whether the target has memory and stack to spare, unlike a microcontroller.
-pub(crate) const IS_HOST: bool = !kafka_view::IS_MICROCONTROLLER;
 
 /// The smallest request buffer or window.
 pub(crate) const MIN_BUFFER_LEN: usize = 128;
@@ -69,7 +67,7 @@ impl<'a> Config<'a> {
             metadata_max_age_ms: 300_000,
             metadata_max_idle_ms: 300_000,
             create_topics: false,
-            request_buffer_len: if IS_HOST { 16 << 10 } else { 512 },
+            request_buffer_len: SIZES.default_request_buffer_len,
         }
     }
 

@@ -39,6 +39,8 @@ pub enum Error {
     PartitionsLost,
     /// A job has outlasted the group session twice in a row. Its record cannot be committed, and is delivered again.
     JobTooLong,
+    /// The client has found its own state inconsistent, which is a bug. It sends and confirms nothing more, so replace it.
+    Internal,
 }
 
 impl Error {
@@ -86,6 +88,7 @@ impl fmt::Display for Error {
                 "a job has outlasted the group's session twice in a row, so its record keeps coming back; call run_for \
                  during long jobs, or raise both session_timeout_ms and the group's consumer.session.timeout.ms",
             ),
+            Error::Internal => f.write_str("the client has stopped, because a bug has made its state inconsistent"),
         }
     }
 }

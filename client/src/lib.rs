@@ -78,6 +78,7 @@ mod machine;
 pub mod outbox;
 #[cfg(feature = "alloc")]
 pub mod owned;
+mod platform;
 pub mod producer;
 #[cfg(feature = "properties")]
 mod properties;

@@ -4,18 +4,18 @@
 
 // `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
 // `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, `pool` the memory, and `window`
-// the size of requests. `courier` is the facade for the outbox.
+// the size of requests. `outbox_producer` is the facade for the outbox.
 mod agenda;
 mod arena;
 mod batch;
 mod block;
 mod config;
-mod courier;
 mod delivery;
 mod dispatch;
 mod identity;
 mod memory;
 mod numbering;
+mod outbox_producer;
 mod outcome;
 mod overflow;
 mod partitioner;
@@ -31,9 +31,9 @@ mod window;
 pub(crate) use batch::Numbers;
 pub(crate) use block::MAX_REFUSED_PROBES;
 pub use config::{Acks, Compression, ProducerConfig};
-pub(crate) use courier::{Courier, Failure, Fit, Reason};
 pub use delivery::Delivery;
 pub use memory::Memory;
+pub(crate) use outbox_producer::{Failure, Fit, OutboxProducer, Reason};
 pub use outcome::{Outcome, ProduceError};
 pub use record::Record;
 pub use state::Producer;

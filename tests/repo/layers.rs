@@ -38,8 +38,20 @@ fn the_folders_of_the_gateway_import_only_lower_ones() {
 
 #[test]
 fn the_folders_of_the_client_import_only_lower_ones() {
-    let base =
-        ["trace", "bytes", "time", "limits", "error", "address", "sasl", "config", "slot", "connection", "machine"];
+    let base = [
+        "trace",
+        "bytes",
+        "time",
+        "limits",
+        "platform",
+        "error",
+        "address",
+        "sasl",
+        "config",
+        "slot",
+        "connection",
+        "machine",
+    ];
     let clients = [
         "cluster",
         "fetched",

@@ -1,15 +1,14 @@
 //! The loop that runs any client on any network.
 
 use super::network::Network;
-use crate::config::IS_HOST;
 use crate::error::NetworkError;
 use crate::machine::{Action, Machine, Socket};
+use crate::platform::SIZES;
 use crate::time::NEVER;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
-/// The number of pieces in one write. A Produce request has two for each batch.
-pub(super) const MAX_PIECES: usize = if IS_HOST { 65 } else { 4 };
+pub(super) const MAX_PIECES: usize = SIZES.write_slices;
 
 /// The number of rounds after the deadline in which work that needs no waiting continues.
 const EXTRA_ROUNDS: u8 = 16;

@@ -20,10 +20,10 @@ use super::queue::{Lane, Queue};
 use super::refresh::{Refresh, Verdict};
 use super::topics::Topics;
 use super::warnings::{Subject, Warnings};
-use crate::config::IS_HOST;
 use crate::connection::LoginFailure;
 use crate::error::{Error, NetworkError};
 use crate::machine::Socket;
+use crate::platform::IS_HOST;
 use crate::slot::{SocketSlot, TopicSlot};
 use crate::trace::IS_TRACING;
 use kafka_view::ErrorCode;
@@ -434,6 +434,9 @@ impl<'m> Brokers<'m> {
 
     pub(super) fn socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
         let (link, nodes, config) = (&mut self.links[socket], &self.nodes, self.context.config());
+        if self.context.is_corrupt() {
+            link.connection.fail(Error::Internal);
+        }
         let peer = link.peer();
         Socket::new(&mut link.connection, || nodes.address(peer, config))
     }

@@ -3,6 +3,7 @@
 use super::backoff::Backoff;
 use crate::config::Config;
 use crate::error::Error;
+use crate::slot::InvalidSlotFlag;
 use crate::time::NEVER;
 use core::task::Poll;
 use oorandom::Rand32;
@@ -16,11 +17,12 @@ pub(crate) struct Context<'m> {
     random: Rand32,
     last_error: Option<Error>,
     unreported_error: Option<Error>,
+    invalid_slot: &'m InvalidSlotFlag,
 }
 
 impl<'m> Context<'m> {
-    pub(super) fn new(config: &'m Config<'m>, random: Rand32) -> Self {
-        Context { now: 0, wake_at: 0, config, random, last_error: None, unreported_error: None }
+    pub(super) fn new(config: &'m Config<'m>, random: Rand32, invalid_slot: &'m InvalidSlotFlag) -> Self {
+        Context { now: 0, wake_at: 0, config, random, last_error: None, unreported_error: None, invalid_slot }
     }
 
     pub(super) fn begin(&mut self, now: u64) {
@@ -94,12 +96,26 @@ impl<'m> Context<'m> {
         }
     }
 
+    pub fn invalid_slot(&self) -> &'m InvalidSlotFlag {
+        self.invalid_slot
+    }
+
+    /// Whether a bug may have corrupted the client's tables. See [`InvalidSlotFlag`].
+    pub fn is_corrupt(&self) -> bool {
+        self.invalid_slot.is_raised()
+    }
+
+    #[cfg(test)]
+    pub fn corrupt(&self) {
+        self.invalid_slot.raise_by_indexing();
+    }
+
     pub fn has_error(&self) -> bool {
-        self.unreported_error.is_some()
+        self.unreported_error.is_some() || self.is_corrupt()
     }
 
     pub fn take_error(&mut self) -> Option<Error> {
-        self.unreported_error.take()
+        if self.is_corrupt() { Some(Error::Internal) } else { self.unreported_error.take() }
     }
 
     pub fn last_error(&self) -> Option<Error> {
@@ -121,7 +137,7 @@ impl<'m> Context<'m> {
 impl Context<'static> {
     /// A round with the default settings.
     pub fn at(now: u64) -> Self {
-        let mut context = Context::new(const { &Config::new("a,b") }, Rand32::new(0));
+        let mut context = Context::new(const { &Config::new("a,b") }, Rand32::new(0), InvalidSlotFlag::for_test());
         context.begin(now);
         context
     }

@@ -8,7 +8,8 @@ use super::queue::Lane;
 use crate::config::Config;
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{OnHeap, Reserved, Slot, SocketSlot, Table};
+use crate::platform::HostOnly;
+use crate::slot::{Reserved, Slot, SocketSlot, Table};
 use crate::time::NEVER;
 use core::ops::{Deref, DerefMut};
 
@@ -17,7 +18,7 @@ pub(crate) struct Links<'m> {
     table: Table<'m, SocketSlot, Link<'m>>,
     /// By the peer that a socket was last connected to.
     by_peer: Lookup<'m, Peer>,
-    spares: OnHeap<Spares<'m>>,
+    spares: HostOnly<Spares<'m>>,
     /// Whether an idle poll has ever been interrupted.
     was_interrupted: bool,
 }
@@ -61,13 +62,13 @@ impl HeapLinks {
 
 impl<'m> Links<'m> {
     pub(super) fn new(table: Table<'m, SocketSlot, Link<'m>>) -> Self {
-        Links { table, by_peer: Lookup::SEARCH, spares: OnHeap::NONE, was_interrupted: false }
+        Links { table, by_peer: Lookup::SEARCH, spares: HostOnly::NONE, was_interrupted: false }
     }
 
     /// Lets the table grow to `limit` sockets.
     pub(super) fn grow_on(&mut self, heap: &'m mut HeapLinks, limit: usize, set_up: SetUp<'m>) {
         let buffers = heap.buffers.get_mut(self.len()..limit.min(self.capacity())).unwrap_or_default();
-        self.spares = OnHeap::new(|| Some(Spares { buffers, set_up }));
+        self.spares = HostOnly::new(|| Spares { buffers, set_up });
         self.by_peer = Lookup::new(&mut heap.by_peer);
     }
 

@@ -5,7 +5,7 @@ mod index;
 
 pub(super) use index::Index;
 
-use crate::slot::OnHeap;
+use crate::platform::HostOnly;
 use core::hash::Hash;
 use core::marker::PhantomData;
 
@@ -14,15 +14,15 @@ const SEARCHED_LEN: usize = 4;
 
 /// Its owner reports each change of a row's key. Any number of rows can have the same key.
 pub(super) struct Lookup<'m, K: ?Sized> {
-    index: OnHeap<&'m mut Index>,
+    index: HostOnly<&'m mut Index>,
     key: PhantomData<fn(&K)>,
 }
 
 impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
-    pub const SEARCH: Self = Lookup { index: OnHeap::NONE, key: PhantomData };
+    pub const SEARCH: Self = Lookup { index: HostOnly::NONE, key: PhantomData };
 
     pub fn new(index: &'m mut Index) -> Self {
-        Lookup { index: OnHeap::new(|| Some(index)), key: PhantomData }
+        Lookup { index: HostOnly::new(|| index), key: PhantomData }
     }
 
     /// The number of rows that have a key, if there is an index.
@@ -45,7 +45,7 @@ impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
 
     /// Of a table's `len` rows, at least those with a key. The caller has to check each.
     pub fn candidates<'a>(&'a self, key: &K, len: usize) -> impl Iterator<Item = usize> + use<'a, K> {
-        let index = OnHeap::new(|| self.index.get().map(|index| &**index).filter(|_| len > SEARCHED_LEN));
+        let index = HostOnly::from_option(|| self.index.get().map(|index| &**index).filter(|_| len > SEARCHED_LEN));
         let (mut next, len) = index.get().map_or((0, len), |index| index.ring(index.digest(key)));
         (0..len).map(move |row| match index.get() {
             Some(index) => index.step(&mut next),

@@ -1,15 +1,17 @@
-//! The memory of a cluster. Only these types are generic over sizes.
+//! The memory of a cluster, which every client's memory contains. Only these types are generic over sizes.
 
 use super::brokers::Brokers;
 use super::context::Context;
 use super::link::Link;
 use super::links::{HeapLinks, Links, SetUp};
 use super::nodes::{HeapNodes, Node, Nodes};
+use super::state::Cluster;
 use super::topics::{HeapTopics, Partition, Topic, Topics};
 use crate::bytes::take;
 use crate::config::Config;
 use crate::error::{Error, Resource};
-use crate::slot::{OnHeap, SocketRows, slots};
+use crate::platform::HostOnly;
+use crate::slot::{InvalidSlotFlag, TableStorage, slots};
 use heapless::Vec;
 use oorandom::Rand32;
 
@@ -26,13 +28,14 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    invalid_slot: InvalidSlotFlag,
     bytes: B,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
     pub fn new(bytes: B) -> Self {
-        Memory { tables: Tables::new(), bytes }
+        Memory { tables: Tables::new(), invalid_slot: InvalidSlotFlag::new(), bytes }
     }
 }
 
@@ -42,8 +45,34 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         self.tables.offer_sockets(sockets)
     }
 
-    pub(super) fn parts(&mut self) -> (&mut Tables<'m, S, P, T, N>, &mut [u8]) {
-        (&mut self.tables, self.bytes.as_mut())
+    /// On a host, reserves room on the heap up to the [`limits`](crate::limits). So must the client's other tables.
+    #[cfg(feature = "alloc")]
+    pub(crate) fn reserve(&mut self) {
+        self.tables.reserve();
+    }
+
+    #[cfg(feature = "alloc")]
+    pub(crate) fn limit_sockets(&mut self, sockets: usize) {
+        self.tables.set_max_sockets(sockets);
+    }
+
+    pub(crate) fn parts(&'m mut self) -> MemoryParts<'m, S, P, T, N> {
+        MemoryParts { tables: &mut self.tables, invalid_slot: &self.invalid_slot, bytes: self.bytes.as_mut() }
+    }
+}
+
+/// A cluster's [`Memory`], which is the core of every client's, borrowed for the client's lifetime.
+pub(crate) struct MemoryParts<'m, const S: usize, const P: usize, const T: usize, const N: usize> {
+    tables: &'m mut Tables<'m, S, P, T, N>,
+    /// All tables of the client share it.
+    pub invalid_slot: &'m InvalidSlotFlag,
+    /// The client takes what it needs, and leaves the rest to the sockets.
+    pub bytes: &'m mut [u8],
+}
+
+impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> MemoryParts<'m, S, P, T, N> {
+    pub fn into_cluster(self, config: &'m Config<'m>, entropy: [u8; 32]) -> Result<Cluster<'m>, Error> {
+        Ok(Cluster::with_brokers(self.tables.brokers(config, self.bytes, self.invalid_slot, entropy)?))
     }
 }
 
@@ -83,22 +112,22 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len]));
-        memory.tables.reserve();
+        memory.reserve();
         memory
     }
 
     #[doc = set_max_sockets!()]
     pub fn set_max_sockets(&mut self, sockets: usize) {
-        self.tables.set_max_sockets(sockets);
+        self.limit_sockets(sockets);
     }
 }
 
-pub(crate) struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
-    links: SocketRows<Link<'m>, SOCKETS>,
+struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
+    links: TableStorage<Link<'m>, SOCKETS>,
     partitions: Vec<Option<Partition>, PARTITIONS>,
     topics: Vec<Topic, TOPICS>,
     nodes: Vec<Node, BROKERS>,
-    heap: OnHeap<HeapTables>,
+    heap: HostOnly<HeapTables>,
 }
 
 /// What `Memory::on_heap` has beyond its const parameters.
@@ -113,15 +142,14 @@ struct HeapTables {
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
-        let links = SocketRows::new(Link::unused);
-        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: OnHeap::NONE }
+        let links = TableStorage::from_fn(Link::unused);
+        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: HostOnly::NONE }
     }
 
-    /// On a host, reserves room on the heap up to the [`limits`](crate::limits). So must the client's other tables.
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self) {
-        self.links.reserve(Link::unused);
-        self.heap = OnHeap::new(|| {
+        self.links.reserve(crate::limits::SOCKETS, Link::unused);
+        self.heap = HostOnly::from_option(|| {
             let (links, topics, nodes) = (HeapLinks::new(), HeapTopics::new(), HeapNodes::new());
             Some(HeapTables { links, topics, nodes, max_sockets: None })
         });
@@ -148,10 +176,11 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     }
 
     /// Checks the settings, and divides `bytes` among the sockets.
-    pub(super) fn brokers(
+    fn brokers(
         &'m mut self,
         config: &'m Config<'m>,
         mut bytes: &'m mut [u8],
+        invalid_slot: &'m InvalidSlotFlag,
         entropy: [u8; 32],
     ) -> Result<Brokers<'m>, Error> {
         let bootstrap_len = config.check(S, bytes.len())?;
@@ -159,7 +188,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
         let set_up = SetUp { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
-        let mut links = Links::new(self.links.table()?);
+        let mut links = Links::new(self.links.table(invalid_slot)?);
         for socket in slots(S) {
             set_up.apply(&mut links[socket], socket, take(&mut bytes, set_up.buffer_len));
         }
@@ -170,7 +199,13 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
             topics.move_to(&mut heap.topics);
             nodes.move_to(&mut heap.nodes);
         }
-        Ok(Brokers::new(Context::new(config, Rand32::new_inc(seed, stream)), links, topics, nodes, bootstrap_len))
+        Ok(Brokers::new(
+            Context::new(config, Rand32::new_inc(seed, stream), invalid_slot),
+            links,
+            topics,
+            nodes,
+            bootstrap_len,
+        ))
     }
 }
 
@@ -179,7 +214,7 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
 pub(crate) fn with_brokers<T>(test: impl FnOnce(&mut Brokers<'_>) -> T) -> T {
     let (config, mut tables) = (Config::new("bootstrap"), Tables::<1, 4, 2, 2>::new());
     let mut bytes = std::vec![0; 2 * config.request_buffer_len];
-    let mut brokers = tables.brokers(&config, &mut bytes, [0; 32]).unwrap();
+    let mut brokers = tables.brokers(&config, &mut bytes, InvalidSlotFlag::for_test(), [0; 32]).unwrap();
     brokers.begin(0);
     test(&mut brokers)
 }

@@ -3,8 +3,8 @@
 use super::brokers::Brokers;
 use super::call::{Call, Channel, Ticket};
 use super::nodes::{FoundNode, Peer};
-use crate::config::IS_HOST;
 use crate::error::{Error, ProtocolError};
+use crate::platform::SIZES;
 use crate::slot::{SocketSlot, TopicSlot};
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
@@ -15,7 +15,7 @@ const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 const OTHER_CLUSTER: Error = Error::Protocol(ProtocolError::OtherCluster);
 
-const TOPICS_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
+const TOPICS_PER_REQUEST: usize = SIZES.topics_per_request;
 
 /// Upper bounds for the bytes of a request without client ID and topics, and of a topic without its name.
 const REQUEST_OVERHEAD: usize = 24;

@@ -4,16 +4,17 @@ use super::lookup::{Index, Lookup};
 use super::queue::{Candidate, Lane};
 use super::topics::Topics;
 use crate::address::Address;
-use crate::config::{Config, IS_HOST};
+use crate::config::Config;
 use crate::error::{Error, Resource};
 #[cfg(feature = "alloc")]
 use crate::limits;
+use crate::platform::SIZES;
 use crate::slot::{List, Reserved};
 use core::fmt;
 use heapless::{String, VecView};
 use kafka_view::Str;
 
-const MAX_HOST_LEN: usize = if IS_HOST { 255 } else { 127 };
+const MAX_HOST_LEN: usize = SIZES.host_name_len;
 
 pub(crate) struct Nodes<'m> {
     nodes: List<'m, Node>,

@@ -1,7 +1,7 @@
 //! The public face of a cluster, and the start and end of every client's round.
 
 use super::brokers::Brokers;
-use super::memory::{Memory, Tables};
+use super::memory::Memory;
 use super::metadata::Metadata;
 use crate::config::Config;
 use crate::connection::{Connection, LoginFailure};
@@ -29,17 +29,11 @@ impl<'m> Cluster<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        let (tables, bytes) = memory.parts();
-        Self::with_tables(config, tables, bytes, entropy)
+        memory.parts().into_cluster(config, entropy)
     }
 
-    pub(crate) fn with_tables<const S: usize, const P: usize, const T: usize, const N: usize>(
-        config: &'m Config<'m>,
-        tables: &'m mut Tables<'m, S, P, T, N>,
-        bytes: &'m mut [u8],
-        entropy: [u8; 32],
-    ) -> Result<Self, Error> {
-        Ok(Cluster { brokers: tables.brokers(config, bytes, entropy)?, metadata: Metadata::NEW })
+    pub(super) fn with_brokers(brokers: Brokers<'m>) -> Self {
+        Cluster { brokers, metadata: Metadata::NEW }
     }
 
     /// The connection of a socket.

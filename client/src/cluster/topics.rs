@@ -8,7 +8,8 @@ use super::lookup::{Index, Lookup};
 use crate::error::{Error, Invalid, Resource};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{List, OnHeap, PartitionSlot, Reserved, Slot, TopicSlot, slots};
+use crate::platform::HostOnly;
+use crate::slot::{List, PartitionSlot, Reserved, Slot, TopicSlot, slots};
 use core::fmt;
 use core::hash::Hash;
 use heapless::{String, VecView};
@@ -24,9 +25,9 @@ pub(crate) struct Topics<'m> {
     allows_sparse: bool,
     /// The earliest uptime at which an idle topic can expire.
     next_expiry: u64,
-    revision: OnHeap<u64>,
+    revision: HostOnly<u64>,
     /// The row that `add` has found last. The next record is likely to be for the same topic.
-    latest: OnHeap<usize>,
+    latest: HostOnly<usize>,
     // Of the topics:
     by_name: Lookup<'m, [u8]>,
     by_id: Lookup<'m, Uuid>,
@@ -117,8 +118,8 @@ impl<'m> Topics<'m> {
             partitions: List::new(partitions),
             allows_sparse: false,
             next_expiry: 0,
-            revision: OnHeap::new(|| Some(0)),
-            latest: OnHeap::new(|| Some(0)),
+            revision: HostOnly::new(|| 0),
+            latest: HostOnly::new(|| 0),
             by_name: Lookup::SEARCH,
             by_id: Lookup::SEARCH,
             by_index: Lookup::SEARCH,
@@ -249,7 +250,7 @@ impl<'m> Topics<'m> {
     #[cfg_attr(not(target_os = "none"), inline(never))]
     fn add_another(&mut self, name: &str, coverage: Coverage) -> Result<TopicSlot, Error> {
         let Some(slot) = self.find(name.as_bytes()) else { return self.push(name, coverage) };
-        self.latest = OnHeap::new(|| Some(slot.index()));
+        self.latest = HostOnly::new(|| slot.index());
         self.change(slot, |topic| {
             if core::mem::take(&mut topic.is_retired) {
                 topic.error = None; // no refresh has asked about it since

@@ -2,8 +2,8 @@
 
 use super::nodes::Peer;
 use super::queue::Lane;
-use crate::config::IS_HOST;
 use crate::error::Error;
+use crate::platform::IS_HOST;
 use crate::slot::TopicSlot;
 use crate::trace::{IS_TRACING, QUIET_MS};
 

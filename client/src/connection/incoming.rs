@@ -1,8 +1,8 @@
 //! Splits the received bytes into responses, which may be larger than the window.
 
 use crate::bytes::take;
-use crate::config::IS_HOST;
 use crate::error::{Error, ProtocolError, Resource};
+use crate::platform::IS_HOST;
 use kafka_view::{ApiKey, Window, frame};
 
 /// How far to read ahead of the reader. What it leaves in the window is moved to the front before the next read.

@@ -4,10 +4,10 @@ mod sessions;
 
 use super::positions::Positions;
 use crate::cluster::{Brokers, Channel, DEFAULT_WAIT_MS, Lane, Refusal, Ticket, Topics};
-use crate::config::IS_HOST;
 use crate::error::Error;
 use crate::fetched::{Aborted, Allowance, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection, Session};
-use crate::slot::{OnHeap, PartitionSlot, Slot, SocketSlot, Table};
+use crate::platform::{HostOnly, IS_HOST};
+use crate::slot::{PartitionSlot, Slot, SocketSlot, Table};
 use core::task::{Poll, ready};
 use kafka_view::ApiKey;
 use kafka_view::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
@@ -21,21 +21,21 @@ pub(super) struct Leaders<'m> {
     turn: u32,
     aborted: Aborted,
     /// No session is opened before this time.
-    sessionless_until: OnHeap<u64>,
+    sessionless_until: HostOnly<u64>,
     /// Without a heap, the record buffer keeps responses small.
-    allowance: OnHeap<Allowance>,
+    allowance: HostOnly<Allowance>,
 }
 
 /// What the consumer has going with the leader at one socket.
 pub(super) struct Leader {
     request: Option<(Ticket, Request)>,
     /// When its Fetch was sent, unless that is an idle poll.
-    sent_at: OnHeap<u64>,
-    session: OnHeap<Session>,
+    sent_at: HostOnly<u64>,
+    session: HostOnly<Session>,
 }
 
 impl Leader {
-    pub const IDLE: Self = Leader { request: None, sent_at: OnHeap::NONE, session: OnHeap::NONE };
+    pub const IDLE: Self = Leader { request: None, sent_at: HostOnly::NONE, session: HostOnly::NONE };
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -46,8 +46,8 @@ pub(super) enum Request {
 
 impl<'m> Leaders<'m> {
     pub fn new(leaders: Table<'m, SocketSlot, Leader>) -> Self {
-        let allowance = OnHeap::new(|| Some(Allowance::NEW));
-        Leaders { leaders, turn: 0, aborted: Aborted::new(-1), sessionless_until: OnHeap::NONE, allowance }
+        let allowance = HostOnly::new(|| Allowance::NEW);
+        Leaders { leaders, turn: 0, aborted: Aborted::new(-1), sessionless_until: HostOnly::NONE, allowance }
     }
 
     pub fn is_busy(&self, socket: SocketSlot) -> bool {
@@ -165,8 +165,9 @@ impl<'m> Leaders<'m> {
         } else {
             limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
         }
-        let step = OnHeap::new(|| self.open_session(brokers, (socket, leader), selection));
-        self.leaders[socket].sent_at = OnHeap::new(|| limits.idle_wait_ms.is_none().then(|| brokers.context.now()));
+        let step = HostOnly::from_option(|| self.open_session(brokers, (socket, leader), selection));
+        self.leaders[socket].sent_at =
+            HostOnly::from_option(|| limits.idle_wait_ms.is_none().then(|| brokers.context.now()));
         positions.fetcher.send_step(brokers, socket, selection, &limits, step)
     }
 

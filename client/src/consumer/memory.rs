@@ -5,13 +5,13 @@ use super::config::ConsumerConfig;
 use super::leaders::{Leader, Leaders};
 use super::partition::Partition;
 use super::positions::Positions;
-use crate::cluster::{Cluster, Tables};
+use crate::cluster::{self, Cluster};
 use crate::coordination::{GroupOffset, Offsets};
 use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{Rows, SocketRows};
+use crate::slot::TableStorage;
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
@@ -25,13 +25,12 @@ pub struct Memory<
     const TOPICS: usize = 1,
     const BROKERS: usize = 4,
 > {
-    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: Rows<Cursor, PARTITIONS>,
-    partitions: Rows<Partition, PARTITIONS>,
-    offsets: Rows<GroupOffset, PARTITIONS>,
-    topics: Rows<Topic, TOPICS>,
-    requests: SocketRows<Leader, SOCKETS>,
-    bytes: B,
+    cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    cursors: TableStorage<Cursor, PARTITIONS>,
+    partitions: TableStorage<Partition, PARTITIONS>,
+    offsets: TableStorage<GroupOffset, PARTITIONS>,
+    topics: TableStorage<Topic, TOPICS>,
+    requests: TableStorage<Leader, SOCKETS>,
     extras: HeapExtras<'m>,
 }
 
@@ -39,13 +38,12 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     /// Memory with the bytes of an array, a slice or a `Vec`.
     pub fn new(bytes: B) -> Self {
         Memory {
-            tables: Tables::new(),
-            cursors: Rows::filled(Cursor::NEW),
-            partitions: Rows::filled(Partition::VACANT),
-            offsets: Rows::filled(GroupOffset::NEW),
-            topics: Rows::filled(Topic::NEW),
-            requests: SocketRows::new(|| Leader::IDLE),
-            bytes,
+            cluster: cluster::Memory::new(bytes),
+            cursors: TableStorage::filled(Cursor::NEW),
+            partitions: TableStorage::filled(Partition::VACANT),
+            offsets: TableStorage::filled(GroupOffset::NEW),
+            topics: TableStorage::filled(Topic::NEW),
+            requests: TableStorage::from_fn(|| Leader::IDLE),
             extras: HeapExtras::default(),
         }
     }
@@ -66,18 +64,18 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         let extras = HeapExtras::new(len);
         let bytes = alloc::vec![0; len.saturating_add(8 * extras.window_len())];
         let mut memory = alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) });
-        memory.tables.reserve();
+        memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
         memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(|| Leader::IDLE);
+        memory.requests.reserve(limits::SOCKETS, || Leader::IDLE);
         memory
     }
 
     #[doc = crate::cluster::set_max_sockets!()]
     pub fn set_max_sockets(&mut self, sockets: usize) {
-        self.tables.set_max_sockets(sockets);
+        self.cluster.limit_sockets(sockets);
     }
 }
 
@@ -86,28 +84,31 @@ type Parts<'m> = (Cluster<'m>, Assignment<'m>, Positions<'m>, Leaders<'m>, Offse
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.tables.offer_sockets(sockets)
+        self.cluster.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
     pub(super) fn divide(&'m mut self, config: &'m ConsumerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
         let (window_len, group) =
             (config.window_len.saturating_add(self.extras.window_len()), config.group.unwrap_or_default());
-        let layout = Layout::new(&config.client, window_len, S, 0, self.bytes.as_mut())?;
+        let mut core = self.cluster.parts();
+        let invalid_slot = core.invalid_slot;
+        let layout = Layout::new(&config.client, window_len, S, 0, core.bytes)?;
+        core.bytes = layout.sockets;
         let fetcher = Fetcher::new(
             &config.client,
             window_len,
             group,
-            self.cursors.table()?,
+            self.cursors.table(invalid_slot)?,
             layout.records,
             self.extras.codecs(),
         );
         Ok((
-            Cluster::with_tables(&config.client, &mut self.tables, layout.sockets, entropy)?,
-            Assignment::new(self.topics.table()?),
-            Positions::new(config, self.partitions.table()?, fetcher),
-            Leaders::new(self.requests.table()?),
-            Offsets::new(self.offsets.table()?),
+            core.into_cluster(&config.client, entropy)?,
+            Assignment::new(self.topics.table(invalid_slot)?),
+            Positions::new(config, self.partitions.table(invalid_slot)?, fetcher),
+            Leaders::new(self.requests.table(invalid_slot)?),
+            Offsets::new(self.offsets.table(invalid_slot)?),
         ))
     }
 }

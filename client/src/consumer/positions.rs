@@ -3,10 +3,10 @@
 use super::config::{ConsumerConfig, Reset, Start};
 use super::partition::{Listing, Partition, Place};
 use crate::cluster::{Brokers, Context, Refusal, Topics};
-use crate::config::IS_HOST;
 use crate::coordination::Committed;
 use crate::error::Error;
 use crate::fetched::{ConsumeError, Fetcher, Position, Problem, ResetCause};
+use crate::platform::IS_HOST;
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;

@@ -1,21 +1,19 @@
 //! Joins a group, keeps up the heartbeats, and leaves. The consumer supplies the heartbeat of its kind of group.
 
 use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket, Topics, WholeResponse};
-use crate::config::IS_HOST;
 use crate::error::Error;
+use crate::platform::SIZES;
 use crate::slot::SocketSlot;
 use core::task::Poll;
 use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, ErrorCode, Str};
 
-/// The most topics in a subscription, which a heartbeat lists on the stack.
-pub(crate) const MAX_TOPICS: usize = if IS_HOST { crate::limits::TOPICS } else { 8 };
+pub(crate) const MAX_TOPICS: usize = SIZES.subscribed_topics;
 
 const LEAVE_EPOCH: i32 = -1;
 
-/// The most bytes kept of a broker's error message. On a microcontroller, that just fits Kafka's list of supported assignors.
-const MAX_MESSAGE_LEN: usize = if IS_HOST { 1024 } else { 80 };
+const MAX_MESSAGE_LEN: usize = SIZES.error_message_len;
 
 /// How many heartbeats are sent early while the assignment is empty, as it is until the group has set up its partitions.
 const EARLY_HEARTBEATS: u32 = 8;

@@ -1,10 +1,10 @@
 //! Filters aborted transactions with a table that may be shorter than the broker's list.
 
 use super::field::Verdict;
-use crate::config::IS_HOST;
+use crate::platform::SIZES;
 use kafka_view::records::BatchHeader;
 
-const CAPACITY: usize = if IS_HOST && !cfg!(test) { 256 } else { 8 };
+const CAPACITY: usize = if cfg!(test) { 8 } else { SIZES.aborted_transactions };
 
 /// The earliest aborted transactions of one partition in one response.
 ///

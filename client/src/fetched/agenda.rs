@@ -10,12 +10,13 @@
 //! consumer shelves it again. Without a heap the tables are small, and all slots stay due.
 
 use super::cursor::Cursor;
-use crate::slot::{OnHeap, PartitionSlot, Slot, Table};
+use crate::platform::HostOnly;
+use crate::slot::{PartitionSlot, Slot, Table};
 use core::ops::Range;
 
 type Cursors<'m> = Table<'m, PartitionSlot, Cursor>;
 
-pub(super) struct Agenda(OnHeap<Starts>);
+pub(super) struct Agenda(HostOnly<Starts>);
 
 /// Where the second and the third part start.
 #[derive(Clone, Copy, Default)]
@@ -35,7 +36,7 @@ pub(crate) enum Shelf {
 
 impl Agenda {
     pub fn new() -> Self {
-        Agenda(OnHeap::new(|| Some(Starts::default())))
+        Agenda(HostOnly::new(|| Starts::default()))
     }
 
     /// The places of the due slots, of `len` in all. A loop over them may touch any slot, and shelve the current one.
@@ -45,7 +46,7 @@ impl Agenda {
 
     pub fn slot_at(cursors: &Cursors<'_>, place: usize) -> PartitionSlot {
         let row = Slot::at(place);
-        OnHeap::new(|| cursors[row].seat.occupant.get().copied()).get().copied().unwrap_or(row)
+        HostOnly::from_option(|| cursors[row].seat.occupant.get().copied()).get().copied().unwrap_or(row)
     }
 
     /// Makes a slot due.
@@ -87,15 +88,15 @@ fn place_of(cursors: &Cursors<'_>, slot: PartitionSlot) -> usize {
 fn move_to(cursors: &mut Cursors<'_>, slot: PartitionSlot, place: usize) {
     for (slot, place) in [(Agenda::slot_at(cursors, place), place_of(cursors, slot)), (slot, place)] {
         let row = Slot::at(place);
-        cursors[row].seat.occupant = OnHeap::new(|| Some(slot));
-        cursors[slot].seat.place = OnHeap::new(|| Some(row));
+        cursors[row].seat.occupant = HostOnly::new(|| slot);
+        cursors[slot].seat.place = HostOnly::new(|| row);
     }
 }
 
 #[cfg(all(test, feature = "alloc"))]
 mod tests {
     use super::*;
-    use crate::config::IS_HOST;
+    use crate::platform::IS_HOST;
     use std::vec::Vec;
 
     #[test]

@@ -5,7 +5,8 @@ use super::consume_error::Problem;
 use super::progress::{Position, Progress};
 use super::unreadable::Unreadable;
 use crate::cluster::{Backoff, Brokers, Refusal};
-use crate::slot::{OnHeap, PartitionSlot, SocketSlot};
+use crate::platform::HostOnly;
+use crate::slot::{PartitionSlot, SocketSlot};
 use kafka_view::{ApiKey, ErrorCode};
 
 #[derive(Clone, Copy)]
@@ -18,7 +19,7 @@ pub(crate) struct Cursor {
     end: i64,
     /// See [`Aborted`](super::Aborted).
     focus: i64,
-    listed: OnHeap<Listed>,
+    listed: HostOnly<Listed>,
     pub(super) seat: Seat,
 }
 
@@ -43,13 +44,13 @@ pub(super) enum Knowledge {
 #[derive(Clone, Copy)]
 pub(super) struct Seat {
     /// The slot in place N.
-    pub occupant: OnHeap<PartitionSlot>,
+    pub occupant: HostOnly<PartitionSlot>,
     /// The place of slot N, as the row that stores it.
-    pub place: OnHeap<PartitionSlot>,
+    pub place: HostOnly<PartitionSlot>,
 }
 
 impl Seat {
-    pub const OWN: Self = Seat { occupant: OnHeap::NONE, place: OnHeap::NONE };
+    pub const OWN: Self = Seat { occupant: HostOnly::NONE, place: HostOnly::NONE };
 }
 
 impl Cursor {
@@ -59,7 +60,7 @@ impl Cursor {
         backoff: Backoff::NONE,
         end: -1,
         focus: -1,
-        listed: OnHeap::NONE,
+        listed: HostOnly::NONE,
         seat: Seat::OWN,
     };
 
@@ -119,11 +120,11 @@ impl Cursor {
     /// Notes that the session of `socket` has been given the position.
     pub(super) fn list(&mut self, socket: SocketSlot, leader_epoch: i32) {
         let knowledge = Knowledge::Offset(self.progress.offset);
-        self.listed = OnHeap::new(|| Some(Listed { socket, leader_epoch, knowledge }));
+        self.listed = HostOnly::new(|| Listed { socket, leader_epoch, knowledge });
     }
 
     pub fn unlist(&mut self) {
-        self.listed = OnHeap::NONE;
+        self.listed = HostOnly::NONE;
     }
 
     /// Whether a session fetches the right records for the partition, without being asked again.

@@ -5,9 +5,9 @@ use super::consume_error::Problem;
 use super::cursor::Cursor;
 use super::selection::{Selection, signed};
 use crate::cluster::{Brokers, Channel, Refusal, Ticket};
-use crate::config::IS_HOST;
 use crate::error::{Error, ProtocolError};
-use crate::slot::{OnHeap, PartitionSlot, SocketSlot, Table, TopicSlot};
+use crate::platform::{HostOnly, IS_HOST};
+use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;
 use kafka_view::messages::fetch::{
@@ -57,7 +57,7 @@ pub(super) fn send(
     selection: &Selection,
     cursors: &Table<'_, PartitionSlot, Cursor>,
     limits: &Limits,
-    (partition_limit, step): (usize, OnHeap<Step<'_>>),
+    (partition_limit, step): (usize, HostOnly<Step<'_>>),
 ) -> Option<Ticket> {
     let newest = step.get().map_or(newest_version(selection), |step| step.version);
     let (channel, names) = (Channel::open(&mut brokers.links, socket, API, 4..=newest)?, &brokers.topics);
@@ -115,11 +115,11 @@ pub(super) struct Reading {
     topic: Option<TopicSlot>,
     has_records: bool,
     /// The session that goes on after the response, or 0 if it has to end. `None` if the response has no session.
-    session_id: OnHeap<i32>,
+    session_id: HostOnly<i32>,
 }
 
 impl Reading {
-    pub const NEW: Self = Reading { topic: None, has_records: false, session_id: OnHeap::NONE };
+    pub const NEW: Self = Reading { topic: None, has_records: false, session_id: HostOnly::NONE };
 
     pub fn has_records(&self) -> bool {
         self.has_records
@@ -139,7 +139,7 @@ impl Reading {
             Some(cursor) if cursor.is_in_step(now) => cursor.wait_for(socket),
             Some(cursor) => cursor.set_end(end.filter(|end| *end >= 0).or(cursor.end()).unwrap_or(-1)),
             // No request would ever remove this partition.
-            None => self.session_id = OnHeap::new(|| Some(0)),
+            None => self.session_id = HostOnly::new(|| 0),
         }
     }
 
@@ -170,7 +170,7 @@ impl Reading {
         match event {
             Event::FetchResponse(part) if part.is_start() => {
                 let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
-                self.session_id = OnHeap::new(|| part.session_id().filter(|id| *id != 0 && code.is_ok()));
+                self.session_id = HostOnly::from_option(|| part.session_id().filter(|id| *id != 0 && code.is_ok()));
                 ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
                 if IS_HOST
                     && matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH)

@@ -13,16 +13,17 @@ use super::selection::Selection;
 use super::streaming::BatchMode;
 use crate::bytes::take;
 use crate::cluster::{Arriving, Brokers, Links, Ticket, Topics};
-use crate::config::{Config, IS_HOST, MIN_BUFFER_LEN};
+use crate::config::{Config, MIN_BUFFER_LEN};
 use crate::connection::response_events;
 use crate::error::{Error, Resource};
-use crate::slot::{OnHeap, PartitionSlot, SocketSlot, Table};
+use crate::platform::{HostOnly, SIZES};
+use crate::slot::{PartitionSlot, SocketSlot, Table};
 use core::ops::Range;
 use core::task::{Poll, ready};
 use kafka_view::compression::Decompressor;
 use kafka_view::records::BatchHeader;
 
-pub(crate) const DEFAULT_WINDOW_LEN: usize = if IS_HOST { 256 << 10 } else { 512 };
+pub(crate) const DEFAULT_WINDOW_LEN: usize = SIZES.default_fetch_window_len;
 
 /// An upper bound for the bytes of a request without its client ID, group and topics.
 pub(crate) const REQUEST_LEN: usize = 72;
@@ -31,7 +32,7 @@ pub(crate) struct Fetcher<'m> {
     pub cursors: Table<'m, PartitionSlot, Cursor>,
     agenda: Agenda,
     /// The revision of the topics in the latest round.
-    revision: OnHeap<u64>,
+    revision: HostOnly<u64>,
     pub batch_mode: BatchMode,
     /// The response that may write to the buffer. Other responses with records wait in their sockets.
     owner: Option<Ticket>,
@@ -82,7 +83,7 @@ impl<'m> Fetcher<'m> {
         Fetcher {
             cursors,
             agenda: Agenda::new(),
-            revision: OnHeap::NONE,
+            revision: HostOnly::NONE,
             batch_mode: BatchMode::VERIFIED,
             owner: None,
             partition: None,
@@ -104,7 +105,7 @@ impl<'m> Fetcher<'m> {
         let revision = brokers.topics.revision();
         let has_changed = revision.is_none() || revision != self.revision.get().copied();
         if has_changed {
-            self.revision = OnHeap::new(|| revision);
+            self.revision = HostOnly::from_option(|| revision);
             self.touch_all();
         }
         for place in self.due(&brokers.topics) {
@@ -172,7 +173,7 @@ impl<'m> Fetcher<'m> {
         selection: &Selection,
         limits: &Limits,
     ) -> Option<Ticket> {
-        self.send_step(brokers, socket, selection, limits, OnHeap::NONE)
+        self.send_step(brokers, socket, selection, limits, HostOnly::NONE)
     }
 
     /// Like `send_fetch`, and as a `step` of a session if there is one.
@@ -182,7 +183,7 @@ impl<'m> Fetcher<'m> {
         socket: SocketSlot,
         selection: &Selection,
         limits: &Limits,
-        step: OnHeap<Step<'_>>,
+        step: HostOnly<Step<'_>>,
     ) -> Option<Ticket> {
         let ticket = fetch::send(
             brokers,

@@ -6,7 +6,8 @@ use super::codecs::Codecs;
 use super::progress::Progress;
 use super::stride::Stride;
 use super::unreadable::Unreadable;
-use crate::slot::{OnHeap, PartitionSlot};
+use crate::platform::HostOnly;
+use crate::slot::PartitionSlot;
 use kafka_view::Window;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
@@ -25,7 +26,7 @@ pub(crate) struct FieldReader<'m> {
     pub(super) batch: Option<Batch>,
     pub(super) is_skipping: bool,
     pub(super) stream: Stream,
-    stride: OnHeap<Stride>,
+    stride: HostOnly<Stride>,
 }
 
 pub(super) struct Batch {
@@ -89,7 +90,7 @@ pub(crate) struct Destination<'a> {
 impl<'m> FieldReader<'m> {
     pub(crate) fn new(memory: &'m mut [u8], codecs: Option<&'m mut dyn Codecs>) -> Self {
         let buffer = RecordBuffer::new(memory);
-        let (stream, stride) = (Stream::NEW, OnHeap::new(|| Some(Stride::new(buffer.capacity()))));
+        let (stream, stride) = (Stream::NEW, HostOnly::new(|| Stride::new(buffer.capacity())));
         FieldReader {
             buffer,
             codecs,

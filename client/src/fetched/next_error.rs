@@ -2,8 +2,8 @@
 
 use super::consume_error::{ConsumeError, Problem};
 use crate::cluster::{Brokers, Context, Topics};
-use crate::config::IS_HOST;
-use crate::slot::{OnHeap, PartitionSlot, TopicSlot};
+use crate::platform::{HostOnly, IS_HOST};
+use crate::slot::{PartitionSlot, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
 use kafka_view::ErrorCode;
@@ -12,7 +12,7 @@ pub(crate) struct NextError {
     /// When to report a topic or partition that does not exist.
     missing_at: u64,
     error: Option<ConsumeError>,
-    checked: OnHeap<Checked>,
+    checked: HostOnly<Checked>,
 }
 
 /// The latest look at the topics. Another one would find the same.
@@ -30,7 +30,7 @@ pub(crate) enum AssignedBy {
 }
 
 impl NextError {
-    pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None, checked: OnHeap::NONE };
+    pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None, checked: HostOnly::NONE };
 
     pub fn is_none(&self) -> bool {
         self.error.is_none()
@@ -112,7 +112,7 @@ impl NextError {
             }
             needs_refresh |= IS_HOST && (count == 0 || brokers.topics.is_missing(slot));
         }
-        self.checked = OnHeap::new(|| Some(Checked { revision: brokers.topics.revision()?, needs_refresh }));
+        self.checked = HostOnly::from_option(|| Some(Checked { revision: brokers.topics.revision()?, needs_refresh }));
         let Some((topic, partition)) = missing else {
             self.missing_at = NEVER;
             return;
@@ -121,7 +121,7 @@ impl NextError {
         self.missing_at = self.missing_at.min(context.after(context.config().request_timeout_ms));
         if context.poll_timer(self.missing_at).is_ready() && self.is_none() {
             self.set(Problem::Refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).of(&brokers.topics, topic, partition, -1));
-            (self.missing_at, self.checked) = (NEVER, OnHeap::NONE);
+            (self.missing_at, self.checked) = (NEVER, HostOnly::NONE);
         }
     }
 }

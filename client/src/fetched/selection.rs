@@ -1,12 +1,12 @@
 //! Chooses the partitions of a request, and groups them by topic on the stack.
 
 use crate::cluster::{Partition, Topics};
-use crate::config::IS_HOST;
+use crate::platform::SIZES;
 use crate::slot::{PartitionSlot, Slot, TopicSlot, slots_from};
 use kafka_view::Uuid;
 
 /// The most partitions in one request.
-pub(crate) const MAX_PARTITIONS: usize = if IS_HOST { 256 } else { 4 };
+pub(crate) const MAX_PARTITIONS: usize = SIZES.partitions_per_request;
 
 /// An upper bound for the bytes of a topic, without its name and partitions.
 const TOPIC_LEN: usize = 20;

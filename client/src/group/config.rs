@@ -1,9 +1,9 @@
 //! The settings of a group consumer.
 
-use crate::config::IS_HOST;
 use crate::consumer::ConsumerConfig;
 use crate::coordination::MAX_TOPICS;
 use crate::error::Invalid;
+use crate::platform::IS_HOST;
 
 pub(crate) const DEFAULT_COMMIT_MS: u32 = 5000;
 

@@ -7,7 +7,7 @@ use crate::consumer::{self, Consumer};
 use crate::error::Error;
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{List, OnHeap, Reserved, Rows};
+use crate::slot::{ListStorage, TableStorage};
 
 /// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts those that the member owns at one
 /// time, which are all of them while it is alone in its group.
@@ -23,9 +23,8 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     consumer: consumer::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    claims: Rows<Claim, PARTITIONS>,
-    indexes: heapless::Vec<i32, PARTITIONS>,
-    heap_indexes: OnHeap<Reserved<i32>>,
+    claims: TableStorage<Claim, PARTITIONS>,
+    indexes: ListStorage<i32, PARTITIONS>,
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
@@ -35,12 +34,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     }
 
     fn around(consumer: consumer::Memory<'m, B, S, P, T, N>) -> Self {
-        Memory {
-            consumer,
-            claims: Rows::filled(Claim::VACANT),
-            indexes: heapless::Vec::new(),
-            heap_indexes: OnHeap::NONE,
-        }
+        Memory { consumer, claims: TableStorage::filled(Claim::VACANT), indexes: ListStorage::new() }
     }
 
     /// Lets the client use the sockets of its network. It needs at least `S`.
@@ -55,12 +49,9 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Consumer<'m>, Ownership<'m>, Heartbeats<'m>), Error> {
         let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
-        let mut indexes = List::new(&mut self.indexes);
-        if let Some(heap) = self.heap_indexes.get_mut() {
-            indexes.move_to(heap);
-        }
-        let heartbeats = Heartbeats::new(config, indexes, consumer.context());
-        Ok((consumer, Ownership::new(self.claims.table()?), heartbeats))
+        let claims = self.claims.table(consumer.context().invalid_slot())?;
+        let heartbeats = Heartbeats::new(config, self.indexes.list(), consumer.context());
+        Ok((consumer, Ownership::new(claims), heartbeats))
     }
 }
 
@@ -75,7 +66,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let mut memory = alloc::boxed::Box::new(Self::around(*consumer::Memory::on_heap(len)));
         memory.claims.reserve(limits::PARTITIONS, || Claim::VACANT);
-        memory.heap_indexes = OnHeap::new(|| Some(Reserved::new(limits::PARTITIONS)));
+        memory.indexes.reserve(limits::PARTITIONS);
         memory
     }
 

@@ -1,7 +1,7 @@
 //! The settings of an outbox.
 
-use crate::config::IS_HOST;
 use crate::error::{Error, Invalid};
+use crate::platform::SIZES;
 use crate::producer::ProducerConfig;
 
 /// How to store and forward. Start with [`OutboxConfig::new`], and assign to the fields.
@@ -36,7 +36,7 @@ impl<'a> OutboxConfig<'a> {
     pub const fn new(bootstrap: &'a str) -> Self {
         let mut producer = ProducerConfig::new(bootstrap);
         producer.delivery_timeout_ms = None;
-        OutboxConfig { producer, when_full: WhenFull::Wait, buffer_len: if IS_HOST { 1152 << 10 } else { 516 } }
+        OutboxConfig { producer, when_full: WhenFull::Wait, buffer_len: SIZES.default_outbox_buffer_len }
     }
 
     /// Like [`ProducerConfig::memory_len`], with the outbox's buffer.

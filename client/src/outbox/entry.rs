@@ -1,7 +1,7 @@
 //! The entries of a sector: how they are framed, and how they are found among padding, stale bytes and damage.
 
 use super::header::Header;
-use crate::config::IS_HOST;
+use crate::platform::IS_HOST;
 use core::ops::Range;
 use kafka_view::records::{crc32c, crc32c_append};
 use zerocopy::little_endian::{U16, U32};

@@ -7,7 +7,7 @@ use super::probe::PieceKind;
 use super::record::Body;
 use super::round::{Attempt, Lane, Layout, Limits, Stage};
 use crate::error::{Error, ProtocolError};
-use crate::producer::{Courier, Failure, Fit, Reason};
+use crate::producer::{Failure, Fit, OutboxProducer, Reason};
 use crate::time::{NEVER, Time};
 use core::ops::ControlFlow;
 use kafka_view::records::{crc32c, partition_for_key};
@@ -16,7 +16,7 @@ use kafka_view::records::{crc32c, partition_for_key};
 const HANDLER_RETRY_MS: u64 = 1000;
 
 pub(super) struct Forwarder<'m> {
-    pub courier: Courier<'m>,
+    pub courier: OutboxProducer<'m>,
     pub checkpoint: Checkpoint,
     /// Whether the storage has the checkpoint.
     is_saved: bool,
@@ -120,7 +120,7 @@ enum Purpose {
 }
 
 impl<'m> Forwarder<'m> {
-    pub fn new(courier: Courier<'m>, limits: Limits) -> Self {
+    pub fn new(courier: OutboxProducer<'m>, limits: Limits) -> Self {
         Forwarder {
             courier,
             checkpoint: Checkpoint::NEW,
@@ -194,7 +194,7 @@ impl<'m> Forwarder<'m> {
         let last = self.courier.cluster.last_error();
         Some(match last.filter(|error| !error.is_retriable()).or(cause).or(last)? {
             // The same code in a Produce response shows only that the metadata is out of date.
-            error @ Courier::NO_SUCH_PARTITION => Obstacle::Fault(error),
+            error @ OutboxProducer::NO_SUCH_PARTITION => Obstacle::Fault(error),
             error if error.is_retriable() => Obstacle::Outage(error),
             error => Obstacle::Fault(error),
         })
@@ -449,7 +449,7 @@ impl Forwarder<'_> {
         let named = body.partition.filter(|partition| *partition < layout.partitions);
         let is_undecided = purpose == Purpose::NewRound || has_missing;
         if named != body.partition && is_undecided && number >= self.repartition_end {
-            return Err(Courier::NO_SUCH_PARTITION);
+            return Err(OutboxProducer::NO_SUCH_PARTITION);
         }
         let by_key = || partition_for_key(body.key()?, layout.partitions as usize);
         let partition = named.or_else(by_key).unwrap_or(layout.keyless);
@@ -525,7 +525,9 @@ impl Forwarder<'_> {
         self.courier.clear(&mut |_| {});
         match fill.purpose {
             // The round's layouts cannot change, so only a new round can wait for the partition.
-            _ if error == Courier::NO_SUCH_PARTITION && self.checkpoint.round.is_open() => return self.abandon_round(),
+            _ if error == OutboxProducer::NO_SUCH_PARTITION && self.checkpoint.round.is_open() => {
+                return self.abandon_round();
+            }
             Purpose::Repeat(_) => {
                 warn!("the outbox cannot build the batches that it has sent before its start: {}", error);
                 self.renounce_attempt();
@@ -642,7 +644,7 @@ impl Forwarder<'_> {
 }
 
 /// Whether the attempt waits for a missing partition that the outbox may have chosen itself, or is allowed to replace.
-fn has_shrunk(checkpoint: &Checkpoint, courier: &Courier<'_>, repartition_end: u64) -> bool {
+fn has_shrunk(checkpoint: &Checkpoint, courier: &OutboxProducer<'_>, repartition_end: u64) -> bool {
     checkpoint.round.layouts.iter().any(|layout| {
         let highest = if checkpoint.cursor < repartition_end { i32::MAX } else { layout.highest_chosen };
         layout.slot.is_some_and(|topic| courier.waits_for_missing_partition(topic, highest))

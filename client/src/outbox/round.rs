@@ -18,7 +18,7 @@
 //! the same record, so an equal count means the same records. Dropped or damaged records would break that rule, so they end
 //! the epoch.
 
-use crate::config::IS_HOST;
+use crate::platform::IS_HOST;
 use crate::producer::Numbers;
 use crate::slot::TopicSlot;
 use core::ops::Range;

@@ -18,7 +18,7 @@ use crate::cluster::hash_cluster_id;
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid, Resource};
 use crate::machine::{Machine, Socket};
-use crate::producer::{Courier, Memory, Record};
+use crate::producer::{Memory, OutboxProducer, Record};
 use crate::time::Time;
 use core::fmt;
 use kafka_view::Str;
@@ -84,7 +84,7 @@ impl<'m, S: Storage> Outbox<'m, S> {
         if !storage.geometry().is_valid() {
             return Err(Invalid::Geometry.into());
         }
-        let (courier, bytes) = Courier::new(&config.producer, memory, config.buffer_len, entropy)?;
+        let (courier, bytes) = OutboxProducer::new(&config.producer, memory, config.buffer_len, entropy)?;
         let log = Log::new(Buffer::new(storage, bytes));
         let (limits, max_len) = budget(&log)?;
         Ok(Outbox {

@@ -7,13 +7,14 @@
 use crate::cluster::{Links, Ticket};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
-use crate::slot::{OnHeap, PartitionSlot, Reserved, Rows, SocketRows, SocketSlot, Table};
+use crate::platform::HostOnly;
+use crate::slot::{InvalidSlotFlag, PartitionSlot, Reserved, SocketSlot, Table, TableStorage};
 use crate::time::NEVER;
 
 /// For this long after an answer, the next one counts as imminent.
 pub(super) const FLOWING_MS: u64 = 100;
 
-pub(super) struct Agenda<'m>(OnHeap<Lists<'m>>);
+pub(super) struct Agenda<'m>(HostOnly<Lists<'m>>);
 
 struct Lists<'m> {
     chains: Chains<'m>,
@@ -39,8 +40,8 @@ struct Leader {
 type Requests = heapless::Vec<(Ticket, usize), MAX_IN_FLIGHT>;
 
 pub(super) struct Memory {
-    chains: Rows<Successors, 1>,
-    requests: SocketRows<Requests, 1>,
+    chains: TableStorage<Successors, 1>,
+    requests: TableStorage<Requests, 1>,
     leaders: Reserved<Leader>,
 }
 
@@ -48,26 +49,26 @@ pub(super) struct Memory {
 impl Memory {
     pub fn new() -> Self {
         use crate::limits;
-        let (mut chains, mut requests) = (Rows::filled([None; 3]), SocketRows::new(Requests::new));
+        let (mut chains, mut requests) = (TableStorage::filled([None; 3]), TableStorage::from_fn(Requests::new));
         chains.reserve(limits::PARTITIONS, || [None; 3]);
-        requests.reserve(Requests::new);
+        requests.reserve(limits::SOCKETS, Requests::new);
         Memory { chains, requests, leaders: Reserved::new(limits::BROKERS) }
     }
 }
 
 impl<'m> Agenda<'m> {
-    pub fn new(memory: Option<&'m mut Memory>) -> Result<Self, Error> {
-        let Some(memory) = memory else { return Ok(Agenda(OnHeap::NONE)) };
+    pub fn new(memory: Option<&'m mut Memory>, invalid_slot: &'m InvalidSlotFlag) -> Result<Self, Error> {
+        let Some(memory) = memory else { return Ok(Agenda(HostOnly::NONE)) };
         let lists = Lists {
-            chains: memory.chains.table()?,
+            chains: memory.chains.table(invalid_slot)?,
             changed: List::EMPTY,
             finished: List::EMPTY,
             leaders: &mut memory.leaders,
-            requests: memory.requests.table()?,
+            requests: memory.requests.table(invalid_slot)?,
             sweep_at: NEVER,
             flows_until: 0,
         };
-        Ok(Agenda(OnHeap::new(|| Some(lists))))
+        Ok(Agenda(HostOnly::new(|| lists)))
     }
 
     pub fn is_kept(&self) -> bool {
@@ -252,12 +253,12 @@ impl<const KIND: usize> List<KIND> {
 #[cfg(all(test, feature = "alloc"))]
 mod tests {
     use super::*;
-    use crate::config::IS_HOST;
+    use crate::platform::IS_HOST;
     use crate::slot::Slot;
 
     fn with_agenda(test: impl FnOnce(&mut Agenda<'_>)) {
         let mut memory = Memory::new();
-        let mut agenda = Agenda::new(Some(&mut memory)).unwrap();
+        let mut agenda = Agenda::new(Some(&mut memory), InvalidSlotFlag::for_test()).unwrap();
         assert_eq!(agenda.is_kept(), IS_HOST);
         if IS_HOST {
             test(&mut agenda);

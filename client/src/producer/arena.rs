@@ -7,7 +7,7 @@
 //! A region can end in a *tail*, which moves with it but is not part of its [range](Arena::range).
 
 use crate::bytes::shift;
-use crate::config::IS_HOST;
+use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, Slot, Table};
 use core::ops::{Index, IndexMut, Range};
 

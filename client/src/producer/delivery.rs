@@ -3,6 +3,8 @@
 use super::batch;
 use super::outcome::Outcome;
 use super::pool::{Pool, Queue};
+use crate::cluster::Context;
+use crate::error::Error;
 use crate::slot::BlockSlot;
 use core::fmt;
 use kafka_view::Records;
@@ -21,9 +23,15 @@ pub struct Delivery<'a, 'm> {
 
 impl<'a, 'm> Delivery<'a, 'm> {
     /// The delivery of a queue's first batch, if that has its outcome.
-    pub(super) fn new(pool: &'a mut Pool<'m>, queue: &'a mut Queue, topic: &'a str, now: u64) -> Option<Self> {
+    pub(super) fn new(
+        pool: &'a mut Pool<'m>,
+        queue: &'a mut Queue,
+        topic: &'a str,
+        context: &Context<'_>,
+    ) -> Option<Self> {
         let (block, outcome) = Self::waiting_in(pool, queue)?;
-        Some(Delivery { pool, queue, block, topic, outcome, now, is_sent_again: false })
+        let outcome = if context.is_corrupt() { Outcome::Unknown(Error::Internal) } else { outcome };
+        Some(Delivery { pool, queue, block, topic, outcome, now: context.now(), is_sent_again: false })
     }
 
     pub(super) fn waiting_in(pool: &Pool<'_>, queue: &Queue) -> Option<(BlockSlot, Outcome)> {

@@ -7,10 +7,10 @@ use super::partitions::Partitions;
 use super::pool::Pool;
 use super::sequencer::Clock;
 use crate::cluster::{Brokers, Channel, Cluster, Lane, Ticket};
-use crate::config::IS_HOST;
 use crate::connection::{Payload, Splice};
 use crate::machine::{Machine, Socket};
-use crate::slot::{BlockSlot, OnHeap, PartitionSlot, Slot, SocketSlot, Table, slots_from};
+use crate::platform::{HostOnly, IS_HOST, SIZES};
+use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table, slots_from};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -18,7 +18,7 @@ use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicP
 use kafka_view::records::HEADER_LEN;
 
 /// The most partitions in one request.
-pub(super) const BATCHES_PER_REQUEST: usize = if IS_HOST { 256 } else { 4 };
+pub(super) const BATCHES_PER_REQUEST: usize = SIZES.partitions_per_request;
 
 /// While requests are queueing, two in flight keep the broker or the link busy.
 const BUSY_IN_FLIGHT: usize = 2;
@@ -42,14 +42,14 @@ pub(super) struct Request {
     splices: [Splice; BATCHES_PER_REQUEST],
     blocks: [Option<BlockSlot>; BATCHES_PER_REQUEST],
     /// Its region of the scratch, where there can be fewer regions than sockets.
-    region: OnHeap<usize>,
+    region: HostOnly<usize>,
 }
 
 impl Request {
     pub const NONE: Self = Request {
         splices: [Splice::EMPTY; BATCHES_PER_REQUEST],
         blocks: [None; BATCHES_PER_REQUEST],
-        region: OnHeap::NONE,
+        region: HostOnly::NONE,
     };
 }
 
@@ -145,7 +145,7 @@ impl<'m> Dispatcher<'m> {
         let writing = || brokers.links.slots().filter(|other| brokers.links[*other].connection.is_writing_records());
         let mut regions = 0..self.scratch.len().checked_div(partitions.pool.batch_len())?;
         let region = regions.find(|region| writing().all(|other| self.requests[other].region.get() != Some(region)))?;
-        self.requests[socket].region = OnHeap::new(|| Some(region));
+        self.requests[socket].region = HostOnly::new(|| region);
         Some(region)
     }
 

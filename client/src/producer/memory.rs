@@ -9,14 +9,15 @@ use super::pool::{Pool, Row, VACANT};
 use super::response::{NO_READINGS, Readings, Responses};
 use super::sequencer::Sequencer;
 use crate::bytes::take;
-use crate::cluster::{Cluster, Tables};
+use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
-use crate::slot::{OnHeap, Rows, SocketRows};
+use crate::platform::HostOnly;
+use crate::slot::TableStorage;
 #[cfg(feature = "alloc")]
 use crate::{
     cluster::{on_heap_limits, set_max_sockets},
-    config::IS_HOST,
     limits,
+    platform::IS_HOST,
 };
 
 const MIN_BLOCK_LEN: usize = 96;
@@ -68,14 +69,13 @@ pub struct Memory<
     const BROKERS: usize = 4,
     const BATCHES: usize = 6,
 > {
-    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    blocks: Rows<Row, BATCHES>,
-    sequencers: Rows<Sequencer, PARTITIONS>,
-    topics: Rows<Topic, TOPICS>,
-    requests: SocketRows<Request, SOCKETS>,
-    readings: SocketRows<Readings, SOCKETS>,
-    bytes: B,
-    heap: OnHeap<Heap>,
+    cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    blocks: TableStorage<Row, BATCHES>,
+    sequencers: TableStorage<Sequencer, PARTITIONS>,
+    topics: TableStorage<Topic, TOPICS>,
+    requests: TableStorage<Request, SOCKETS>,
+    readings: TableStorage<Readings, SOCKETS>,
+    heap: HostOnly<Heap>,
 }
 
 /// What `on_heap` has beyond the const parameters and the bytes.
@@ -92,14 +92,13 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     pub fn new(bytes: B) -> Self {
         const { assert!(Q >= 2, "a producer needs two batches") };
         Memory {
-            tables: Tables::new(),
-            blocks: Rows::filled(VACANT),
-            sequencers: Rows::filled(Sequencer::NEW),
-            topics: Rows::filled(Topic::NEW),
-            requests: SocketRows::new(|| Request::NONE),
-            readings: SocketRows::new(|| NO_READINGS),
-            bytes,
-            heap: OnHeap::NONE,
+            cluster: cluster::Memory::new(bytes),
+            blocks: TableStorage::filled(VACANT),
+            sequencers: TableStorage::filled(Sequencer::NEW),
+            topics: TableStorage::filled(Topic::NEW),
+            requests: TableStorage::from_fn(|| Request::NONE),
+            readings: TableStorage::from_fn(|| NO_READINGS),
+            heap: HostOnly::NONE,
         }
     }
 }
@@ -117,20 +116,20 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let for_sockets = if IS_HOST { ProducerConfig::new("").memory_len(16, 0, 0) } else { 0 };
         let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len.saturating_add(for_sockets)]));
-        memory.tables.reserve();
+        memory.cluster.reserve();
         // No batch is as short as its header.
         memory.blocks.reserve(len / kafka_view::records::HEADER_LEN, || VACANT);
         memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(|| Request::NONE);
-        memory.readings.reserve(|| NO_READINGS);
-        memory.heap = OnHeap::new(|| Some(Heap { agenda: agenda::Memory::new(), scratch: alloc::vec::Vec::new() }));
+        memory.requests.reserve(limits::SOCKETS, || Request::NONE);
+        memory.readings.reserve(limits::SOCKETS, || NO_READINGS);
+        memory.heap = HostOnly::new(|| Heap { agenda: agenda::Memory::new(), scratch: alloc::vec::Vec::new() });
         memory
     }
 
     #[doc = set_max_sockets!()]
     pub fn set_max_sockets(&mut self, sockets: usize) {
-        self.tables.set_max_sockets(sockets);
+        self.cluster.limit_sockets(sockets);
     }
 }
 
@@ -141,7 +140,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
 {
     /// Lets the client use the sockets of its network. It needs at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.tables.offer_sockets(sockets)
+        self.cluster.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a producer, and returns them with `spare_len` bytes for its owner.
@@ -152,10 +151,12 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Parts<'m>, &'m mut [u8]), Error> {
         config.check()?;
-        let mut bytes = self.bytes.as_mut();
+        let mut core = self.cluster.parts();
+        let invalid_slot = core.invalid_slot;
+        let mut bytes = core.bytes;
         Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN).saturating_add(spare_len))?;
         let spare = take(&mut bytes, spare_len);
-        let for_sockets = take(&mut bytes, config.memory_len(S, Q, 0));
+        core.bytes = take(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
         let mut batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
         let (scratch, agenda) = match (self.heap.get_mut(), config.compression) {
@@ -173,13 +174,13 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             }
             (None, None) => (&mut [][..], None),
         };
-        let pool = Pool::new(self.blocks.table()?, bytes, batch_len);
+        let pool = Pool::new(self.blocks.table(invalid_slot)?, bytes, batch_len);
         let parts = (
-            Cluster::with_tables(&config.client, &mut self.tables, for_sockets, entropy)?,
-            Partitioner::new(self.topics.table()?),
-            Partitions::new(config, pool, self.sequencers.table()?, Agenda::new(agenda)?),
-            Dispatcher::new(self.requests.table()?, scratch),
-            Responses::new(self.readings.table()?),
+            core.into_cluster(&config.client, entropy)?,
+            Partitioner::new(self.topics.table(invalid_slot)?),
+            Partitions::new(config, pool, self.sequencers.table(invalid_slot)?, Agenda::new(agenda, invalid_slot)?),
+            Dispatcher::new(self.requests.table(invalid_slot)?, scratch),
+            Responses::new(self.readings.table(invalid_slot)?),
         );
         Ok((parts, spare))
     }

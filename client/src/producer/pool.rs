@@ -7,8 +7,8 @@ use super::arena::{self, Arena, Effort};
 use super::batch::{Batch, Head};
 use super::block::Block;
 use super::overflow::Parked;
-use crate::config::IS_HOST;
 use crate::error::{Error, Resource};
+use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, Table};
 use core::ops::{Index, IndexMut, Range};
 

@@ -3,9 +3,9 @@
 use super::dispatch::BATCHES_PER_REQUEST;
 use super::partitions::{Answer, Partitions};
 use crate::cluster::{Arriving, Brokers, Ticket};
-use crate::config::IS_HOST;
 use crate::connection::response_events;
 use crate::error::{Error, ProtocolError};
+use crate::platform::IS_HOST;
 use crate::slot::{SocketSlot, Table, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;

@@ -14,10 +14,10 @@ use super::response::Responses;
 use super::sequencer::Clock;
 use crate::bytes::Writer;
 use crate::cluster::{Brokers, Cluster};
-use crate::config::IS_HOST;
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
+use crate::platform::IS_HOST;
 use crate::slot::BlockSlot;
 use crate::time::{LATE_MS, Time};
 use core::fmt;
@@ -136,7 +136,7 @@ impl<'m> Producer<'m> {
                 (topic, partitioner.unassigned(topic))
             }
         };
-        Delivery::new(&mut partitions.pool, queue, brokers.topics.name(topic), brokers.context.now())
+        Delivery::new(&mut partitions.pool, queue, brokers.topics.name(topic), &brokers.context)
     }
 
     /// Whether the delivery of every accepted record has been taken.
@@ -251,5 +251,28 @@ impl<'m> Machine<'m> for Producer<'m> {
 impl fmt::Debug for Producer<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Producer({:?})", self.cluster)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::machine::Action;
+
+    #[test]
+    fn after_an_invalid_slot_nothing_is_written_and_the_error_stays() {
+        let config = ProducerConfig::new("broker");
+        let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 6, 500)]);
+        let mut producer = Producer::new(&config, &mut memory, [0; 32]).unwrap();
+        let now = Time::new(0, None);
+        producer.send(&Record::new("t", b"value"), now).unwrap();
+        producer.advance(now);
+        producer.socket(0).unwrap().connected();
+        producer.advance(now);
+        assert_eq!(producer.socket(0).unwrap().action(), Some(Action::Write));
+
+        producer.brokers().context.corrupt();
+        assert_eq!(producer.socket(0).unwrap().action(), Some(Action::Close));
+        assert_eq!([producer.take_error(), producer.take_error()], [Some(Error::Internal); 2]);
     }
 }

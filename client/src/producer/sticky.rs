@@ -4,7 +4,7 @@
 
 use super::partitions::Partitions;
 use crate::cluster::{Brokers, Lane, Partition};
-use crate::config::IS_HOST;
+use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.

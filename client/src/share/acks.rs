@@ -1,12 +1,11 @@
 //! The acknowledgements of one partition: those that are queued, and those that have been sent.
 
-use crate::config::IS_HOST;
 use crate::error::Error;
+use crate::platform::SIZES;
 use core::ops::RangeInclusive;
 use kafka_view::share::{AcknowledgeType, Acknowledgements};
 
-/// The ranges of acknowledgements per partition and request. More of them take more requests.
-pub(super) const ACK_RANGES: usize = if IS_HOST { 16 } else { 8 };
+pub(super) const ACK_RANGES: usize = SIZES.ack_ranges;
 
 pub(super) struct Acks {
     /// Whether the queue may renew a lock.

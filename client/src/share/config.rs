@@ -1,8 +1,9 @@
 //! The settings of a share consumer.
 
 use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
-use crate::config::{Config, IS_HOST};
+use crate::config::Config;
 use crate::fetched::DEFAULT_WINDOW_LEN;
+use crate::platform::IS_HOST;
 
 /// The default's limit on a host, until it grows to whole batches.
 pub(super) const STRICT_RECORDS: u32 = 500;

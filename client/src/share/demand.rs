@@ -2,7 +2,7 @@
 
 use super::intake::Intake;
 use super::pace::Pace;
-use crate::slot::OnHeap;
+use crate::platform::HostOnly;
 
 pub(super) struct Demand {
     /// Whether the last poll found nothing. Only then are records acquired, because their locks start to run.
@@ -12,12 +12,12 @@ pub(super) struct Demand {
     is_closing: bool,
     pub pace: Pace,
     /// Present if the consumer may grow to whole batches.
-    pub intake: OnHeap<Intake>,
+    pub intake: HostOnly<Intake>,
 }
 
 impl Demand {
     pub fn new(may_grow: bool) -> Self {
-        let intake = OnHeap::new(|| may_grow.then_some(Intake::NEW));
+        let intake = HostOnly::from_option(|| may_grow.then_some(Intake::NEW));
         Demand { wants_records: false, is_flushing: false, is_closing: false, pace: Pace::NEW, intake }
     }
 

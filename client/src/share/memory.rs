@@ -5,12 +5,13 @@ use super::partition::SharePartition;
 use super::ranges::{RANGE_LEN, Ranges};
 use super::session::Session;
 use super::sessions::Sessions;
-use crate::cluster::{Cluster, Tables};
+use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::{OnHeap, Reserved, Rows, SocketRows};
+use crate::platform::HostOnly;
+use crate::slot::{Reserved, TableStorage};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
 const RANGES_SHARE: usize = 4;
@@ -29,27 +30,25 @@ pub struct Memory<
     const TOPICS: usize = 1,
     const BROKERS: usize = 4,
 > {
-    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: Rows<Cursor, PARTITIONS>,
-    partitions: Rows<SharePartition, PARTITIONS>,
-    sessions: SocketRows<Session, SOCKETS>,
-    bytes: B,
+    cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    cursors: TableStorage<Cursor, PARTITIONS>,
+    partitions: TableStorage<SharePartition, PARTITIONS>,
+    sessions: TableStorage<Session, SOCKETS>,
     extras: HeapExtras<'m>,
     /// The acquired ranges of all sockets that `on_heap` can have. Other memories keep theirs in `bytes`.
-    ranges: OnHeap<Reserved<u8>>,
+    ranges: HostOnly<Reserved<u8>>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
     pub fn new(bytes: B) -> Self {
         Memory {
-            tables: Tables::new(),
-            cursors: Rows::filled(Cursor::NEW),
-            partitions: Rows::from_fn(SharePartition::new),
-            sessions: SocketRows::new(|| Session::NONE),
-            bytes,
+            cluster: cluster::Memory::new(bytes),
+            cursors: TableStorage::filled(Cursor::NEW),
+            partitions: TableStorage::from_fn(SharePartition::new),
+            sessions: TableStorage::from_fn(|| Session::NONE),
             extras: HeapExtras::default(),
-            ranges: OnHeap::NONE,
+            ranges: HostOnly::NONE,
         }
     }
 }
@@ -67,12 +66,12 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let extras = HeapExtras::new(len);
-        let (spare_len, ranges) = (extras.window_len(), OnHeap::new(|| Some(Reserved::new(0))));
+        let (spare_len, ranges) = (extras.window_len(), HostOnly::new(|| Reserved::new(0)));
         let ranges_len = if ranges.get().is_some() { 0 } else { spare_len / RANGES_SHARE };
         let bytes = alloc::vec![0; len.saturating_add(8 * (spare_len + ranges_len))];
         let mut memory = alloc::boxed::Box::new(Memory { extras, ranges, ..Self::new(bytes) });
-        memory.sessions.reserve(|| Session::NONE);
-        memory.tables.reserve();
+        memory.sessions.reserve(limits::SOCKETS, || Session::NONE);
+        memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
         memory
@@ -80,7 +79,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
 
     #[doc = crate::cluster::set_max_sockets!()]
     pub fn set_max_sockets(&mut self, sockets: usize) {
-        self.tables.set_max_sockets(sockets);
+        self.cluster.limit_sockets(sockets);
     }
 }
 
@@ -97,7 +96,7 @@ impl ShareConfig<'_> {
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        self.tables.offer_sockets(sockets)
+        self.cluster.offer_sockets(sockets)
     }
 
     /// Divides the memory among the parts of a consumer.
@@ -112,17 +111,26 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             config.ranges_per_session().saturating_mul(sockets).saturating_add(spare_ranges).saturating_mul(RANGE_LEN)
         };
         let window_len = config.window_len.saturating_add(spare_len);
-        let (partitions, sessions) = (self.partitions.table()?, self.sessions.table()?);
+        let mut core = self.cluster.parts();
+        let invalid_slot = core.invalid_slot;
+        let (partitions, sessions) = (self.partitions.table(invalid_slot)?, self.sessions.table(invalid_slot)?);
         let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges_len(S) };
-        let mut layout = Layout::new(client, window_len, S, reserved_len, self.bytes.as_mut())?;
+        let mut layout = Layout::new(client, window_len, S, reserved_len, core.bytes)?;
         if let Some(bytes) = self.ranges.get_mut() {
             let len = ranges_len(sessions.capacity());
             *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
             layout.reserved = bytes;
         }
-        let cluster = Cluster::with_tables(client, &mut self.tables, layout.sockets, entropy)?;
-        let fetcher =
-            Fetcher::new(client, window_len, config.group, self.cursors.table()?, layout.records, self.extras.codecs());
+        core.bytes = layout.sockets;
+        let cluster = core.into_cluster(client, entropy)?;
+        let fetcher = Fetcher::new(
+            client,
+            window_len,
+            config.group,
+            self.cursors.table(invalid_slot)?,
+            layout.records,
+            self.extras.codecs(),
+        );
         Ok((cluster, Sessions::new(config, partitions, sessions, Ranges::new(layout.reserved), fetcher)))
     }
 }

@@ -4,11 +4,12 @@ use super::acks::Acks;
 use super::locks::{Locks, State};
 use super::ranges::Span;
 use crate::error::Error;
-use crate::slot::{OnHeap, PartitionSlot, SocketSlot};
+use crate::platform::HostOnly;
+use crate::slot::{PartitionSlot, SocketSlot};
 use kafka_view::Uuid;
 
 /// The next entry in the list of active partitions, or `Some(None)` at its end. A resting partition has none.
-pub(super) type Link = OnHeap<Option<PartitionSlot>>;
+pub(super) type Link = HostOnly<Option<PartitionSlot>>;
 
 pub(super) struct SharePartition {
     is_assigned: bool,

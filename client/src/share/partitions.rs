@@ -19,7 +19,7 @@ pub(super) struct Walk(Option<PartitionSlot>);
 
 impl<'m> Partitions<'m> {
     pub fn new(table: Table<'m, PartitionSlot, SharePartition>) -> Self {
-        Partitions { table, len: 0, first: Link::new(|| Some(None)) }
+        Partitions { table, len: 0, first: Link::from_option(|| Some(None)) }
     }
 
     pub fn set_len(&mut self, len: usize) {
@@ -56,7 +56,7 @@ impl<'m> Partitions<'m> {
     /// Makes a partition active. Returns whether it was resting.
     pub fn wake(&mut self, slot: PartitionSlot) -> bool {
         let Some(first) = self.first.get_mut().filter(|_| self.table[slot].link.get().is_none()) else { return false };
-        self.table[slot].link = Link::new(|| Some(first.replace(slot)));
+        self.table[slot].link = Link::from_option(|| Some(first.replace(slot)));
         true
     }
 

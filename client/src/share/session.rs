@@ -1,7 +1,7 @@
 //! The share session on one socket. It ends with its connection.
 
 use crate::cluster::Ticket;
-use crate::config::IS_HOST;
+use crate::platform::IS_HOST;
 
 #[derive(Clone, Copy)]
 pub(super) struct Session {

@@ -15,7 +15,8 @@ use crate::coordination::{Intent, MAX_TOPICS, Membership};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};
-use crate::slot::{OnHeap, slots_from};
+use crate::platform::HostOnly;
+use crate::slot::slots_from;
 use crate::time::Time;
 use core::fmt;
 use core::task::Poll;
@@ -34,7 +35,7 @@ pub struct ShareConsumer<'m> {
     /// Whether it leaves the group without waiting for its sessions to close.
     is_abandoned: bool,
     /// The revision of the topics that the resting partitions agree with.
-    revision: OnHeap<u64>,
+    revision: HostOnly<u64>,
     demand: Demand,
     cluster: Cluster<'m>,
     sessions: Sessions<'m>,
@@ -72,7 +73,7 @@ impl<'m> ShareConsumer<'m> {
         Ok(ShareConsumer {
             is_held_back: false,
             is_abandoned: false,
-            revision: OnHeap::NONE,
+            revision: HostOnly::NONE,
             demand: Demand::new(config.may_grow()),
             member: Membership::new(&mut cluster.brokers.context),
             cluster,
@@ -286,7 +287,7 @@ impl<'m> ShareConsumer<'m> {
             sessions.wake_all(); // leaders may have moved
         }
         sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
-        self.revision = OnHeap::new(|| brokers.topics.revision());
+        self.revision = HostOnly::from_option(|| brokers.topics.revision());
         for slot in sessions.partitions.active() {
             let _ = brokers.context.poll_timer(sessions.fetcher.cursors[slot].backoff.until()); // for the wake-up
         }

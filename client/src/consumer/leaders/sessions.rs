@@ -7,7 +7,8 @@ use super::{Leaders, Request, cost, idle_wait_ms, next_request};
 use crate::cluster::{Brokers, Lane};
 use crate::consumer::positions::Positions;
 use crate::fetched::{Selection, Session, Shelf, Step};
-use crate::slot::{OnHeap, PartitionSlot, SocketSlot};
+use crate::platform::HostOnly;
+use crate::slot::{PartitionSlot, SocketSlot};
 
 /// The bytes of a partition that a request removes from its session.
 const FORGOTTEN_LEN: usize = 4;
@@ -18,7 +19,7 @@ const SESSIONLESS_MS: u32 = 10_000;
 impl Leaders<'_> {
     /// The session of a socket, unless it is closed.
     pub(super) fn session(&self, socket: SocketSlot) -> Option<&Session> {
-        OnHeap::new(|| self.leaders[socket].session.get()).get().copied().filter(|session| session.is_open())
+        HostOnly::from_option(|| self.leaders[socket].session.get()).get().copied().filter(|session| session.is_open())
     }
 
     /// Ends the sessions that cannot go on, and shelves the partitions for which this round has nothing to do.
@@ -70,7 +71,7 @@ impl Leaders<'_> {
     }
 
     fn avoid_sessions(&mut self, brokers: &Brokers<'_>) {
-        self.sessionless_until = OnHeap::new(|| Some(brokers.context.after(SESSIONLESS_MS)));
+        self.sessionless_until = HostOnly::new(|| brokers.context.after(SESSIONLESS_MS));
     }
 
     /// Starts a session with the Fetch for `selection`, if it can have one.
@@ -85,7 +86,7 @@ impl Leaders<'_> {
         }
         let place = &mut self.leaders[socket].session;
         let session = Session::open(&brokers.links, socket, leader, selection, place.get())?;
-        *place = OnHeap::new(|| Some(session));
+        *place = HostOnly::new(|| session);
         Some(session.step(None))
     }
 
@@ -151,8 +152,8 @@ impl Leaders<'_> {
         } else {
             limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
         }
-        let step = OnHeap::new(|| Some(session.step(has_forgotten.then_some(&forgotten))));
-        self.leaders[socket].sent_at = OnHeap::new(|| limits.idle_wait_ms.is_none().then_some(now));
+        let step = HostOnly::new(|| session.step(has_forgotten.then_some(&forgotten)));
+        self.leaders[socket].sent_at = HostOnly::from_option(|| limits.idle_wait_ms.is_none().then_some(now));
         let ticket = positions.fetcher.send_step(brokers, socket, &selection, &limits, step);
         self.leaders[socket].request = ticket.map(|ticket| (ticket, Request::Fetch));
     }

@@ -30,7 +30,7 @@ const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
 /// The most send windows that one round may fill.
 const MAX_WINDOWS: usize = 4;
 
-pub(crate) struct Courier<'m> {
+pub(crate) struct OutboxProducer<'m> {
     partitions: Partitions<'m>,
     partitioner: Partitioner<'m>,
     dispatcher: Dispatcher<'m>,
@@ -94,7 +94,7 @@ impl Failure {
     }
 }
 
-impl<'m> Courier<'m> {
+impl<'m> OutboxProducer<'m> {
     /// Also returns `spare_len` bytes of the memory.
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
@@ -107,7 +107,7 @@ impl<'m> Courier<'m> {
         cluster.brokers.topics.allow_sparse();
         partitions.keep_batches_whole();
         let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
-        let courier = Courier {
+        let courier = OutboxProducer {
             partitions,
             partitioner,
             dispatcher,
@@ -140,7 +140,7 @@ impl<'m> Courier<'m> {
 }
 
 /// Filling the batches.
-impl Courier<'_> {
+impl OutboxProducer<'_> {
     /// Checks that a record can be sent one day, as far as that depends on the client.
     pub fn check(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
@@ -353,7 +353,7 @@ impl Courier<'_> {
 }
 
 /// The steps of each `advance`, in their order.
-impl Courier<'_> {
+impl OutboxProducer<'_> {
     /// Reads the responses. Returns whether a refresh of the metadata has ended, or a new producer ID has come.
     pub fn begin(&mut self, now: Time) -> bool {
         // No numbers are lost with a topic, because all partitions share the courier's epochs.

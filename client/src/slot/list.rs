@@ -1,0 +1,89 @@
+//! A bounded vector in a `Memory`.
+
+use super::Reserved;
+use crate::platform::HostOnly;
+use core::ops::{Deref, DerefMut};
+use heapless::VecView;
+
+/// The room of a [`List`]: for `N` rows, or for more after [`reserve`](Self::reserve).
+pub(crate) struct ListStorage<T, const N: usize> {
+    fixed: heapless::Vec<T, N>,
+    heap: HostOnly<Reserved<T>>,
+}
+
+impl<T, const N: usize> ListStorage<T, N> {
+    pub const fn new() -> Self {
+        ListStorage { fixed: heapless::Vec::new(), heap: HostOnly::NONE }
+    }
+
+    /// On a host, replaces the fixed rows with room on the heap for `capacity` rows.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, capacity: usize) {
+        self.heap = HostOnly::new(|| Reserved::new(capacity));
+    }
+
+    pub fn list(&mut self) -> List<'_, T> {
+        List { fixed: &mut self.fixed, heap: self.heap.as_mut() }
+    }
+}
+
+/// A vector that never allocates.
+pub(crate) struct List<'m, T> {
+    fixed: &'m mut VecView<T>,
+    /// If it is present, it holds all rows.
+    heap: HostOnly<&'m mut Reserved<T>>,
+}
+
+impl<'m, T> List<'m, T> {
+    pub fn new(fixed: &'m mut VecView<T>) -> Self {
+        List { fixed, heap: HostOnly::NONE }
+    }
+
+    pub fn move_to(&mut self, heap: &'m mut Reserved<T>) {
+        debug_assert!(self.is_empty(), "the rows would be lost");
+        self.heap = HostOnly::new(|| heap);
+    }
+
+    pub fn is_on_heap(&self) -> bool {
+        self.heap.get().is_some()
+    }
+
+    pub fn capacity(&self) -> usize {
+        self.heap.get().map_or(self.fixed.capacity(), |heap| heap.capacity())
+    }
+
+    pub fn push(&mut self, row: T) -> Result<(), T> {
+        match self.heap.get_mut() {
+            Some(heap) => heap.push(row),
+            None => self.fixed.push(row),
+        }
+    }
+
+    pub fn retain_mut(&mut self, keep: impl FnMut(&mut T) -> bool) {
+        match self.heap.get_mut() {
+            Some(heap) => heap.retain_mut(keep),
+            None => self.fixed.retain_mut(keep),
+        }
+    }
+
+    pub fn clear(&mut self) {
+        match self.heap.get_mut() {
+            Some(heap) => heap.retain_mut(|_| false),
+            None => self.fixed.clear(),
+        }
+    }
+}
+
+impl<T> Deref for List<'_, T> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        self.heap.get().map_or(self.fixed, |heap| heap)
+    }
+}
+
+impl<T> DerefMut for List<'_, T> {
+    fn deref_mut(&mut self) -> &mut [T] {
+        self.heap.get_mut().map_or(self.fixed, |heap| heap)
+    }
+}

@@ -1,0 +1,136 @@
+//! The partitions that need attention, so that a client does not have to visit all of them in each round.
+
+use super::{PartitionSlot, Table};
+
+/// A set of partitions, in the order of their insertion. Inserting and popping take constant time.
+pub(crate) struct ReadySet<'m> {
+    links: ReadyLinks<'m>,
+    queue: ReadyQueue,
+}
+
+impl<'m> ReadySet<'m> {
+    pub fn new(links: ReadyLinks<'m>) -> Self {
+        ReadySet { links, queue: ReadyQueue::EMPTY }
+    }
+
+    pub fn contains(&self, slot: PartitionSlot) -> bool {
+        self.links[slot].is_queued()
+    }
+
+    /// Appends a partition unless the set contains it. Returns whether it is new.
+    pub fn insert(&mut self, slot: PartitionSlot) -> bool {
+        self.queue.push(&mut self.links, slot)
+    }
+
+    /// Removes the partition that was inserted first.
+    pub fn pop(&mut self) -> Option<PartitionSlot> {
+        self.queue.pop(&mut self.links)
+    }
+
+    /// Keeps the partitions for which `keep` returns `true`, in their order.
+    pub fn retain(&mut self, keep: impl FnMut(PartitionSlot) -> bool) {
+        self.queue.retain(&mut self.links, keep);
+    }
+
+    pub fn first(&self) -> Option<PartitionSlot> {
+        self.queue.first()
+    }
+
+    /// The partition after `slot`. Unlike [`iter`](Self::iter), it lets a loop insert partitions, which the loop then visits too.
+    pub fn after(&self, slot: PartitionSlot) -> Option<PartitionSlot> {
+        self.links[slot].0.filter(|next| *next != slot)
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = PartitionSlot> {
+        core::iter::successors(self.first(), |slot| self.after(*slot))
+    }
+}
+
+/// A partition's successor in its queue. The last partition is its own successor.
+#[derive(Clone, Copy)]
+pub(crate) struct ReadyLink(Option<PartitionSlot>);
+
+impl ReadyLink {
+    pub const NONE: Self = ReadyLink(None);
+
+    pub fn is_queued(self) -> bool {
+        self.0.is_some()
+    }
+}
+
+type ReadyLinks<'m> = Table<'m, PartitionSlot, ReadyLink>;
+
+/// The ends of a [`ReadySet`]. Several queues can share one table of links, and a partition is then in at most one of them.
+#[derive(Clone, Copy)]
+pub(crate) struct ReadyQueue {
+    first: Option<PartitionSlot>,
+    last: Option<PartitionSlot>,
+}
+
+impl ReadyQueue {
+    pub const EMPTY: Self = ReadyQueue { first: None, last: None };
+
+    pub fn first(&self) -> Option<PartitionSlot> {
+        self.first
+    }
+
+    /// Appends a partition unless it is in a queue. Returns whether it is new.
+    pub fn push(&mut self, links: &mut ReadyLinks<'_>, slot: PartitionSlot) -> bool {
+        if links[slot].is_queued() {
+            return false;
+        }
+        links[slot] = ReadyLink(Some(slot));
+        match self.last.replace(slot) {
+            Some(last) => links[last] = ReadyLink(Some(slot)),
+            None => self.first = Some(slot),
+        }
+        true
+    }
+
+    pub fn pop(&mut self, links: &mut ReadyLinks<'_>) -> Option<PartitionSlot> {
+        let slot = self.first?;
+        self.first = links[slot].0.take().filter(|next| *next != slot);
+        if self.first.is_none() {
+            self.last = None;
+        }
+        Some(slot)
+    }
+
+    pub fn retain(&mut self, links: &mut ReadyLinks<'_>, mut keep: impl FnMut(PartitionSlot) -> bool) {
+        let mut unvisited = core::mem::replace(self, Self::EMPTY);
+        while let Some(slot) = unvisited.pop(links) {
+            if keep(slot) {
+                self.push(links, slot);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::slot::Slot;
+    use std::vec::Vec;
+
+    #[test]
+    fn it_agrees_with_a_vector() {
+        let mut links = [ReadyLink::NONE; 7];
+        let mut set = ReadySet::new(Table::new(&mut links).unwrap());
+        let mut model = Vec::new();
+        let mut random = oorandom::Rand32::new(1);
+        for _ in 0..2000 {
+            let slot = PartitionSlot::at(random.rand_range(0..7) as usize);
+            assert_eq!(set.contains(slot), model.contains(&slot));
+            match random.rand_range(0..4) {
+                0 => assert_eq!(set.pop(), (!model.is_empty()).then(|| model.remove(0))),
+                1 => {
+                    set.retain(|other| other != slot);
+                    model.retain(|other| *other != slot);
+                }
+                _ if set.insert(slot) => model.push(slot),
+                _ => {}
+            }
+            assert_eq!(set.iter().collect::<Vec<_>>(), model);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Room on the heap that is reserved when a `Memory` is made. It does not become resident until it is used.
+
+use core::ops::{Deref, DerefMut};
+
+/// A vector that never allocates again.
+#[cfg(feature = "alloc")]
+pub(crate) struct Reserved<T>(alloc::vec::Vec<T>);
+
+#[cfg(feature = "alloc")]
+impl<T> Reserved<T> {
+    pub fn new(capacity: usize) -> Self {
+        Reserved(alloc::vec::Vec::with_capacity(capacity))
+    }
+
+    pub fn capacity(&self) -> usize {
+        self.0.capacity()
+    }
+
+    pub fn push(&mut self, row: T) -> Result<(), T> {
+        if self.len() == self.capacity() {
+            return Err(row);
+        }
+        self.0.push(row);
+        Ok(())
+    }
+
+    pub(super) fn retain_mut(&mut self, keep: impl FnMut(&mut T) -> bool) {
+        self.0.retain_mut(keep);
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Reserved<u8> {
+    /// Bytes that are not resident until they are written, unless the allocator has no room for them.
+    pub fn zeroed(len: usize) -> Option<Self> {
+        <u8 as zerocopy::FromZeros>::new_vec_zeroed(len).ok().map(Reserved)
+    }
+}
+
+/// Without a heap, there is no room.
+#[cfg(not(feature = "alloc"))]
+pub(crate) struct Reserved<T>([T; 0]);
+
+#[cfg(not(feature = "alloc"))]
+impl<T> Reserved<T> {
+    pub fn capacity(&self) -> usize {
+        0
+    }
+
+    pub fn push(&mut self, row: T) -> Result<(), T> {
+        Err(row)
+    }
+
+    pub(super) fn retain_mut(&mut self, _: impl FnMut(&mut T) -> bool) {}
+}
+
+#[cfg(not(feature = "alloc"))]
+impl Reserved<u8> {
+    pub fn zeroed(_: usize) -> Option<Self> {
+        None
+    }
+}
+
+impl<T> Deref for Reserved<T> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        &self.0
+    }
+}
+
+impl<T> DerefMut for Reserved<T> {
+    fn deref_mut(&mut self) -> &mut [T] {
+        &mut self.0
+    }
+}
