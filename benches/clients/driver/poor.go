@@ -13,6 +13,7 @@ const (
 	// What a record takes in a batch, besides its key and value.
 	recordOverhead = 9
 	poorLimit      = 240 * time.Second
+	requestTimeout = 30 * time.Second
 
 	minFill         = 0.7
 	maxBytesPerByte = 1.3
@@ -46,6 +47,15 @@ func (o outcome) storedBytes() float64 {
 	return float64(o.delivered * (records.KeyLen + o.valueLen + recordOverhead))
 }
 
+// excusedBytes is what the link carries until a producer's request times out after a drop. The other clients make up for that
+// within the run, but a producer's backlog expires first.
+func (o outcome) excusedBytes() float64 {
+	if o.startsFast && o.role == producer {
+		return float64(o.rate) * requestTimeout.Seconds()
+	}
+	return 0
+}
+
 func reportPoor(outcomes []outcome) bool {
 	var misses []string
 	for i, o := range outcomes {
@@ -73,7 +83,7 @@ func reportPoor(outcomes []outcome) bool {
 		if fill < minFill {
 			misses = append(misses, fmt.Sprintf("`%s` fills %.1f %% of the link, instead of %.0f %%", o.name(), fill*100, minFill*100))
 		}
-		if o.delivered > 0 && perByte > maxBytesPerByte {
+		if o.delivered > 0 && (float64(o.linkBytes)-o.excusedBytes())/o.storedBytes() > maxBytesPerByte {
 			misses = append(misses, fmt.Sprintf("`%s` takes %.2f link bytes per stored byte, instead of %.1f", o.name(), perByte, maxBytesPerByte))
 		}
 		// Only a producer may give records up, when its delivery timeout has passed.
