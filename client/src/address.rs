@@ -18,28 +18,45 @@ pub struct Address<'a> {
 impl<'a> Address<'a> {
     /// The entries of a bootstrap list, with `None` for an invalid one.
     pub(crate) fn list(list: &'a str) -> impl Iterator<Item = Option<Self>> {
-        list.as_bytes().split(|byte| matches!(byte, b',' | ..=b' ')).filter(|entry| !entry.is_empty()).map(Self::parse)
+        let is_separator = |byte: &u8| matches!(byte, b',' | ..=b' ');
+        list.as_bytes().split(is_separator).filter(|entry| !entry.is_empty()).map(Self::parse)
     }
 
+    /// Parses `host`, `host:port`, `[ipv6]` or `[ipv6]:port`.
     fn parse(entry: &'a [u8]) -> Option<Self> {
         // Other schemes are refused: they ask for TLS or SASL, which an address cannot turn on.
         let entry = entry.strip_prefix(b"PLAINTEXT://").unwrap_or(entry);
-        let (entry, end) = entry.strip_prefix(b"[").map_or((entry, b':'), |rest| (rest, b']'));
-        let (host, rest) = entry.split_at_checked(entry.iter().take_while(|byte| **byte != end).count())?;
-        let port = match (end, rest) {
-            (b':', []) | (b']', [_]) => DEFAULT_PORT,
-            (b':', [_, digits @ ..]) | (b']', [_, b':', digits @ ..]) => decimal(digits)?.try_into().ok()?,
+        let (host, after_host) = match entry.strip_prefix(b"[") {
+            Some(bracketed) => {
+                let (host, rest) = split_before(bracketed, b']')?;
+                (host, rest.strip_prefix(b"]")?)
+            }
+            None => split_before(entry, b':')?,
+        };
+        let port = match after_host {
+            [] => DEFAULT_PORT,
+            [b':', digits @ ..] => decimal(digits)?.try_into().ok()?,
             _ => return None,
         };
-        (port != 0 && !host.is_empty()).then_some(Address { host: core::str::from_utf8(host).ok()?, port })
+        if port == 0 || host.is_empty() {
+            return None;
+        }
+        Some(Address { host: core::str::from_utf8(host).ok()?, port })
     }
 }
 
 impl fmt::Display for Address<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (open, close) = if self.host.bytes().any(|byte| byte == b':') { ("[", "]") } else { ("", "") };
-        write!(f, "{open}{}{close}:{}", self.host, self.port)
+        let Address { host, port } = self;
+        let is_ipv6 = host.bytes().any(|byte| byte == b':');
+        if is_ipv6 { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
     }
+}
+
+/// Splits `bytes` before the first `delimiter`, or at the end if there is none.
+fn split_before(bytes: &[u8], delimiter: u8) -> Option<(&[u8], &[u8])> {
+    let len = bytes.iter().take_while(|byte| **byte != delimiter).count();
+    bytes.split_at_checked(len)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Handling bytes without a path to a panic.
+//! Copies, splits and writes byte slices without any code path that can panic.
 
 use core::ops::Range;
 
@@ -10,19 +10,25 @@ pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
     }
 }
 
-/// Copies some bytes to the position `to`, which may overlap them. This replaces `copy_within`, which contains a panic.
+/// Copies the range `from` to the position `to`. The two may overlap. This replaces `copy_within`, which can panic.
 #[inline(never)]
 pub(crate) fn shift(bytes: &mut [u8], from: Range<usize>, to: usize) {
-    let (distance, mut left) = (from.start.abs_diff(to), from.len());
-    while left.min(distance) > 0 {
-        let len = left.min(distance);
-        // The first piece to move is the one that the others would overwrite.
-        let at = if to > from.start { left - len } else { from.len() - left };
-        let span = bytes.get_mut(from.start.min(to) + at..).and_then(|span| span.split_at_mut_checked(distance));
-        let Some((low, high)) = span else { return };
-        let (target, source) = if to > from.start { (high, low) } else { (low, high) };
-        copy(target, source.get(..len).unwrap_or_default());
-        left -= len;
+    let distance = from.start.abs_diff(to);
+    let is_toward_end = to > from.start;
+    let mut remaining = from.len();
+    // A chunk of at most `distance` bytes does not overlap its target.
+    while remaining > 0 && distance > 0 {
+        let chunk_len = remaining.min(distance);
+        // The first chunk to move is the one that the others would overwrite.
+        let chunk_offset = if is_toward_end { remaining - chunk_len } else { from.len() - remaining };
+        let Some(span) = bytes.get_mut(from.start.min(to) + chunk_offset..) else { return };
+        let Some((low, high)) = span.split_at_mut_checked(distance) else { return };
+        if is_toward_end {
+            copy(high, low.get(..chunk_len).unwrap_or_default());
+        } else {
+            copy(low, high.get(..chunk_len).unwrap_or_default());
+        }
+        remaining -= chunk_len;
     }
 }
 
@@ -34,9 +40,14 @@ pub(crate) fn take<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
     front
 }
 
-/// Parses decimal digits. No digits are 0.
+/// Parses decimal digits. An empty slice is 0.
 pub(crate) fn decimal(digits: &[u8]) -> Option<u32> {
-    digits.iter().try_fold(0u32, |sum, digit| sum.checked_mul(10)?.checked_add(char::from(*digit).to_digit(10)?))
+    let mut value = 0u32;
+    for digit in digits {
+        let digit = char::from(*digit).to_digit(10)?;
+        value = value.checked_mul(10)?.checked_add(digit)?;
+    }
+    Some(value)
 }
 
 /// Cuts a signed varint from the front of `bytes`.
@@ -46,7 +57,7 @@ pub(crate) fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
     Some(value)
 }
 
-/// Appends to a buffer, and keeps counting when it is full.
+/// Appends to a buffer, and keeps counting when the buffer is full, so that the caller learns the needed length.
 pub(crate) struct Writer<'b> {
     buffer: &'b mut [u8],
     len: usize,

@@ -2,44 +2,48 @@
 //!
 //! The producer and the consumers are built on [`Cluster`]. Use it directly for other requests.
 
-// From the bottom up: `context` has the clock; `topics`, `nodes` and `links` are the tables; `brokers` combines them with
-// `probes`, `queue` and `refresh`; `call` and `refusal` are the request engine; `metadata` is its first user.
+// The modules, from the bottom up:
+// - `context` has the clock and the latest error.
+// - `topics`, `nodes` and `socket_pool` are the tables.
+// - `any_broker`, `connect_queue` and `refresh` decide where to connect, and when to ask for metadata.
+// - `brokers` combines all of these.
+// - `request` and `broker_error` are the request engine, which `metadata` and `coordinator` use.
+mod any_broker;
 mod backoff;
+mod broker_error;
 mod brokers;
-mod call;
+mod connect_queue;
 mod context;
 mod coordinator;
-mod idle;
-mod link;
-mod links;
+mod idle_poll;
 mod lookup;
 mod memory;
 mod metadata;
 mod nodes;
-mod probes;
-mod queue;
+mod pooled_socket;
 mod refresh;
-mod refusal;
+mod request;
 mod routing;
+mod socket_pool;
 mod state;
 mod topics;
 mod warnings;
 
 pub(crate) use backoff::Backoff;
+pub(crate) use broker_error::Refusal;
 pub(crate) use brokers::Brokers;
-pub(crate) use call::{Arriving, Call, Channel, Ticket, WholeResponse};
+pub(crate) use connect_queue::Lane;
 pub(crate) use context::Context;
 pub(crate) use coordinator::Coordinator;
-pub(crate) use idle::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
-pub(crate) use links::Links;
+pub(crate) use idle_poll::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 pub use memory::Memory;
 #[cfg(test)]
 pub(crate) use memory::with_brokers;
 #[cfg(feature = "alloc")]
 pub(crate) use memory::{on_heap_limits, set_max_sockets};
 pub(crate) use metadata::hash_cluster_id;
-pub(crate) use queue::Lane;
-pub(crate) use refusal::Refusal;
+pub(crate) use request::{Arriving, Call, Channel, Ticket, WholeResponse};
 pub use routing::{Route, Target};
+pub(crate) use socket_pool::Links;
 pub use state::Cluster;
 pub(crate) use topics::{Coverage, MAX_NAME_LEN, Partition, TopicState, Topics};

@@ -34,7 +34,7 @@ pub struct Config<'a> {
     ///
     /// It is ignored if `max_idle_ms` is below 3 minutes. Otherwise, the longer of the two applies.
     pub max_idle_with_keepalive_ms: u32,
-    /// The pause after a failure. It doubles with each further one, and jitter takes off up to half. Default: 100 ms.
+    /// The pause after a failure. It doubles with each further failure, and jitter takes off up to half. Default: 100 ms.
     pub backoff_ms: u32,
     /// The longest pause after a failure. Default: 1 s.
     pub max_backoff_ms: u32,
@@ -73,14 +73,24 @@ impl<'a> Config<'a> {
 
     /// Checks the settings, and that `len` bytes are enough for `sockets`. Returns the length of the bootstrap list.
     pub(crate) fn check(&self, sockets: usize, len: usize) -> Result<usize, Error> {
-        let count = Address::list(self.bootstrap).try_fold(0, |count, address| address.map(|_| count + 1));
-        let count = count.filter(|count| *count > 0).ok_or(Invalid::Bootstrap)?;
+        let bootstrap_len = self.bootstrap_len().ok_or(Invalid::Bootstrap)?;
         if self.connect_timeout_ms == 0 || self.request_timeout_ms == 0 || self.max_idle_ms == 0 {
             return Err(Invalid::Timeout.into());
         }
         Resource::RequestBuffer.check(self.request_buffer_len, MIN_BUFFER_LEN)?;
-        Resource::Memory.check(len, self.request_buffer_len.saturating_add(MIN_BUFFER_LEN).saturating_mul(sockets))?;
-        Ok(count)
+        let min_len_per_socket = self.request_buffer_len.saturating_add(MIN_BUFFER_LEN);
+        Resource::Memory.check(len, min_len_per_socket.saturating_mul(sockets))?;
+        Ok(bootstrap_len)
+    }
+
+    /// The number of bootstrap servers, or `None` if the list is empty or has an invalid entry.
+    fn bootstrap_len(&self) -> Option<usize> {
+        let mut count = 0;
+        for address in Address::list(self.bootstrap) {
+            address?;
+            count += 1;
+        }
+        (count > 0).then_some(count)
     }
 
     /// How long an unused connection with TCP keepalive stays open at least.
@@ -93,6 +103,7 @@ impl<'a> Config<'a> {
         self.metadata_max_idle_ms.max(5000).into()
     }
 
+    /// An entry of the bootstrap list. The address is empty if there is no such entry.
     pub(crate) fn bootstrap_address(&self, index: usize) -> Address<'a> {
         Address::list(self.bootstrap).nth(index).flatten().unwrap_or_default()
     }

@@ -1,6 +1,7 @@
 //! One connection to one broker.
 //!
-//! [`Connection`] combines a `Pipeline`, which carries any request, with the `Login`, which sends the first ones.
+//! [`Connection`] combines a `RequestPipeline`, which carries any request, with the `Login`, which negotiates
+//! versions and authenticates.
 
 mod in_flight;
 mod incoming;

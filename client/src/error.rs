@@ -1,4 +1,4 @@
-//! What can go wrong.
+//! The errors of all clients.
 //!
 //! The inner enums are `repr(u32)`, so that Thumb code copies an error in words instead of bytes.
 
@@ -55,7 +55,7 @@ impl Error {
         }
     }
 
-    /// Why a response cannot be read in chunks.
+    /// Converts the error of a response that is decoded in chunks.
     pub(crate) fn reading(api: ApiKey, error: &ReadError) -> Self {
         match error {
             ReadError::WindowTooSmall { needed } => Resource::Window.needs(*needed),
@@ -78,8 +78,10 @@ impl fmt::Display for Error {
             Error::Broker(api, code) => write!(f, "{api} failed with {code}"),
             Error::TooSmall { resource, needed } => {
                 write!(f, "{resource} must be at least {needed}")?;
-                let limit = resource.heap_limit().filter(|limit| needed > limit);
-                limit.map_or(Ok(()), |limit| write!(f, "; Memory::on_heap has room for {limit}"))
+match resource.heap_limit() {
+ Some(limit) if *needed > limit => write!(f, "; Memory::on_heap has room for {limit}"),
+ _ => Ok(()),
+}
             }
             Error::Invalid(error) => error.fmt(f),
             Error::Full => f.write_str("the client has no room yet"),
@@ -141,15 +143,15 @@ impl From<NetworkError> for Error {
 #[non_exhaustive]
 #[repr(u32)]
 pub enum ProtocolError {
-    /// It answered plaintext with a TLS alert.
+    /// The peer answered plaintext with a TLS alert.
     Tls,
-    /// Its first bytes are not a Kafka response.
+    /// The peer's first bytes are not a Kafka response.
     NotKafka,
     /// A response does not belong to the oldest request in flight.
     Correlation,
     /// A response cannot be decoded, or lacks what was asked for.
     Malformed(ApiKey),
-    /// It belongs to another cluster, which has taken over the address of a broker.
+    /// The peer belongs to another cluster, which has taken over the address of a broker.
     OtherCluster,
 }
 
@@ -377,6 +379,7 @@ impl fmt::Display for Resource {
 }
 
 impl Resource {
+    /// The size of this table in `Memory::on_heap`, if that size is fixed.
     fn heap_limit(self) -> Option<usize> {
         match self {
             Resource::Partitions => Some(limits::PARTITIONS),
@@ -386,10 +389,12 @@ impl Resource {
         }
     }
 
+    /// The error that this resource is too small.
     pub(crate) const fn needs(self, needed: usize) -> Error {
         Error::TooSmall { resource: self, needed }
     }
 
+    /// Fails if `available` is less than `needed`.
     pub(crate) const fn check(self, available: usize, needed: usize) -> Result<(), Error> {
         if available < needed { Err(self.needs(needed)) } else { Ok(()) }
     }

@@ -1,4 +1,4 @@
-//! The sizes of the tables of `Memory::on_heap`. The reference of each `on_heap` states them.
+//! The sizes of the tables of `Memory::on_heap`. The documentation of each `on_heap` states them.
 
 #[cfg(feature = "alloc")]
 pub(crate) const SOCKETS: usize = 128;

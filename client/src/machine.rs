@@ -1,4 +1,6 @@
 //! The sans-IO interface of all clients.
+//!
+//! A client never touches the network. Its caller asks each [`Socket`] for an [`Action`], performs it, and reports the result.
 
 use crate::address::Address;
 use crate::connection::{Connection, Payload, Phase};
@@ -8,7 +10,7 @@ use core::fmt;
 
 /// A client without I/O, whose memory lives for `'m`.
 ///
-/// Its caller repeats four steps, as [`drive`](crate::adapters::drive) does:
+/// Its caller repeats this loop, as [`drive`](crate::adapters::drive) does:
 ///
 /// 1. Read from each socket into its [`input`](Socket::input).
 /// 2. Call [`advance`](Self::advance).
@@ -38,8 +40,9 @@ pub enum Action<'a> {
 /// A client's side of one socket.
 pub struct Socket<'a, 'm> {
     connection: &'a mut Connection<'m>,
-    /// Only set while connecting.
+    /// The broker's address. It is only set while connecting.
     address: Address<'a>,
+    /// The records that are spliced into the request being written.
     payload: Payload<'a>,
 }
 
@@ -77,12 +80,12 @@ impl<'a, 'm> Socket<'a, 'm> {
         self.connection.timeout_at()
     }
 
-    /// Reports that a connect has to wait for its turn, which does not count toward its timeout.
+    /// Reports that a connect has to wait for its turn. The wait does not count toward the connect timeout.
     pub(crate) fn queue_connect(&mut self) {
         self.connection.queue_connect();
     }
 
-    /// Reports that a queued connect starts now, and with it the timeout.
+    /// Reports that a queued connect starts now, which also starts the connect timeout.
     pub(crate) fn start_connect(&mut self, now: Time) {
         self.connection.start_connect(now.uptime());
     }
@@ -111,7 +114,7 @@ impl<'a, 'm> Socket<'a, 'm> {
         }
     }
 
-    /// The room for received bytes. Do not read while it is empty.
+    /// The room for received bytes. Do not read from the socket while this slice is empty.
     pub fn input(&mut self) -> &mut [u8] {
         self.connection.input()
     }

@@ -26,6 +26,7 @@ impl Time {
     }
 }
 
+/// The deadline of something that is not scheduled.
 pub(crate) const NEVER: u64 = u64::MAX;
 
 /// A call that comes more than this after its deadline shows that the application was away, not that a broker is slow.
@@ -33,5 +34,6 @@ pub(crate) const LATE_MS: u64 = 1000;
 
 /// A duration in milliseconds, rounded up.
 pub(crate) fn millis(duration: Duration) -> u64 {
-    duration.as_secs().saturating_mul(1000).saturating_add(duration.subsec_nanos().div_ceil(1_000_000).into())
+    let subsec_ms = duration.subsec_nanos().div_ceil(1_000_000);
+    duration.as_secs().saturating_mul(1000).saturating_add(subsec_ms.into())
 }

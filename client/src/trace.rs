@@ -28,10 +28,12 @@ macro_rules! warn {
     ($($statement:tt)+) => { emit!(warn, $($statement)+) };
 }
 
-/// For a trouble that repeats: a warning if `$is_news`, and otherwise a statement at the level `debug`.
+/// Logs an error that may repeat: as a warning if `$should_warn`, and otherwise at the level `debug`.
+///
+/// Without a logging feature, `$should_warn` is not evaluated.
 macro_rules! warn_if {
-    ($is_news:expr, $($statement:tt)+) => {
-        if $crate::trace::IS_TRACING && $is_news { warn!($($statement)+) } else { debug!($($statement)+) }
+    ($should_warn:expr, $($statement:tt)+) => {
+        if $crate::trace::IS_TRACING && $should_warn { warn!($($statement)+) } else { debug!($($statement)+) }
     };
 }
 
@@ -47,8 +49,8 @@ macro_rules! trace {
     ($($statement:tt)+) => { emit!(trace, $($statement)+) };
 }
 
-/// Whether log statements exist. It guards the work that only they need.
+/// Whether log statements exist. Use it to skip work that only logging needs.
 pub(crate) const IS_TRACING: bool = cfg!(any(feature = "log", feature = "defmt"));
 
-/// How long the same trouble stays at the level `debug`.
+/// How long after a warning the same error is logged only at the level `debug`.
 pub(crate) const QUIET_MS: u64 = 60_000;

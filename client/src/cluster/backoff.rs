@@ -1,16 +1,17 @@
-//! Exponential backoff with jitter.
+//! Exponential backoff with jitter, which also tells a retry loop when it is stuck.
 
 use crate::config::Config;
 
-/// After this many failures in a row, a retry loop changes something.
-pub(crate) const ROUNDS: u8 = 4;
+/// After this many failures in a row, a retry loop changes its connection or its broker.
+pub(crate) const FAILURES_UNTIL_STUCK: u8 = 4;
 
 /// The pause after consecutive failures.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Backoff {
     until: u64,
+    /// The number of failures since the last reset. Each one doubles the next pause.
     failures: u32,
-    /// Like `failures`, but it goes on counting when the pauses start over, so that a slow loop is noticed too.
+    /// Like `failures`, but it keeps counting when the pauses start over, so that a slow loop is noticed too. It wraps.
     rounds: u8,
 }
 
@@ -28,14 +29,17 @@ impl Backoff {
 
     /// Whether one more failure shows that repeating the same thing does not help.
     pub fn is_stuck(&self) -> bool {
-        self.rounds % ROUNDS == ROUNDS - 1
+        self.rounds % FAILURES_UNTIL_STUCK == FAILURES_UNTIL_STUCK - 1
     }
 
-    /// Starts the next pause. It is never 0, so that a failure cannot cause a busy loop.
+    /// Counts a failure, and starts the next pause. The pause is never 0, so that a failure cannot cause a busy loop.
     pub(super) fn extend(&mut self, now: u64, config: &Config<'_>, random: u32) {
-        let pause = config.backoff_ms.saturating_mul(1 << self.failures.min(20)).min(config.max_backoff_ms).max(1);
-        self.until = now + u64::from(pause - random % (pause / 2 + 1));
-        (self.failures, self.rounds) = (self.failures.wrapping_add(1), self.rounds.wrapping_add(1));
+        let exponential_ms = config.backoff_ms.saturating_mul(1 << self.failures.min(20));
+        let pause_ms = exponential_ms.min(config.max_backoff_ms).max(1);
+        let jitter_ms = random % (pause_ms / 2 + 1);
+        self.until = now + u64::from(pause_ms - jitter_ms);
+        self.failures = self.failures.wrapping_add(1);
+        self.rounds = self.rounds.wrapping_add(1);
     }
 
     /// Lengthens or shortens the current pause.
@@ -43,20 +47,20 @@ impl Backoff {
         self.until = time;
     }
 
-    /// Makes the next pause a short one.
+    /// Makes the next pause the shortest one. The current pause is unchanged.
     pub fn start_over(&mut self) {
         self.failures = 0;
     }
 
-    /// Starts over if the latest pause ended more than `quiet_ms` ago.
+    /// Makes the next pause the shortest one if the latest pause ended more than `quiet_ms` ago.
     pub fn start_over_after(&mut self, quiet_ms: u64, now: u64) {
         if now > self.until + quiet_ms {
             self.start_over();
         }
     }
 
-    /// Keeps the current pause, but does not let it lengthen the next.
-    pub fn forgive(&mut self) {
+    /// Keeps the current pause, but stops the latest failure from lengthening the next pause.
+    pub fn uncount_failure(&mut self) {
         self.failures = self.failures.wrapping_sub(1);
     }
 }

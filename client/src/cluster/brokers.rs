@@ -1,182 +1,184 @@
-//! Gives the parts of a client a socket to the broker that they need, and recovers from retries that are stuck.
+//! Gives each part of a client a socket to the broker that it needs, and keeps the metadata that names those brokers.
 //!
-//! After a few rounds, each retry loop changes the connection, the broker or the metadata:
-//!
-//! | what keeps happening | what changes |
-//! |---|---|
-//! | a broker denies that it is the leader or coordinator | the connection, which may lead to another broker |
-//! | a request that any broker can answer fails | the broker |
-//! | new metadata does not help | the broker |
-//! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |
-//! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
+//! During a step, the parts ask for sockets. A broker without a connection joins the [`ConnectQueue`], and the end of the
+//! step connects the free sockets. `recovery` breaks out of retry loops that are stuck, and `diagnostics` explains failures.
 
-use super::backoff::Backoff;
+mod diagnostics;
+mod recovery;
+
+use super::any_broker::AnyBrokerSelector;
+use super::connect_queue::{ConnectQueue, Lane};
 use super::context::Context;
-use super::link::Link;
-use super::links::Links;
-use super::nodes::{Nodes, Peer, PeerName, Stored};
-use super::probes::Probes;
-use super::queue::{Lane, Queue};
-use super::refresh::{Refresh, Verdict};
+use super::nodes::{NodeUpdate, Nodes, SocketPeer};
+use super::refresh::RefreshSchedule;
+use super::socket_pool::Links;
 use super::topics::Topics;
-use super::warnings::{Subject, Warnings};
-use crate::connection::LoginFailure;
-use crate::error::{Error, NetworkError};
+use super::warnings::WarningLimiter;
+use crate::error::Error;
 use crate::machine::Socket;
-use crate::platform::IS_HOST;
-use crate::slot::{SocketSlot, TopicSlot};
+use crate::slot::SocketSlot;
 use crate::trace::IS_TRACING;
-use kafka_view::ErrorCode;
 
+/// A client's sockets and metadata, which all of its parts share. It corresponds to Java's `NetworkClient` and `Metadata`.
 pub(crate) struct Brokers<'m> {
     pub context: Context<'m>,
     pub links: Links<'m>,
     pub topics: Topics<'m>,
     pub(super) nodes: Nodes<'m>,
-    pub(super) refresh: Refresh,
-    binding: Binding,
-    /// Whether another cluster has replaced the previous one in this round.
-    is_replaced: bool,
-    /// Whether part of a refresh has arrived in this round.
+    pub(super) refresh_schedule: RefreshSchedule,
+    cluster_id: ClusterIdState,
+    /// Whether another cluster has replaced the previous one in this step.
+    has_cluster_changed: bool,
+    /// Whether part of a refresh has arrived in this step.
     has_new_metadata: bool,
-    /// Whether a broker has asked for a socket in this round. A host looks at its many brokers only then.
+    /// Whether a known broker has joined the connect queue in this step. Only then are the brokers visited at its end.
     has_waiting_node: bool,
-    /// The broker that got the application's latest own request.
-    routed: Option<i32>,
-    queue: Queue,
-    probes: Probes,
-    warnings: Warnings,
+    /// The broker that the application's latest [`Route`](super::Route) led to.
+    last_routed_node: Option<i32>,
+    connect_queue: ConnectQueue,
+    any_broker: AnyBrokerSelector,
+    warnings: WarningLimiter,
 }
 
 /// Which cluster the known brokers belong to. The numbers are hashes of a cluster ID.
 #[derive(Clone, Copy, PartialEq)]
-enum Binding {
+enum ClusterIdState {
     /// No cluster has answered yet. Only the bootstrap list is used.
-    New,
-    To(u32),
-    /// The client has forgotten this cluster's brokers. Only the bootstrap list is used.
-    Left(u32),
+    Unknown,
+    Known(u32),
+    /// The client has forgotten the brokers of its previous cluster. Only the bootstrap list is used.
+    Rebootstrapping {
+        previous: u32,
+    },
 }
 
 impl<'m> Brokers<'m> {
     pub(super) fn new(
         mut context: Context<'m>,
-        links: Links<'m>,
+        sockets: Links<'m>,
         topics: Topics<'m>,
         nodes: Nodes<'m>,
         bootstrap_len: usize,
     ) -> Self {
-        let probes = Probes::new(bootstrap_len, context.random());
-        let (refresh, binding, queue) = (Refresh::NEW, Binding::New, Queue::NEW);
+        let any_broker = AnyBrokerSelector::new(bootstrap_len, context.random());
         Brokers {
             context,
-            links,
+            links: sockets,
             topics,
             nodes,
-            refresh,
-            binding,
-            is_replaced: false,
+            refresh_schedule: RefreshSchedule::NEW,
+            cluster_id: ClusterIdState::Unknown,
+            has_cluster_changed: false,
             has_new_metadata: false,
             has_waiting_node: false,
-            routed: None,
-            queue,
-            probes,
-            warnings: Warnings::NONE,
+            last_routed_node: None,
+            connect_queue: ConnectQueue::NEW,
+            any_broker,
+            warnings: WarningLimiter::NEW,
         }
     }
 
-    // Sockets. Ask in every round until there is one.
+    // Sockets. A part has to ask in every step until it gets one.
 
-    /// The least busy socket that can take a request for any broker.
+    /// The least loaded socket that accepts a request which any broker can answer.
     pub fn any_socket(&mut self) -> Option<SocketSlot> {
-        self.probes.socket(&mut self.links, &self.nodes, &mut self.context)
+        self.any_broker.least_loaded_socket(&mut self.links, &self.nodes, &mut self.context)
     }
 
-    /// A socket that can take a request for a broker. It interrupts an idle poll.
-    pub fn socket_to(&mut self, node: i32, lane: Lane) -> Option<SocketSlot> {
-        if self.refresh.is_due(self.context.now()) {
+    /// A socket that accepts a request for a broker. Asking for a socket interrupts its idle poll.
+    pub fn socket_to(&mut self, node: i32, kind: Lane) -> Option<SocketSlot> {
+        if self.refresh_schedule.is_due(self.context.now()) {
             self.start_refresh();
         }
+        // The known brokers are not used until the bootstrap list has confirmed their cluster.
         self.cluster_id()?;
-        if let Some(socket) = self.links.to_node(node, lane) {
-            if self.links.interrupt(socket) {
-                return None;
-            }
-            let link = &mut self.links[socket];
-            link.want();
-            return link.is_ready().then_some(socket);
+        let Some(socket) = self.links.to_node(node, kind) else {
+            self.request_connection(node, kind);
+            return None;
+        };
+        let was_interrupted = self.links.interrupt(socket);
+        if was_interrupted {
+            return None;
         }
-        match self.nodes.candidate_mut(node) {
-            Some(candidate) => {
-                candidate.want(lane);
-                self.has_waiting_node |= IS_HOST;
+        let pooled = &mut self.links[socket];
+        pooled.mark_wanted();
+        pooled.is_ready().then_some(socket)
+    }
+
+    /// Puts a broker into the connect queue, or asks for metadata if its address is unknown.
+    fn request_connection(&mut self, node: i32, kind: Lane) {
+        match self.nodes.connect_state_mut(node) {
+            Some(state) => {
+                state.wait_for_socket(kind);
+                self.has_waiting_node = true;
             }
             None => self.refresh(),
         }
-        None
     }
 
-    /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, it is one without long polls.
+    /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, the coordinator gets a connection of its
+    /// own, without long polls.
     pub fn control_socket(&mut self, node: i32) -> Option<SocketSlot> {
-        self.socket_to(node, if self.has_spare_socket() { Lane::Control } else { Lane::Data })
+        let kind = if self.has_spare_socket() { Lane::Control } else { Lane::Data };
+        self.socket_to(node, kind)
     }
 
-    /// Whether the leaders leave a socket free.
+    /// Whether there are more sockets than leaders.
     pub(super) fn has_spare_socket(&self) -> bool {
-        let leaves_one = |leaders: usize| leaders.max(1) < self.links.limit();
-        IS_HOST && leaves_one(self.nodes.len())
-            || leaves_one(self.nodes.ids().filter(|id| self.topics.has_leader(*id)).count())
+        let max_sockets = self.links.limit();
+        // This saves counting the leaders.
+        if self.nodes.len().max(1) < max_sockets {
+            return true;
+        }
+        let leaders = self.nodes.ids().filter(|id| self.topics.is_leader(*id)).count();
+        leaders.max(1) < max_sockets
     }
 
-    /// Notes which broker gets the application's own request.
-    pub(super) fn route_to(&mut self, node: i32) {
-        self.routed = Some(node);
+    /// Records which broker gets the application's own request.
+    pub(super) fn on_routed_to(&mut self, node: i32) {
+        self.last_routed_node = Some(node);
     }
 
-    /// When the pause after a broker's failed connection ends, if the broker is known.
-    pub(super) fn backoff_until(&self, node: i32) -> Option<u64> {
-        self.nodes.candidate(node).map(|candidate| candidate.backoff().until())
+    /// When the backoff after a broker's failed connection ends, if the broker is known.
+    pub(super) fn reconnect_backoff_until(&self, node: i32) -> Option<u64> {
+        self.nodes.connect_state(node).map(|state| state.backoff().until())
     }
 
-    /// Whether a broker is known, and has not failed recently. Only another attempt shows that it is back.
+    /// Whether a broker is known, and has not failed recently. A failure stops counting after the request timeout, because
+    /// only another attempt can show that the broker is back.
     #[inline(never)]
     pub fn is_reachable(&self, node: i32) -> bool {
-        let since = self.context.now().saturating_sub(self.context.config().request_timeout_ms.into());
-        self.backoff_until(node).is_some_and(|until| until <= since)
+        let recent_since = self.context.now().saturating_sub(self.context.config().request_timeout_ms.into());
+        self.reconnect_backoff_until(node).is_some_and(|until| until <= recent_since)
     }
 
-    // Logs
-
-    /// Returns whether to warn of a trouble with a socket's broker. The same warning then pauses.
-    pub fn take_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
-        self.warnings.add(Subject::Peer(self.links[socket].peer()), error, self.context.now())
-    }
-
-    /// Like `take_warning`, for a trouble with a topic.
-    pub fn take_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
-        self.warnings.add(Subject::Topic(topic), error, self.context.now())
-    }
-
-    /// The name of a socket's broker.
-    pub fn describe(&self, socket: SocketSlot) -> PeerName<'_> {
-        self.nodes.describe(self.links[socket].peer(), self.context.config())
+    /// The view of a socket for the code that performs the I/O.
+    pub(super) fn io_socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
+        let pooled = &mut self.links[socket];
+        if self.context.is_corrupt() {
+            pooled.connection.fail(Error::Internal);
+        }
+        let peer = pooled.peer();
+        let nodes = &self.nodes;
+        let config = self.context.config();
+        Socket::new(&mut pooled.connection, || nodes.address(peer, config))
     }
 
     // Metadata
 
-    /// Asks for new metadata, because something is missing from it.
+    /// Asks for new metadata, because the cached metadata lacks something. Many such refreshes lead to another broker.
     pub fn refresh(&mut self) {
         if !self.is_refreshing() {
-            self.refresh.doubt();
+            self.refresh_schedule.on_incomplete_metadata();
         }
         self.start_refresh();
     }
 
-    /// Asks for new metadata, without counting that against the broker that gave the old.
+    /// Asks for new metadata, without counting the refresh against the broker that supplied the old metadata.
     #[inline(never)]
     pub(super) fn start_refresh(&mut self) {
         if !self.is_refreshing() {
-            self.refresh.start();
+            self.refresh_schedule.start();
             self.context.wake();
         }
     }
@@ -184,260 +186,197 @@ impl<'m> Brokers<'m> {
     /// Asks at once for the leaders of partitions that have just been given slots. The old metadata stays valid.
     pub fn ask_for_leaders(&mut self) {
         if !self.is_refreshing() {
-            self.refresh.repeat();
+            self.refresh_schedule.repeat_without_backoff();
             self.context.wake();
         }
     }
 
     pub fn is_refreshing(&self) -> bool {
-        self.refresh.is_running(self.topics.len())
+        self.refresh_schedule.is_running(self.topics.len())
     }
 
-    /// Forgets the partition counts once they are past their maximum age, so that records wait for new ones.
+    /// Clears the partition counts once they are past their maximum age, so that records wait for new counts.
     pub fn expire_partition_counts(&mut self, now: u64) {
-        if self.refresh.take_expiry(now) {
-            self.topics.forget_partition_counts();
+        if self.refresh_schedule.have_counts_expired(now) {
+            self.refresh_schedule.on_counts_cleared();
+            self.topics.clear_partition_counts();
         }
     }
 
-    /// The hash of the cluster ID, if the brokers are known to be that cluster's.
+    /// The hash of the cluster ID, if the brokers are known to belong to that cluster.
     pub fn cluster_id(&self) -> Option<u32> {
-        match self.binding {
-            Binding::To(id) => Some(id),
-            Binding::New | Binding::Left(_) => None,
+        match self.cluster_id {
+            ClusterIdState::Known(id) => Some(id),
+            ClusterIdState::Unknown | ClusterIdState::Rebootstrapping { .. } => None,
         }
     }
 
-    /// Whether another cluster has replaced the previous one in this round. No request to the previous one is in flight.
+    /// Whether another cluster has replaced the previous one in this step. No request to the previous cluster is in flight.
     pub fn is_replaced(&self) -> bool {
-        self.is_replaced
+        self.has_cluster_changed
     }
 
-    /// Whether leaders may have changed in this round.
+    /// Whether leaders may have changed in this step.
     pub fn has_new_metadata(&self) -> bool {
         self.has_new_metadata
     }
 
-    pub(super) fn note_new_metadata(&mut self) {
+    pub(super) fn on_metadata_arriving(&mut self) {
         self.has_new_metadata = true;
     }
 
-    /// Takes the cluster ID, which follows the brokers. Drops the other brokers, and the leaders of another cluster.
-    pub(super) fn bind(&mut self, id: u32) {
-        debug_assert!(self.cluster_id().is_none_or(|bound| bound == id), "another cluster needs a new bootstrap");
-        self.probes.use_nodes();
-        if matches!(self.binding, Binding::Left(previous) if previous != id) {
+    /// Stores the cluster ID of a refresh. The ID follows the list of brokers in the response, so this also drops the brokers
+    /// that were not listed. If the cluster has changed, it clears the leaders.
+    pub(super) fn on_cluster_id(&mut self, id: u32) {
+        debug_assert!(self.cluster_id().is_none_or(|known| known == id), "another cluster needs a new bootstrap");
+        self.any_broker.on_cluster_id_known();
+        if matches!(self.cluster_id, ClusterIdState::Rebootstrapping { previous } if previous != id) {
             warn!("the bootstrap list leads to another cluster now, which the client follows");
-            self.is_replaced = true;
-            self.topics.forget_leaders();
+            self.has_cluster_changed = true;
+            self.topics.clear_leaders();
         }
-        self.binding = Binding::To(id);
-        self.nodes.retain_listed();
-        self.links.for_each(|link| {
-            if matches!(link.peer(), Peer::Node(id, _) if self.nodes.candidate(id).is_none()) {
-                link.retire();
+        self.cluster_id = ClusterIdState::Known(id);
+        self.nodes.remove_unlisted();
+        for socket in self.links.slots() {
+            let pooled = &mut self.links[socket];
+            if matches!(pooled.peer(), SocketPeer::Node(node, _) if !self.nodes.contains(node)) {
+                pooled.retire();
             }
-        });
+        }
     }
 
     /// Brings the sockets in line with the result of [`Nodes::store`].
-    pub(super) fn node_stored(&mut self, id: i32, stored: Result<Stored, Error>) {
-        let stored = stored.unwrap_or_else(|error| {
-            warn!("broker {} cannot be used: {}", id, error);
-            self.context.report(error);
-            Stored::No
-        });
-        if stored == Stored::No {
-            return;
-        }
-        let (node, config) = (Peer::Node(id, Lane::Data), self.context.config());
+    ///
+    /// It retires the connections to a broker's old address, and identifies a bootstrap connection to the broker's address.
+    pub(super) fn on_node_stored(&mut self, id: i32, result: Result<NodeUpdate, Error>) {
+        let has_moved = match result {
+            Ok(NodeUpdate::Skipped) => return,
+            Ok(NodeUpdate::Stored) => false,
+            Ok(NodeUpdate::AddressChanged) => true,
+            Err(error) => {
+                warn!("broker {} cannot be used: {}", id, error);
+                self.context.report(error);
+                return;
+            }
+        };
         let mut is_connected = self.links.to_node(id, Lane::Data).is_some();
-        if IS_HOST && is_connected && stored != Stored::Moved {
+        if is_connected && !has_moved {
             return;
         }
-        self.links.for_each(|link| match link.peer() {
-            _ if !link.connection.is_open() => {}
-            // The old address may belong to another broker.
-            Peer::Node(peer, _) if peer == id && stored == Stored::Moved => link.retire(),
-            peer @ Peer::Bootstrap(_)
-                if link.is_probe()
-                    && !is_connected
-                    && self.nodes.address(node, config) == self.nodes.address(peer, config) =>
-            {
-                link.identify(node);
-                is_connected = true;
+        let node = SocketPeer::Node(id, Lane::Data);
+        let config = self.context.config();
+        for socket in self.links.slots() {
+            let pooled = &mut self.links[socket];
+            if !pooled.connection.is_open() {
+                continue;
             }
-            _ => {}
-        });
+            match pooled.peer() {
+                // The old address may belong to another broker.
+                SocketPeer::Node(peer_id, _) if peer_id == id && has_moved => pooled.retire(),
+                bootstrap @ SocketPeer::Bootstrap(_) if pooled.is_for_any_broker() && !is_connected => {
+                    let is_same_address = self.nodes.address(node, config) == self.nodes.address(bootstrap, config);
+                    if is_same_address {
+                        pooled.identify_as(node);
+                        is_connected = true;
+                    }
+                }
+                _ => {}
+            }
+        }
         if is_connected {
-            self.links.index_peers();
+            self.links.reindex_peers();
         }
     }
 
-    // Recovery
+    // The start and the end of a step
 
-    /// Takes a partition's error from the broker at `socket`. `backoff` has counted the partition's earlier failures.
-    pub fn doubt_leader(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
-        self.start_refresh();
-        self.refresh.request_failed();
-        let is_wrong_broker = matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        if is_wrong_broker && backoff.is_stuck() {
-            self.links.reconnect(socket);
-        }
+    pub(super) fn begin_step(&mut self, now: u64) {
+        self.context.begin_step(now);
+        self.has_cluster_changed = false;
+        self.has_new_metadata = false;
     }
 
-    /// Backs off after the failure of a request that any broker can answer.
-    pub(super) fn retry_anywhere(&mut self, backoff: &mut Backoff) {
-        let is_stuck = backoff.is_stuck();
-        self.context.back_off(backoff);
-        if is_stuck {
-            // After a pause, the new broker might have lost its socket again.
-            backoff.pause_until(self.context.now());
-            self.context.wake();
-            // Either connection may lead to the wrong broker. A random choice avoids a cycle.
-            let (choice, asked) = (self.context.random() % 4, self.probes.asked());
-            let is_chosen = |link: &Link<'_>| choice == 0 && link.is_probe() || choice == 1 && link.peer() == asked;
-            self.links.reconnect(self.links.find(|link| link.is_established() && is_chosen(link)));
-            self.change_broker();
-            self.start_refresh(); // the client may know no other broker yet
-        }
-    }
-
-    pub(super) fn change_broker(&mut self) {
-        self.probes.change_broker(&mut self.links, &self.queue);
-    }
-
-    /// Counts a refresh whose first request has ended, and starts the pause before the next.
-    pub(super) fn count_refresh(&mut self, backoff: &mut Backoff) {
-        backoff.start_over_after(2 * u64::from(self.context.config().request_timeout_ms), self.context.now());
-        self.context.count_failure(backoff);
-        match self.refresh.count(self.topics.slots().any(|topic| self.topics.is_missing(topic))) {
-            Verdict::Routine => backoff.forgive(),
-            Verdict::Patience => {}
-            Verdict::AnotherBroker => self.change_broker(),
-            Verdict::AnotherBrokerAndConnection => {
-                self.change_broker();
-                // Only the application knows how its own requests were answered.
-                self.links.reconnect(self.routed.and_then(|node| self.links.to_node(node, Lane::Data)));
-            }
-        }
-    }
-
-    /// Closes all connections, forgets all brokers, and starts again from the bootstrap list (KIP-1102).
-    pub fn rebootstrap(&mut self, reason: Error) {
-        self.links.for_each(|link| link.connection.close());
-        self.nodes.clear();
-        self.binding = self.cluster_id().map_or(self.binding, Binding::Left);
-        self.probes.restart();
-        self.context.note(reason);
-        self.refresh.start();
-    }
-
-    // The steps of a round
-
-    pub(super) fn begin(&mut self, now: u64) {
-        self.context.begin(now);
-        (self.is_replaced, self.has_new_metadata) = (false, false);
-    }
-
-    /// Puts a socket into use after its login.
+    /// Puts a socket into use after its login and the check of its cluster ID.
     pub(super) fn establish(&mut self, socket: SocketSlot) {
         debug!("connected to {}", self.describe(socket));
-        if self.links[socket].is_probe() {
-            self.links.end_probes(Some(socket));
+        if self.links[socket].is_for_any_broker() {
+            self.links.release_any_broker_sockets(Some(socket));
         }
         self.links[socket].establish(self.context.now());
     }
 
-    /// Starts a backoff if a socket has failed, and ends it if the socket has answered.
-    pub(super) fn take_news(&mut self, socket: SocketSlot) {
-        let link = &mut self.links[socket];
-        let Some(news) = link.connection.take_news() else { return };
-        let peer = link.peer();
-        if link.is_probe() {
-            self.probes.update(&news, &mut self.context);
+    /// Extends the reconnect backoff if a socket has failed, and resets it if the socket has answered a request.
+    pub(super) fn process_connection_outcome(&mut self, socket: SocketSlot) {
+        let pooled = &mut self.links[socket];
+        let Some(outcome) = pooled.connection.take_outcome() else { return };
+        if pooled.is_for_any_broker() {
+            self.any_broker.on_connection_outcome(&outcome, &mut self.context);
         }
-        if let Peer::Node(id, _) = peer {
-            if let Some(candidate) = self.nodes.candidate_mut(id) {
-                candidate.update(&news, &mut self.context);
+        if let SocketPeer::Node(id, _) = pooled.peer() {
+            if let Some(state) = self.nodes.connect_state_mut(id) {
+                state.on_connection_outcome(&outcome, &mut self.context);
             }
         }
-        if IS_TRACING && news.is_ok() && self.warnings.end_outage(peer) {
-            info!("{} answers again", self.describe(socket));
+        if IS_TRACING {
+            self.log_connection_outcome(socket, outcome);
         }
-        if let Err(error) = news {
-            if IS_TRACING {
-                self.trace_failure(socket, error);
-            }
-            self.refresh.connection_failed();
+        if let Err(error) = outcome {
+            self.refresh_schedule.on_connection_failed();
             self.context.report(error);
         }
     }
 
-    fn trace_failure(&mut self, socket: SocketSlot, error: Error) {
-        let (is_news, peer) = (self.take_warning(socket, error), self.describe(socket));
-        match (self.login_failure_of(socket), error) {
-            (Some(failure), Error::Authentication(_)) => warn_if!(is_news, "{}: {}; {}", peer, error, failure),
-            (Some(hint), _) => warn_if!(is_news, "{}: {}", peer, hint),
-            // The error's own text has a hint, which does not apply here.
-            (None, Error::Network(NetworkError::Closed)) => {
-                warn_if!(is_news, "{}: the broker closed the connection", peer)
-            }
-            (None, _) => warn_if!(is_news, "{}: {}", peer, error),
+    /// Opens the connections that were asked for, and returns when to start the next step.
+    pub(super) fn end_step(&mut self) -> u64 {
+        let mut is_broker_waiting = self.has_waiting_node || self.any_broker.connect_state().is_waiting();
+        if is_broker_waiting {
+            is_broker_waiting = self.open_requested_connections();
         }
-    }
-
-    /// The details of the latest error, if it is a failed login.
-    pub(super) fn login_failure(&self) -> Option<LoginFailure<'_>> {
-        let error = self.context.last_error()?;
-        self.links.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
-    }
-
-    /// It leaves out the hints while another socket works with the same settings.
-    fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
-        let is_hint = |failure: &LoginFailure<'_>| failure.explains(NetworkError::Closed.into());
-        let has_working = self.links.iter().any(|link| link.is_established() && link.has_named_brokers());
-        self.links[socket].connection.login_failure().filter(|failure| !(is_hint(failure) && has_working))
-    }
-
-    /// Opens the connections that were asked for, and returns when to start the next round.
-    pub(super) fn end(&mut self) -> u64 {
-        let has_waiting_node = !IS_HOST || core::mem::take(&mut self.has_waiting_node);
-        let is_contended = (has_waiting_node || self.probes.candidate().is_waiting()) && self.open_wanted();
-        if self.links.rotate(is_contended, &mut self.context) {
-            self.probes.stay(&mut self.context);
+        let are_all_sockets_pinned = self.links.end_step(is_broker_waiting, &mut self.context);
+        if are_all_sockets_pinned {
+            self.any_broker.cancel_broker_change(&mut self.context);
         }
-        self.probes.candidate().withdraw();
-        if has_waiting_node {
-            self.nodes.candidates().for_each(|(_, candidate)| candidate.withdraw());
+        self.clear_connect_queue();
+        for pooled in self.links.iter() {
+            self.context.wake_at(pooled.connection.deadline());
         }
-        self.links.iter().for_each(|link| self.context.wake_at(link.connection.deadline()));
-        self.context.next_round()
+        self.context.next_step_at()
     }
 
-    /// Connects free sockets, for the longest waiting first. Returns whether a broker is left waiting.
-    fn open_wanted(&mut self) -> bool {
+    /// Connects free sockets, first to the broker that has waited longest. Returns whether a broker is left waiting.
+    fn open_requested_connections(&mut self) -> bool {
         loop {
-            let nodes = self.nodes.candidates().map(|(id, candidate)| (Some(id), candidate));
-            let candidates = nodes.chain(Some((None, self.probes.candidate())));
-            let Some((node, lane, candidate)) = self.queue.next(candidates, &mut self.context) else { return false };
-            let Some(socket) = self.links.free() else { return true };
-            self.queue.serve(candidate);
-            let peer = node.map(|id| Peer::Node(id, lane));
-            if let Some(peer) = peer.or_else(|| self.probes.start(&self.links, &self.nodes, &mut self.context)) {
-                self.links[socket].open(peer, node.is_none());
-                self.links.index_peers();
-                debug!("socket {:?} connects to {}", socket, self.describe(socket));
+            // `None` stands for an any-broker connection.
+            let nodes = self.nodes.connect_states().map(|(id, state)| (Some(id), state));
+            let states = nodes.chain(Some((None, self.any_broker.connect_state())));
+            let Some((node, kind, state)) = self.connect_queue.longest_waiting(states, &mut self.context) else {
+                return false;
+            };
+            let Some(socket) = self.links.find_closed_or_grow() else { return true };
+            self.connect_queue.on_socket_granted(state);
+            let peer = match node {
+                Some(id) => Some(SocketPeer::Node(id, kind)),
+                None => self.any_broker.start_attempt(&self.links, &self.nodes, &mut self.context),
+            };
+            let Some(peer) = peer else { continue };
+            let pooled = &mut self.links[socket];
+            pooled.open(peer);
+            if node.is_none() {
+                pooled.use_for_any_broker();
             }
+            self.links.reindex_peers();
+            debug!("socket {:?} connects to {}", socket, self.describe(socket));
         }
     }
 
-    pub(super) fn socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
-        let (link, nodes, config) = (&mut self.links[socket], &self.nodes, self.context.config());
-        if self.context.is_corrupt() {
-            link.connection.fail(Error::Internal);
+    /// Empties the queue. A part that still needs a socket asks again in the next step.
+    fn clear_connect_queue(&mut self) {
+        self.any_broker.connect_state().stop_waiting();
+        if self.has_waiting_node {
+            self.has_waiting_node = false;
+            for (_, state) in self.nodes.connect_states() {
+                state.stop_waiting();
+            }
         }
-        let peer = link.peer();
-        Socket::new(&mut link.connection, || nodes.address(peer, config))
     }
 }

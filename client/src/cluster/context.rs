@@ -1,4 +1,4 @@
-//! What every part of a client works with: the settings, the time of this round, jitter, and the place for errors.
+//! What every part of a client works with: the settings, the clock, random numbers, and the latest errors.
 
 use super::backoff::Backoff;
 use crate::config::Config;
@@ -8,14 +8,19 @@ use crate::time::NEVER;
 use core::task::Poll;
 use oorandom::Rand32;
 
-/// A client works in rounds. A part asks in every round for the wake-ups that it needs, so there is nothing to cancel.
+/// The time and the wake-ups of the current step, and the errors so far.
+///
+/// Each part asks again in every step for the wake-ups that it needs, so there are no timers to cancel.
 pub(crate) struct Context<'m> {
+    /// The uptime at the start of this step.
     now: u64,
+    /// The earliest wake-up that a part has asked for in this step.
     wake_at: u64,
     config: &'m Config<'m>,
     /// For jitter and IDs, not for secrets.
     random: Rand32,
     last_error: Option<Error>,
+    /// An error that retrying is unlikely to fix, until the application takes it.
     unreported_error: Option<Error>,
     invalid_slot: &'m InvalidSlotFlag,
 }
@@ -25,12 +30,13 @@ impl<'m> Context<'m> {
         Context { now: 0, wake_at: 0, config, random, last_error: None, unreported_error: None, invalid_slot }
     }
 
-    pub(super) fn begin(&mut self, now: u64) {
-        (self.now, self.wake_at) = (now, NEVER);
+    pub(super) fn begin_step(&mut self, now: u64) {
+        self.now = now;
+        self.wake_at = NEVER;
     }
 
-    /// When the next round is due.
-    pub(super) fn next_round(&self) -> u64 {
+    /// When the next step is due.
+    pub(super) fn next_step_at(&self) -> u64 {
         self.wake_at.max(self.now)
     }
 
@@ -47,17 +53,18 @@ impl<'m> Context<'m> {
         self.now + u64::from(ms)
     }
 
+    /// Asks for a step at `time` or earlier.
     #[inline(never)]
     pub fn wake_at(&mut self, time: u64) {
         self.wake_at = self.wake_at.min(time);
     }
 
-    /// Asks for another round at once.
+    /// Asks for another step at once.
     pub fn wake(&mut self) {
         self.wake_at = 0;
     }
 
-    /// Ready once `time` has come. Until then, it asks for a round at that time.
+    /// Ready once `time` has come. Until then, it asks for a step at that time.
     #[inline(never)]
     pub fn poll_timer(&mut self, time: u64) -> Poll<()> {
         if time <= self.now {
@@ -67,14 +74,14 @@ impl<'m> Context<'m> {
         Poll::Pending
     }
 
-    /// Counts a failure, and asks for a round after the pause.
+    /// Counts a failure, and asks for a step at the end of the backoff.
     pub fn back_off(&mut self, backoff: &mut Backoff) {
-        self.count_failure(backoff);
+        self.extend_backoff(backoff);
         self.wake_at(backoff.until());
     }
 
-    /// Counts a failure of something that is only tried again on demand.
-    pub(super) fn count_failure(&mut self, backoff: &mut Backoff) {
+    /// Counts a failure without asking for a step, for something that is only retried on demand.
+    pub(super) fn extend_backoff(&mut self, backoff: &mut Backoff) {
         backoff.extend(self.now, self.config, self.random.rand_u32());
     }
 
@@ -83,12 +90,12 @@ impl<'m> Context<'m> {
         self.random.rand_u32()
     }
 
-    /// Remembers an error that the caller retries, or reports in another way.
+    /// Sets the last error. The caller retries, or tells the application in another way.
     pub fn note(&mut self, error: Error) {
         self.last_error = Some(error);
     }
 
-    /// Remembers an error, and keeps it for the application if retrying is unlikely to fix it.
+    /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.
     pub fn report(&mut self, error: Error) {
         self.note(error);
         if !error.is_retriable() {
@@ -110,10 +117,12 @@ impl<'m> Context<'m> {
         self.invalid_slot.raise_by_indexing();
     }
 
+    /// Whether [`take_error`](Self::take_error) would return an error.
     pub fn has_error(&self) -> bool {
         self.unreported_error.is_some() || self.is_corrupt()
     }
 
+    /// Returns and clears the error for the application. A corrupt client keeps returning [`Error::Internal`].
     pub fn take_error(&mut self) -> Option<Error> {
         if self.is_corrupt() { Some(Error::Internal) } else { self.unreported_error.take() }
     }
@@ -126,7 +135,7 @@ impl<'m> Context<'m> {
         self.last_error = None;
     }
 
-    /// The best explanation for a lost request or a missed deadline.
+    /// The best explanation for a lost request or a missed deadline: the last error, or else a timeout.
     #[inline(never)]
     pub fn cause(&self) -> Error {
         self.last_error.unwrap_or(Error::TimedOut)
@@ -135,10 +144,10 @@ impl<'m> Context<'m> {
 
 #[cfg(test)]
 impl Context<'static> {
-    /// A round with the default settings.
+    /// A step with the default settings.
     pub fn at(now: u64) -> Self {
         let mut context = Context::new(const { &Config::new("a,b") }, Rand32::new(0), InvalidSlotFlag::for_test());
-        context.begin(now);
+        context.begin_step(now);
         context
     }
 }
@@ -149,12 +158,12 @@ mod tests {
     use crate::error::AuthError;
 
     #[test]
-    fn the_next_round_is_at_the_earliest_timer_that_has_not_fired() {
+    fn the_next_step_is_at_the_earliest_timer_that_has_not_fired() {
         let mut context = Context::at(10);
         assert_eq!([30, 10, 20].map(|time| context.poll_timer(time).is_ready()), [false, true, false]);
-        assert_eq!(context.next_round(), 20);
+        assert_eq!(context.next_step_at(), 20);
         context.wake();
-        assert_eq!(context.next_round(), 10);
+        assert_eq!(context.next_step_at(), 10);
     }
 
     #[test]
@@ -162,7 +171,8 @@ mod tests {
         let mut context = Context::at(0);
         context.report(AuthError::Rejected.into());
         context.report(Error::TimedOut);
-        assert_eq!((context.take_error(), context.take_error()), (Some(AuthError::Rejected.into()), None));
+        assert_eq!(context.take_error(), Some(AuthError::Rejected.into()));
+        assert_eq!(context.take_error(), None);
         assert_eq!(context.last_error(), Some(Error::TimedOut));
     }
 }

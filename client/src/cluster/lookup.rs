@@ -1,78 +1,108 @@
-//! Finds the rows of a table by a key. `Memory::on_heap` has an index for that, and other memories are searched.
+//! Finds the rows of a table by a key.
+//!
+//! After [`LookupStorage::reserve`], a hash index narrows the search down to the rows with that key. Without an index,
+//! every row is checked.
 
 #[cfg(feature = "alloc")]
-mod index;
-
-pub(super) use index::Index;
+mod hash_index;
 
 use crate::platform::HostOnly;
 use core::hash::Hash;
 use core::marker::PhantomData;
+use hash_index::HashIndex;
 
-/// Searching this many rows costs less than hashing a key.
-const SEARCHED_LEN: usize = 4;
+/// Checking this many rows costs less than hashing a key.
+const MAX_SCANNED_ROWS: usize = 4;
 
-/// Its owner reports each change of a row's key. Any number of rows can have the same key.
+/// The room of a [`Lookup`]: none, or a hash index after [`reserve`](Self::reserve).
+pub(super) struct LookupStorage {
+    index: HostOnly<HashIndex>,
+}
+
+impl LookupStorage {
+    pub const fn new() -> Self {
+        LookupStorage { index: HostOnly::NONE }
+    }
+
+    /// On a host, reserves an index on the heap for a table of `rows` rows, which have at most `keys` different keys.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, rows: usize, keys: usize) {
+        self.index = HostOnly::new(|| HashIndex::new(rows, keys));
+    }
+
+    pub fn lookup<K: ?Sized>(&mut self) -> Lookup<'_, K> {
+        Lookup { index: self.index.as_mut(), key: PhantomData }
+    }
+}
+
+/// Finds rows by a key of type `K`, which any number of rows can share. The table has to report each change of a row's key.
 pub(super) struct Lookup<'m, K: ?Sized> {
-    index: HostOnly<&'m mut Index>,
+    index: HostOnly<&'m mut HashIndex>,
     key: PhantomData<fn(&K)>,
 }
 
 impl<'m, K: Hash + ?Sized> Lookup<'m, K> {
-    pub const SEARCH: Self = Lookup { index: HostOnly::NONE, key: PhantomData };
-
-    pub fn new(index: &'m mut Index) -> Self {
-        Lookup { index: HostOnly::new(|| index), key: PhantomData }
-    }
-
-    /// The number of rows that have a key, if there is an index.
-    pub fn len(&self) -> Option<usize> {
-        self.index.get().map(|index| index.len())
-    }
-
-    /// Gives a row a key, in place of any other.
+    /// Sets or replaces the key of a row.
     pub fn set(&mut self, row: usize, key: &K) {
         if let Some(index) = self.index.get_mut() {
-            index.set(row, index.digest(key));
+            index.set(row, index.hash(key));
         }
     }
 
+    /// Sets the keys of consecutive rows, starting at row 0.
+    pub fn set_all(&mut self, keys: impl Iterator<Item = K>)
+    where
+        K: Sized,
+    {
+        if let Some(index) = self.index.get_mut() {
+            for (row, key) in keys.enumerate() {
+                index.set(row, index.hash(&key));
+            }
+        }
+    }
+
+    /// Removes the key of a row.
     pub fn remove(&mut self, row: usize) {
         if let Some(index) = self.index.get_mut() {
             index.remove(row);
         }
     }
 
-    /// Of a table's `len` rows, at least those with a key. The caller has to check each.
-    pub fn candidates<'a>(&'a self, key: &K, len: usize) -> impl Iterator<Item = usize> + use<'a, K> {
-        let index = HostOnly::from_option(|| self.index.get().map(|index| &**index).filter(|_| len > SEARCHED_LEN));
-        let (mut next, len) = index.get().map_or((0, len), |index| index.ring(index.digest(key)));
-        (0..len).map(move |row| match index.get() {
-            Some(index) => index.step(&mut next),
-            None => row,
+    /// The rows that may have `key`, in a table of `table_len` rows. The caller has to check each row.
+    pub fn candidates<'a>(&'a self, key: &K, table_len: usize) -> impl Iterator<Item = usize> + use<'a, 'm, K> {
+        let (mut next_row, count) = match self.index_for(table_len) {
+            Some(index) => index.first_row_and_count(index.hash(key)),
+            None => (0, table_len),
+        };
+        (0..count).map(move |position| {
+            let Some(index) = self.index_for(table_len) else { return position };
+            let row = next_row;
+            next_row = index.row_after(row);
+            row
         })
     }
 
-    /// The position of a row that `has_key`.
+    /// The position of a row for which `has_key` returns `true`.
     pub fn position<T>(&self, key: &K, rows: &[T], has_key: impl Fn(&T) -> bool) -> Option<usize> {
-        match self.index.get() {
+        match self.index_for(rows.len()) {
             Some(_) => self.candidates(key, rows.len()).find(|row| rows.get(*row).is_some_and(&has_key)),
             None => rows.iter().position(has_key),
         }
     }
+
+    /// The index, if there is one and the table is too long to scan.
+    fn index_for(&self, table_len: usize) -> Option<&HashIndex> {
+        self.index.get().map(|index| &**index).filter(|_| table_len > MAX_SCANNED_ROWS)
+    }
 }
 
 #[cfg(not(feature = "alloc"))]
-mod index {
-    /// There is none without a heap.
-    pub(in crate::cluster) enum Index {}
+mod hash_index {
+    /// An index cannot exist without a heap.
+    pub(super) enum HashIndex {}
 
-    impl Index {
-        pub fn len(&self) -> usize {
-            match *self {}
-        }
-
-        pub fn digest<K>(&self, _: K) -> u32 {
+    impl HashIndex {
+        pub fn hash<K>(&self, _: K) -> u32 {
             match *self {}
         }
 
@@ -80,11 +110,11 @@ mod index {
 
         pub fn remove(&mut self, _: usize) {}
 
-        pub fn ring(&self, _: u32) -> (usize, usize) {
+        pub fn first_row_and_count(&self, _: u32) -> (usize, usize) {
             match *self {}
         }
 
-        pub fn step(&self, _: &mut usize) -> usize {
+        pub fn row_after(&self, _: usize) -> usize {
             match *self {}
         }
     }

@@ -1,23 +1,25 @@
-//! The memory of a cluster, which every client's memory contains. Only these types are generic over sizes.
+//! The memory of a cluster, which every client's memory contains.
+//!
+//! Only the memory and its storage types are generic over sizes. The cluster borrows tables from them that are not, so
+//! the client's code is compiled once.
 
 use super::brokers::Brokers;
 use super::context::Context;
-use super::link::Link;
-use super::links::{HeapLinks, Links, SetUp};
-use super::nodes::{HeapNodes, Node, Nodes};
+use super::nodes::NodesStorage;
+use super::socket_pool::{SocketPoolStorage, SocketSettings};
 use super::state::Cluster;
-use super::topics::{HeapTopics, Partition, Topic, Topics};
-use crate::bytes::take;
+use super::topics::TopicCacheStorage;
 use crate::config::Config;
 use crate::error::{Error, Resource};
-use crate::platform::HostOnly;
-use crate::slot::{InvalidSlotFlag, TableStorage, slots};
-use heapless::Vec;
+#[cfg(feature = "alloc")]
+use crate::limits;
+use crate::slot::InvalidSlotFlag;
 use oorandom::Rand32;
 
 /// The memory of one [`Cluster`](super::Cluster): bytes for its sockets, and its tables.
 ///
-/// The sockets share the bytes evenly. Each takes [`Config::request_buffer_len`], and receives in the rest of its share.
+/// The sockets share the bytes evenly. Each uses [`Config::request_buffer_len`] for requests, and the rest of its share
+/// for responses.
 /// The tables count only what is used as a [`Target`](super::Target), whatever the size of the cluster.
 pub struct Memory<
     'm,
@@ -27,7 +29,7 @@ pub struct Memory<
     const TOPICS: usize = 1,
     const BROKERS: usize = 4,
 > {
-    tables: Tables<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
+    tables: ClusterStorage<'m, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     invalid_slot: InvalidSlotFlag,
     bytes: B,
 }
@@ -35,25 +37,27 @@ pub struct Memory<
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
     pub fn new(bytes: B) -> Self {
-        Memory { tables: Tables::new(), invalid_slot: InvalidSlotFlag::new(), bytes }
+        Memory { tables: ClusterStorage::new(), invalid_slot: InvalidSlotFlag::new(), bytes }
     }
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
-    /// Lets the client use the sockets of its network. It needs at least `S`.
+    /// Tells the client how many sockets its network has. Fewer than `S` are an error.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.tables.offer_sockets(sockets)
     }
 
-    /// On a host, reserves room on the heap up to the [`limits`](crate::limits). So must the client's other tables.
+    /// On a host, reserves room on the heap up to the [`limits`](crate::limits). The client's other tables must
+    /// reserve room too.
     #[cfg(feature = "alloc")]
     pub(crate) fn reserve(&mut self) {
         self.tables.reserve();
     }
 
+    /// Sets how many sockets the application allows.
     #[cfg(feature = "alloc")]
     pub(crate) fn limit_sockets(&mut self, sockets: usize) {
-        self.tables.set_max_sockets(sockets);
+        self.tables.max_sockets = Some(sockets);
     }
 
     pub(crate) fn parts(&'m mut self) -> MemoryParts<'m, S, P, T, N> {
@@ -63,20 +67,21 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
 
 /// A cluster's [`Memory`], which is the core of every client's, borrowed for the client's lifetime.
 pub(crate) struct MemoryParts<'m, const S: usize, const P: usize, const T: usize, const N: usize> {
-    tables: &'m mut Tables<'m, S, P, T, N>,
-    /// All tables of the client share it.
+    tables: &'m mut ClusterStorage<'m, S, P, T, N>,
+    /// All tables of the client share this flag.
     pub invalid_slot: &'m InvalidSlotFlag,
-    /// The client takes what it needs, and leaves the rest to the sockets.
+    /// The client cuts off the bytes that it needs, and leaves the rest to the sockets.
     pub bytes: &'m mut [u8],
 }
 
 impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> MemoryParts<'m, S, P, T, N> {
     pub fn into_cluster(self, config: &'m Config<'m>, entropy: [u8; 32]) -> Result<Cluster<'m>, Error> {
-        Ok(Cluster::with_brokers(self.tables.brokers(config, self.bytes, self.invalid_slot, entropy)?))
+        let brokers = self.tables.brokers(config, self.bytes, self.invalid_slot, entropy)?;
+        Ok(Cluster::with_brokers(brokers))
     }
 }
 
-/// The part of its reference that every `on_heap` shares.
+/// The documentation that every `on_heap` shares.
 #[cfg(feature = "alloc")]
 macro_rules! on_heap_limits {
     () => {
@@ -89,7 +94,7 @@ for this."
     };
 }
 
-/// The reference of every `set_max_sockets`.
+/// The documentation of every `set_max_sockets`.
 #[cfg(feature = "alloc")]
 macro_rules! set_max_sockets {
     () => {
@@ -122,55 +127,42 @@ impl Memory<'_, alloc::vec::Vec<u8>, 4, 1024, 64, 64> {
     }
 }
 
-struct Tables<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
-    links: TableStorage<Link<'m>, SOCKETS>,
-    partitions: Vec<Option<Partition>, PARTITIONS>,
-    topics: Vec<Topic, TOPICS>,
-    nodes: Vec<Node, BROKERS>,
-    heap: HostOnly<HeapTables>,
-}
-
-/// What `Memory::on_heap` has beyond its const parameters.
-struct HeapTables {
-    links: HeapLinks,
-    topics: HeapTopics,
-    nodes: HeapNodes,
-    /// Without it, the client keeps to `SOCKETS`, because its caller may have no more.
+/// The room of a cluster's tables.
+struct ClusterStorage<'m, const SOCKETS: usize, const PARTITIONS: usize, const TOPICS: usize, const BROKERS: usize> {
+    sockets: SocketPoolStorage<'m, SOCKETS>,
+    topics: TopicCacheStorage<TOPICS, PARTITIONS>,
+    nodes: NodesStorage<BROKERS>,
+    /// How far the socket pool may grow. By default it keeps to `SOCKETS`, because the caller may have no more sockets.
     max_sockets: Option<usize>,
 }
 
-impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<'m, S, P, T, N> {
+impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> ClusterStorage<'m, S, P, T, N> {
     pub fn new() -> Self {
         const { assert!(S > 0 && N > 0, "a client needs a socket and a broker") };
-        let links = TableStorage::from_fn(Link::unused);
-        Tables { links, partitions: Vec::new(), topics: Vec::new(), nodes: Vec::new(), heap: HostOnly::NONE }
+        ClusterStorage {
+            sockets: SocketPoolStorage::new(),
+            topics: TopicCacheStorage::new(),
+            nodes: NodesStorage::new(),
+            max_sockets: None,
+        }
     }
 
     #[cfg(feature = "alloc")]
     pub fn reserve(&mut self) {
-        self.links.reserve(crate::limits::SOCKETS, Link::unused);
-        self.heap = HostOnly::from_option(|| {
-            let (links, topics, nodes) = (HeapLinks::new(), HeapTopics::new(), HeapNodes::new());
-            Some(HeapTables { links, topics, nodes, max_sockets: None })
-        });
-    }
-
-    #[cfg(feature = "alloc")]
-    pub fn set_max_sockets(&mut self, sockets: usize) {
-        if let Some(heap) = self.heap.get_mut() {
-            heap.max_sockets = Some(sockets);
-        }
+        self.sockets.reserve(limits::SOCKETS);
+        self.topics.reserve(limits::TOPICS, limits::PARTITIONS, limits::BROKERS);
+        self.nodes.reserve(limits::BROKERS);
     }
 
     /// Lets the client use the sockets of its network, as far as the application allows.
     ///
     /// # Errors
     ///
-    /// They are fewer than `SOCKETS`.
+    /// The network has fewer than `SOCKETS`.
     pub fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
-        // A network that does not name its sockets may have only those of the memory's type.
-        if let Some(heap) = self.heap.get_mut().filter(|_| sockets != usize::MAX) {
-            heap.max_sockets = Some(heap.max_sockets.map_or(sockets, |allowed| allowed.min(sockets)));
+        // A network that does not state its number of sockets may have only `SOCKETS`.
+        if sockets != usize::MAX {
+            self.max_sockets = Some(self.max_sockets.map_or(sockets, |allowed| allowed.min(sockets)));
         }
         Resource::Sockets.check(sockets, S)
     }
@@ -179,42 +171,29 @@ impl<'m, const S: usize, const P: usize, const T: usize, const N: usize> Tables<
     fn brokers(
         &'m mut self,
         config: &'m Config<'m>,
-        mut bytes: &'m mut [u8],
+        bytes: &'m mut [u8],
         invalid_slot: &'m InvalidSlotFlag,
         entropy: [u8; 32],
     ) -> Result<Brokers<'m>, Error> {
         let bootstrap_len = config.check(S, bytes.len())?;
-        // Member IDs reveal the generator's seed. It depends on all of the entropy, and says nothing about the secret half.
+        // Member IDs reveal the generator's seed. The seed depends on all of the entropy, and says nothing
+        // about the secret half.
         let [secret, mask]: [u128; 2] = zerocopy::transmute!(entropy);
         let [seed, stream]: [u64; 2] = zerocopy::transmute!(secret.wrapping_add(mask));
-        let set_up = SetUp { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
-        let mut links = Links::new(self.links.table(invalid_slot)?);
-        for socket in slots(S) {
-            set_up.apply(&mut links[socket], socket, take(&mut bytes, set_up.buffer_len));
-        }
-        let (mut topics, mut nodes) =
-            (Topics::new(&mut self.topics, &mut self.partitions), Nodes::new(&mut self.nodes));
-        if let Some(heap) = self.heap.get_mut() {
-            links.grow_on(&mut heap.links, heap.max_sockets.unwrap_or(S), set_up);
-            topics.move_to(&mut heap.topics);
-            nodes.move_to(&mut heap.nodes);
-        }
-        Ok(Brokers::new(
-            Context::new(config, Rand32::new_inc(seed, stream), invalid_slot),
-            links,
-            topics,
-            nodes,
-            bootstrap_len,
-        ))
+        let settings = SocketSettings { config, buffer_len: bytes.len() / S, secret: secret.to_ne_bytes() };
+        let sockets = self.sockets.pool(settings, bytes, self.max_sockets.unwrap_or(S), invalid_slot)?;
+        let context = Context::new(config, Rand32::new_inc(seed, stream), invalid_slot);
+        Ok(Brokers::new(context, sockets, self.topics.topics(), self.nodes.nodes(), bootstrap_len))
     }
 }
 
 /// Runs a unit test with one closed socket, and room for four partitions of two topics.
 #[cfg(test)]
 pub(crate) fn with_brokers<T>(test: impl FnOnce(&mut Brokers<'_>) -> T) -> T {
-    let (config, mut tables) = (Config::new("bootstrap"), Tables::<1, 4, 2, 2>::new());
+    let config = Config::new("bootstrap");
+    let mut tables = ClusterStorage::<1, 4, 2, 2>::new();
     let mut bytes = std::vec![0; 2 * config.request_buffer_len];
     let mut brokers = tables.brokers(&config, &mut bytes, InvalidSlotFlag::for_test(), [0; 32]).unwrap();
-    brokers.begin(0);
+    brokers.begin_step(0);
     test(&mut brokers)
 }

@@ -1,204 +1,227 @@
-//! Asks for metadata, and reads responses of any size through the window.
+//! Sends Metadata requests, and applies their responses to the tables of brokers and topics.
+//!
+//! A request either refreshes the metadata, or checks the cluster ID of a new connection. Responses are decoded as they
+//! pass through the socket's window, so they can have any size.
 
 use super::brokers::Brokers;
-use super::call::{Call, Channel, Ticket};
-use super::nodes::{FoundNode, Peer};
+use super::nodes::{AdvertisedNode, SocketPeer};
+use super::pooled_socket::PooledSocket;
+use super::request::{Call, Channel, Ticket};
 use crate::error::{Error, ProtocolError};
 use crate::platform::SIZES;
 use crate::slot::{SocketSlot, TopicSlot};
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
 use kafka_view::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseEvent as Event};
-use kafka_view::{ApiKey, ErrorCode, Str};
+use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
 const API: ApiKey = ApiKey::METADATA;
 const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(API));
 const OTHER_CLUSTER: Error = Error::Protocol(ProtocolError::OtherCluster);
 
-const TOPICS_PER_REQUEST: usize = SIZES.topics_per_request;
-
-/// Upper bounds for the bytes of a request without client ID and topics, and of a topic without its name.
+/// An upper bound for the bytes of a request without its client ID and topics.
 const REQUEST_OVERHEAD: usize = 24;
+/// An upper bound for the bytes of a topic without its name.
 const TOPIC_OVERHEAD: usize = 20;
 
-/// After this many refreshes in a row with an earlier leader epoch, the cluster has gone back, as after a restore.
-const REFRESHES_PER_EPOCH: u8 = 16;
+/// After this many refreshes in a row with an older leader epoch, the client accepts the epoch: the cluster has gone back,
+/// as after a restore.
+const MAX_STALE_REFRESHES: u8 = 16;
 
-pub(super) struct Metadata {
-    call: Call,
+/// Keeps the metadata up to date, like the Java class of the same name.
+pub(super) struct MetadataUpdater {
+    request: Call,
     /// The number of topics that are up to date once the request in flight has succeeded.
-    asked: usize,
-    listing: Listing,
+    requested_topics: usize,
+    reader: MetadataReader,
 }
 
-/// Stores the topics and leaders of a refresh.
-struct Listing {
-    /// The topic whose partitions are arriving.
-    topic: Option<TopicSlot>,
-    /// Whether a leader was ignored for its epoch, and in how many refreshes in a row before.
-    has_earlier_epoch: bool,
-    earlier_epochs: u8,
+/// Applies the parts of a Metadata response as they arrive.
+struct MetadataReader {
+    /// The topic whose partitions are arriving, if the client uses it.
+    current_topic: Option<TopicSlot>,
+    /// Whether a leader has been ignored in this refresh, because its epoch was older than the cached one.
+    has_stale_epoch: bool,
+    /// The number of consecutive earlier refreshes in which that happened.
+    stale_refreshes: u8,
 }
 
+/// Why a Metadata request was sent.
 #[derive(Clone, Copy, PartialEq)]
-enum Purpose {
+enum MetadataPurpose {
     Refresh,
-    /// Only the cluster ID counts.
-    Check,
+    /// Only the cluster ID of the response is used.
+    ClusterIdCheck,
 }
 
-impl Metadata {
-    pub const NEW: Self = Metadata {
-        call: Call::NEW,
-        asked: 0,
-        listing: Listing { topic: None, has_earlier_epoch: false, earlier_epochs: 0 },
+impl MetadataUpdater {
+    pub const NEW: Self = MetadataUpdater {
+        request: Call::NEW,
+        requested_topics: 0,
+        reader: MetadataReader { current_topic: None, has_stale_epoch: false, stale_refreshes: 0 },
     };
 
-    /// Reads the response of a refresh, and sends its next request.
+    /// Reads the response of a refresh, and sends the refresh's next request.
     pub fn advance(&mut self, brokers: &mut Brokers<'_>) {
-        if let Poll::Ready((_, has_succeeded)) =
-            self.call.poll(|ticket| self.listing.poll(brokers, ticket, Purpose::Refresh))
-        {
-            let (now, max_age_ms) = (brokers.context.now(), brokers.context.config().metadata_max_age_ms);
-            if !has_succeeded {
-                brokers.refresh.request_failed();
-                brokers.count_refresh(self.call.backoff());
-            } else if brokers.refresh.answered(self.asked, now, max_age_ms) {
-                brokers.count_refresh(self.call.backoff());
-                self.listing.count_earlier_epochs(brokers);
-            }
-        }
-        if self.call.ticket().is_some() || !brokers.is_refreshing() {
+        self.receive_refresh(brokers);
+        self.send_refresh(brokers);
+    }
+
+    fn receive_refresh(&mut self, brokers: &mut Brokers<'_>) {
+        let response = self.request.poll(|ticket| self.reader.poll(brokers, ticket, MetadataPurpose::Refresh));
+        let Poll::Ready((_, has_succeeded)) = response else { return };
+        if !has_succeeded {
+            brokers.refresh_schedule.on_request_failed();
+            brokers.on_refresh_attempt_ended(self.request.backoff());
             return;
         }
-        // Only the start of a refresh waits. Its other requests and new topics do not.
-        if !brokers.refresh.is_starting() || self.call.poll_due(&mut brokers.context).is_ready() {
-            self.asked = brokers.refresh.done();
-            self.call.start(brokers.any_socket().and_then(|socket| send(brokers, socket, &mut self.asked)));
+        let now = brokers.context.now();
+        let max_age_ms = brokers.context.config().metadata_max_age_ms;
+        let is_first_response = brokers.refresh_schedule.on_response(self.requested_topics, now, max_age_ms);
+        if is_first_response {
+            brokers.on_refresh_attempt_ended(self.request.backoff());
+            self.reader.count_stale_refresh(brokers);
         }
+    }
+
+    fn send_refresh(&mut self, brokers: &mut Brokers<'_>) {
+        if self.request.ticket().is_some() || !brokers.is_refreshing() {
+            return;
+        }
+        // Only the first request of a refresh waits for the backoff. Its other requests, and those for new topics, do not.
+        if brokers.refresh_schedule.is_starting() && self.request.poll_due(&mut brokers.context).is_pending() {
+            return;
+        }
+        let Some(socket) = brokers.any_socket() else { return };
+        self.requested_topics = brokers.refresh_schedule.refreshed_topics();
+        let ticket = send_request(brokers, socket, &mut self.requested_topics);
+        self.request.start(ticket);
     }
 
     /// Asks a new connection for its cluster ID, because its address may have passed to another cluster since the client
-    /// learned it. Ready once the ID has matched.
-    pub fn poll_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
-        let mut all_topics = brokers.topics.len();
-        let sent = Ticket::oldest(&brokers.links, socket, API).map(|(ticket, _)| ticket);
-        let ticket = sent.or_else(|| send(brokers, socket, &mut all_topics));
-        match ticket.map(|ticket| self.listing.poll(brokers, ticket, Purpose::Check)) {
-            Some(Poll::Ready(true)) => Poll::Ready(()),
-            _ => Poll::Pending,
-        }
+    /// learned the address. Ready once the ID has matched.
+    pub fn poll_cluster_id_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
+        let ticket = match Ticket::oldest(&brokers.links, socket, API) {
+            Some((ticket, _)) => Some(ticket),
+            None => {
+                // The request starts after the last topic, so it lists none.
+                let mut next_topic = brokers.topics.len();
+                send_request(brokers, socket, &mut next_topic)
+            }
+        };
+        let Some(ticket) = ticket else { return Poll::Pending };
+        let has_matched = ready!(self.reader.poll(brokers, ticket, MetadataPurpose::ClusterIdCheck));
+        if has_matched { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
-/// Asks for the topics after the first `done`, as far as they fit, and adds them to `done`.
-fn send(brokers: &mut Brokers<'_>, socket: SocketSlot, done: &mut usize) -> Option<Ticket> {
+/// Asks for as many topics as fit into one request, starting at the index `next_topic`, and advances `next_topic` past them.
+fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut usize) -> Option<Ticket> {
     if !brokers.links[socket].connection.is_ready() {
         return None;
     }
-    let (channel, config) = (Channel::open(&mut brokers.links, socket, API, 4..=13)?, brokers.context.config());
-    let mut topics = [MetadataRequestTopic::default(); TOPICS_PER_REQUEST];
-    let (mut count, mut len) = (0, REQUEST_OVERHEAD + config.client_id.len());
-    for slot in brokers.topics.slots().skip(*done) {
+    let sender = Channel::open(&mut brokers.links, socket, API, 4..=13)?;
+    let config = brokers.context.config();
+    let mut topics = [MetadataRequestTopic::default(); SIZES.topics_per_request];
+    let mut count = 0;
+    let mut request_len = REQUEST_OVERHEAD + config.client_id.len();
+    for slot in brokers.topics.slots().skip(*next_topic) {
         let Some(entry) = topics.get_mut(count) else { break };
         if !brokers.topics.is_retired(slot) {
             let name = brokers.topics.name(slot);
-            len += TOPIC_OVERHEAD + name.len();
-            if count > 0 && len > config.request_buffer_len {
+            request_len += TOPIC_OVERHEAD + name.len();
+            if count > 0 && request_len > config.request_buffer_len {
                 break;
             }
             entry.name = Some(name.into());
             count += 1;
         }
-        *done += 1;
+        *next_topic += 1;
     }
     let request = MetadataRequest {
         allow_auto_topic_creation: config.create_topics,
         ..MetadataRequest::new(topics.get(..count)?)
     };
-    channel.send(&mut brokers.links, &request, 0)
+    sender.send(&mut brokers.links, &request, 0)
 }
 
-impl Listing {
-    /// Reads what has arrived. The result is whether the response is complete, and from the client's cluster.
-    fn poll(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: Purpose) -> Poll<bool> {
+impl MetadataReader {
+    /// Reads what has arrived. The result is whether the response was complete, and came from the client's cluster.
+    fn poll(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: MetadataPurpose) -> Poll<bool> {
         let socket = ticket.socket();
-        let result = ticket.poll(brokers, |brokers, arriving| {
-            brokers.links[socket].begin_metadata(arriving.version, arriving.len);
-            let result = ready!(self.read(brokers, ticket, purpose));
-            brokers.links[socket].end_metadata();
-            if let Some(error) = result.err().filter(|error| calls_for_bootstrap(brokers, socket, purpose, error)) {
-                warn_if!(
-                    brokers.take_warning(socket, error),
-                    "{}: {}; starting again from the bootstrap list",
-                    brokers.describe(socket),
-                    error
-                );
-                brokers.rebootstrap(error);
+        let result = ready!(ticket.poll(brokers, |brokers, response| {
+            brokers.links[socket].begin_metadata_response(response.version, response.len);
+            let result = ready!(self.read_parts(brokers, ticket, purpose));
+            brokers.links[socket].end_metadata_response();
+            if let Err(error) = result {
+                rebootstrap_if_needed(brokers, socket, purpose, error);
             }
             Poll::Ready(result)
-        });
-        result.map(|result| result.is_ok() && brokers.cluster_id().is_some())
+        }));
+        Poll::Ready(result.is_ok() && brokers.cluster_id().is_some())
     }
 
-    fn read(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: Purpose) -> Poll<Result<(), Error>> {
-        let is_refresh = purpose == Purpose::Refresh;
+    /// Decodes and applies the parts of the response that are in the window.
+    fn read_parts(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
+        purpose: MetadataPurpose,
+    ) -> Poll<Result<(), Error>> {
+        let socket = ticket.socket();
+        let is_refresh = purpose == MetadataPurpose::Refresh;
         if is_refresh {
-            brokers.note_new_metadata();
+            brokers.on_metadata_arriving();
         }
         loop {
-            let link = &mut brokers.links[ticket.socket()];
-            // A broker that is starting may know no brokers, and then nothing that it says counts.
-            let has_brokers = link.has_named_brokers();
-            let (events, window) = link.metadata().ok_or(MALFORMED)?;
-            match &events.next_part(window) {
+            let pooled = &mut brokers.links[socket];
+            // A broker that is starting may know no brokers, and then the rest of its response is not trusted.
+            let has_brokers = pooled.has_listed_brokers();
+            let (decoder, window) = pooled.metadata_decoder().ok_or(MALFORMED)?;
+            match &decoder.next_part(window) {
                 Ok((Next::Event(Event::MetadataResponse(part)), _)) => {
-                    let (throttle_time_ms, code) = (part.throttle_time_ms(), part.error_code().unwrap_or_default());
-                    let cluster_id =
-                        part.cluster_id().filter(|_| has_brokers).map(|id| hash_cluster_id(id.unwrap_or_default()));
-                    ticket.throttle(brokers, throttle_time_ms.unwrap_or(0));
-                    match cluster_id {
-                        _ if !code.is_ok() => return Poll::Ready(Err(Error::Broker(API, code))),
-                        Some(id) if brokers.cluster_id().is_some_and(|bound| bound != id) => {
-                            return Poll::Ready(Err(OTHER_CLUSTER));
-                        }
-                        Some(id) if is_refresh => brokers.bind(id),
-                        _ => {}
+                    let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
+                    let code = part.error_code().unwrap_or_default();
+                    let cluster_id = part.cluster_id().filter(|_| has_brokers);
+                    let cluster_id = cluster_id.map(|id| hash_cluster_id(id.unwrap_or_default()));
+                    ticket.throttle(brokers, throttle_time_ms);
+                    if !code.is_ok() {
+                        return Poll::Ready(Err(Error::Broker(API, code)));
+                    }
+                    let Some(id) = cluster_id else { continue };
+                    if brokers.cluster_id().is_some_and(|known| known != id) {
+                        return Poll::Ready(Err(OTHER_CLUSTER));
+                    }
+                    if is_refresh {
+                        brokers.on_cluster_id(id);
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponseBroker(part)), _)) => {
                     let broker = part.whole().ok_or(MALFORMED)?;
-                    let (id, found) =
-                        (broker.node_id, FoundNode { id: broker.node_id, host: broker.host, port: broker.port });
                     if is_refresh {
-                        let stored = brokers.nodes.store(&found, &brokers.topics);
-                        brokers.node_stored(id, stored);
+                        let id = broker.node_id;
+                        let advertised = AdvertisedNode { id, host: broker.host, port: broker.port };
+                        let result = brokers.nodes.store(&advertised, &brokers.topics);
+                        brokers.on_node_stored(id, result);
                     }
-                    brokers.links[ticket.socket()].name_broker();
+                    brokers.links[socket].on_broker_listed();
                 }
                 Ok((Next::Event(Event::MetadataResponseTopic(part)), _)) if part.is_start() => {
                     let name = part.name().flatten().filter(|_| is_refresh && has_brokers);
                     let topic = name.and_then(|name| brokers.topics.find(name.as_bytes()));
                     // The client may have stopped using the topic since its request.
-                    self.topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));
-                    if let (Some(topic), Some(code), Some(id), Some(count)) =
-                        (self.topic, part.error_code(), part.topic_id(), part.partitions())
+                    self.current_topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));
+                    if let (Some(code), Some(id), Some(count)) = (part.error_code(), part.topic_id(), part.partitions())
                     {
-                        brokers.topics.update(topic, code, id, count);
-                        if let Some(error) = brokers.topics.error(topic) {
-                            warn_if!(
-                                brokers.take_topic_warning(topic, error),
-                                "topic {}: {}",
-                                brokers.topics.name(topic),
-                                error
-                            );
-                        }
+                        self.on_topic(brokers, code, id, count);
                     }
                 }
                 Ok((Next::Event(Event::MetadataResponsePartition(part)), _)) => {
-                    let found = part.whole().ok_or(MALFORMED)?;
-                    let (index, leader, epoch) = (found.partition_index, found.leader_id, found.leader_epoch);
-                    self.set_leader(brokers, index, leader, epoch);
+                    let partition = part.whole().ok_or(MALFORMED)?;
+                    let index = partition.partition_index;
+                    let leader = partition.leader_id;
+                    let epoch = partition.leader_epoch;
+                    self.on_partition(brokers, index, leader, epoch);
                 }
                 Ok((Next::More, _)) => return Poll::Pending,
                 Ok((Next::End, _)) => return Poll::Ready(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
@@ -208,56 +231,92 @@ impl Listing {
         }
     }
 
-    /// Takes a partition's leader.
-    ///
-    /// An earlier epoch comes from a broker that lags (KIP-320), and its leader would find a valid position out of range.
-    /// It counts only if no broker knows better, and the later leader is not just out of reach.
-    fn set_leader(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
-        let Some(slot) = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index)) else { return };
-        let known = &brokers.topics[slot];
-        if !(0..known.leader_epoch).contains(&epoch) || self.earlier_epochs >= REFRESHES_PER_EPOCH {
-            if leader < 0 {
-                let (topic, error) = (known.topic, Error::Broker(API, ErrorCode::LEADER_NOT_AVAILABLE));
-                warn_if!(brokers.take_topic_warning(topic, error), "{} has no leader", brokers.topics.describe(slot));
-            }
-            brokers.topics.set_leader(slot, leader, epoch);
-        } else if brokers.nodes.candidate(known.leader).is_none_or(|later| later.backoff().failures() == 0) {
-            debug!(
-                "ignoring leader epoch {} of {}, which is older than {}",
-                epoch,
-                brokers.topics.describe(slot),
-                known.leader_epoch
-            );
-            self.has_earlier_epoch = true;
+    /// Stores the current topic's error code, ID and partition count.
+    fn on_topic(&self, brokers: &mut Brokers<'_>, code: ErrorCode, id: Uuid, partition_count: usize) {
+        let Some(topic) = self.current_topic else { return };
+        brokers.topics.update_topic(topic, code, id, partition_count);
+        if let Some(error) = brokers.topics.error(topic) {
+            warn_if!(brokers.take_topic_warning(topic, error), "topic {}: {}", brokers.topics.name(topic), error);
         }
     }
 
-    /// Counts the refreshes in a row that had an earlier leader epoch, and spreads them over the brokers.
-    fn count_earlier_epochs(&mut self, brokers: &mut Brokers<'_>) {
-        self.earlier_epochs = if core::mem::take(&mut self.has_earlier_epoch) { self.earlier_epochs + 1 } else { 0 };
-        if self.earlier_epochs > 0 && self.earlier_epochs % 2 == 0 {
+    /// Stores the leader of a partition of the current topic.
+    ///
+    /// An older epoch comes from a broker that lags (KIP-320), and its leader would find a valid position out of range. So it
+    /// is accepted only after [`MAX_STALE_REFRESHES`]. A refresh does not count toward that limit while the newer leader is
+    /// merely unreachable.
+    fn on_partition(&mut self, brokers: &mut Brokers<'_>, index: i32, leader: i32, epoch: i32) {
+        let Some(topic) = self.current_topic else { return };
+        let Some(slot) = brokers.topics.find_partition(topic, index) else { return };
+        let cached = &brokers.topics[slot];
+        let is_stale = (0..cached.leader_epoch).contains(&epoch);
+        if is_stale && self.stale_refreshes < MAX_STALE_REFRESHES {
+            let cached_leader = brokers.nodes.connect_state(cached.leader);
+            let is_cached_leader_unreachable = cached_leader.is_some_and(|state| state.backoff().failures() > 0);
+            if !is_cached_leader_unreachable {
+                debug!(
+                    "ignoring leader epoch {} of {}, which is older than {}",
+                    epoch,
+                    brokers.topics.describe(slot),
+                    cached.leader_epoch
+                );
+                self.has_stale_epoch = true;
+            }
+            return;
+        }
+        if leader < 0 {
+            let error = Error::Broker(API, ErrorCode::LEADER_NOT_AVAILABLE);
+            warn_if!(brokers.take_topic_warning(topic, error), "{} has no leader", brokers.topics.describe(slot));
+        }
+        brokers.topics.set_leader(slot, leader, epoch);
+    }
+
+    /// Counts the consecutive refreshes that had an older leader epoch, and changes the broker after every second one.
+    fn count_stale_refresh(&mut self, brokers: &mut Brokers<'_>) {
+        if !self.has_stale_epoch {
+            self.stale_refreshes = 0;
+            return;
+        }
+        self.has_stale_epoch = false;
+        self.stale_refreshes += 1;
+        if self.stale_refreshes % 2 == 0 {
             brokers.change_broker();
         }
     }
 }
 
-/// Only the bootstrap list can lead to another cluster, and only if no broker of this one is connected. But a refresh has
-/// already stored the other cluster's brokers.
-fn calls_for_bootstrap(brokers: &Brokers<'_>, socket: SocketSlot, purpose: Purpose, error: &Error) -> bool {
-    let has_cluster = || {
-        let mut links = brokers.links.iter();
-        links.any(|link| link.is_established() && link.has_named_brokers() && matches!(link.peer(), Peer::Node(..)))
-    };
-    match *error {
+/// Starts again from the bootstrap list if the error of a Metadata response calls for it.
+///
+/// The client follows only the bootstrap list to another cluster, and only if no broker of its own cluster is connected.
+/// After a refresh it has no choice, because the other cluster's brokers are already stored.
+fn rebootstrap_if_needed(brokers: &mut Brokers<'_>, socket: SocketSlot, purpose: MetadataPurpose, error: Error) {
+    let is_needed = match error {
         Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED) => true,
+        OTHER_CLUSTER if purpose == MetadataPurpose::Refresh => true,
         OTHER_CLUSTER => {
-            purpose == Purpose::Refresh || matches!(brokers.links[socket].peer(), Peer::Bootstrap(_)) && !has_cluster()
+            let is_bootstrap_server = matches!(brokers.links[socket].peer(), SocketPeer::Bootstrap(_));
+            is_bootstrap_server && !brokers.links.iter().any(is_connected_to_own_cluster)
         }
         _ => false,
+    };
+    if is_needed {
+        warn_if!(
+            brokers.take_warning(socket, error),
+            "{}: {}; starting again from the bootstrap list",
+            brokers.describe(socket),
+            error
+        );
+        brokers.rebootstrap(error);
     }
 }
 
-/// The FNV-1a hash of a cluster ID, which can have any length. An outbox stores it.
+fn is_connected_to_own_cluster(pooled: &PooledSocket<'_>) -> bool {
+    pooled.is_established() && pooled.has_listed_brokers() && matches!(pooled.peer(), SocketPeer::Node(..))
+}
+
+/// The FNV-1a hash of a cluster ID, which can have any length. An outbox stores the hash, so it must not change.
 pub(crate) fn hash_cluster_id(id: Str<'_>) -> u32 {
-    id.as_bytes().iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+    const OFFSET_BASIS: u32 = 0x811c_9dc5;
+    const PRIME: u32 = 0x0100_0193;
+    id.as_bytes().iter().fold(OFFSET_BASIS, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(PRIME))
 }

@@ -1,91 +1,97 @@
-//! The brokers that a client knows.
+//! The brokers that a client knows, with their addresses and reconnect backoffs.
+//!
+//! The table may be smaller than the cluster. Then the brokers that the client needs, which are its leaders and its latest
+//! coordinator or explicit target, replace the others.
 
-use super::lookup::{Index, Lookup};
-use super::queue::{Candidate, Lane};
+use super::connect_queue::{ConnectState, Lane};
+use super::lookup::{Lookup, LookupStorage};
 use super::topics::Topics;
 use crate::address::Address;
 use crate::config::Config;
 use crate::error::{Error, Resource};
-#[cfg(feature = "alloc")]
-use crate::limits;
 use crate::platform::SIZES;
-use crate::slot::{List, Reserved};
+use crate::slot::{List, ListStorage};
 use core::fmt;
-use heapless::{String, VecView};
+use heapless::String;
 use kafka_view::Str;
 
 const MAX_HOST_LEN: usize = SIZES.host_name_len;
 
+/// The table of known brokers.
 pub(crate) struct Nodes<'m> {
-    nodes: List<'m, Node>,
-    /// The latest coordinator or explicit target. Like a leader, it keeps its entry.
-    kept: i32,
+    nodes: List<'m, KnownNode>,
+    /// The node ID of the latest coordinator or explicit target, or -1. Like a leader, this broker keeps its entry.
+    needed_non_leader: i32,
     by_id: Lookup<'m, i32>,
 }
 
-/// The memory of [`Nodes`] in `Memory::on_heap`.
-pub(super) struct HeapNodes {
-    nodes: Reserved<Node>,
-    by_id: Index,
-}
-
-#[cfg(feature = "alloc")]
-impl HeapNodes {
-    pub fn new() -> Self {
-        HeapNodes { nodes: Reserved::new(limits::BROKERS), by_id: Index::new(limits::BROKERS, limits::BROKERS) }
-    }
-}
-
-pub(super) struct Node {
-    candidate: Candidate,
+/// A broker in the table.
+struct KnownNode {
+    connect_state: ConnectState,
     id: i32,
     port: u16,
-    /// Whether the metadata that is arriving has named it.
+    /// Whether the broker has been stored since the last call of [`Nodes::remove_unlisted`].
     is_listed: bool,
     host: String<MAX_HOST_LEN, u8>,
 }
 
-impl Node {
-    const UNUSED: Self = Node { candidate: Candidate::NEW, id: 0, port: 0, is_listed: false, host: String::new() };
+impl KnownNode {
+    const UNUSED: Self =
+        KnownNode { connect_state: ConnectState::NEW, id: 0, port: 0, is_listed: false, host: String::new() };
 }
 
 /// What a socket is connected to.
 #[derive(Clone, Copy, Debug, PartialEq, Hash)]
-pub(super) enum Peer {
-    /// An entry of the bootstrap list.
+pub(super) enum SocketPeer {
+    /// The entry of the bootstrap list with this index.
     Bootstrap(usize),
+    /// The broker with this node ID.
     Node(i32, Lane),
-    /// The socket finishes its requests, and then closes.
+    /// The socket no longer counts as a connection to its broker. It finishes its requests, and then closes.
     Retired,
 }
 
-/// A broker in a response.
-pub(crate) struct FoundNode<'a> {
+/// A broker's ID and address in a Metadata or FindCoordinator response.
+pub(super) struct AdvertisedNode<'a> {
     pub id: i32,
     pub host: Str<'a>,
     pub port: i32,
 }
 
-/// What the table has done with a [`FoundNode`].
+/// What [`Nodes::store`] has done with a broker.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Stored {
-    /// It is invalid, or not needed and without room.
-    No,
-    Yes,
-    /// It had another address.
-    Moved,
+pub(super) enum NodeUpdate {
+    /// The broker's ID or port is invalid, or the table is full and the broker is not needed.
+    Skipped,
+    Stored,
+    /// The broker was already stored, with another address.
+    AddressChanged,
 }
 
-impl<'m> Nodes<'m> {
-    pub(super) fn new(nodes: &'m mut VecView<Node>) -> Self {
-        Nodes { nodes: List::new(nodes), kept: -1, by_id: Lookup::SEARCH }
+/// The room of [`Nodes`]: for `N` brokers, or for more after [`reserve`](Self::reserve).
+pub(super) struct NodesStorage<const N: usize> {
+    nodes: ListStorage<KnownNode, N>,
+    by_id: LookupStorage,
+}
+
+impl<const N: usize> NodesStorage<N> {
+    pub const fn new() -> Self {
+        NodesStorage { nodes: ListStorage::new(), by_id: LookupStorage::new() }
     }
 
-    pub(super) fn move_to(&mut self, heap: &'m mut HeapNodes) {
-        self.nodes.move_to(&mut heap.nodes);
-        self.by_id = Lookup::new(&mut heap.by_id);
+    /// On a host, reserves room on the heap for `capacity` brokers.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, capacity: usize) {
+        self.nodes.reserve(capacity);
+        self.by_id.reserve(capacity, capacity);
     }
 
+    pub fn nodes(&mut self) -> Nodes<'_> {
+        Nodes { nodes: self.nodes.list(), needed_non_leader: -1, by_id: self.by_id.lookup() }
+    }
+}
+
+impl Nodes<'_> {
     pub(super) fn len(&self) -> usize {
         self.nodes.len()
     }
@@ -94,109 +100,137 @@ impl<'m> Nodes<'m> {
         self.nodes.iter().map(|node| node.id)
     }
 
-    fn position(&self, id: i32) -> Option<usize> {
+    pub(super) fn contains(&self, id: i32) -> bool {
+        self.find(id).is_some()
+    }
+
+    fn row_of(&self, id: i32) -> Option<usize> {
         self.by_id.position(&id, &self.nodes, |node| node.id == id)
     }
 
-    fn find(&self, id: i32) -> Option<&Node> {
-        self.nodes.get(self.position(id)?)
+    fn find(&self, id: i32) -> Option<&KnownNode> {
+        self.nodes.get(self.row_of(id)?)
     }
 
-    pub(super) fn candidate(&self, id: i32) -> Option<&Candidate> {
-        self.find(id).map(|node| &node.candidate)
+    pub(super) fn connect_state(&self, id: i32) -> Option<&ConnectState> {
+        self.find(id).map(|node| &node.connect_state)
     }
 
-    pub(super) fn candidate_mut(&mut self, id: i32) -> Option<&mut Candidate> {
-        let position = self.position(id)?;
-        self.nodes.get_mut(position).map(|node| &mut node.candidate)
+    pub(super) fn connect_state_mut(&mut self, id: i32) -> Option<&mut ConnectState> {
+        let row = self.row_of(id)?;
+        self.nodes.get_mut(row).map(|node| &mut node.connect_state)
     }
 
-    pub(super) fn candidates(&mut self) -> impl Iterator<Item = (i32, &mut Candidate)> {
-        self.nodes.iter_mut().map(|node| (node.id, &mut node.candidate))
+    /// The node ID and connect state of each broker.
+    pub(super) fn connect_states(&mut self) -> impl Iterator<Item = (i32, &mut ConnectState)> {
+        self.nodes.iter_mut().map(|node| (node.id, &mut node.connect_state))
     }
 
-    /// The entry at a position, which wraps around.
-    pub(super) fn nth(&self, position: usize) -> Option<(i32, &Candidate)> {
-        self.nodes.get(position.checked_rem(self.len())?).map(|node| (node.id, &node.candidate))
+    /// The node ID and connect state of the broker at `position`, modulo the number of brokers.
+    pub(super) fn nth_wrapping(&self, position: usize) -> Option<(i32, &ConnectState)> {
+        let node = self.nodes.get(position.checked_rem(self.len())?)?;
+        Some((node.id, &node.connect_state))
     }
 
-    /// Where a peer listens. The address is empty if that is unknown.
-    pub(super) fn address<'a>(&'a self, peer: Peer, config: &Config<'a>) -> Address<'a> {
+    /// Where a peer listens. The address is empty if it is unknown.
+    pub(super) fn address<'a>(&'a self, peer: SocketPeer, config: &Config<'a>) -> Address<'a> {
         match peer {
-            Peer::Bootstrap(entry) => config.bootstrap_address(entry),
-            Peer::Node(id, _) => {
+            SocketPeer::Bootstrap(entry) => config.bootstrap_address(entry),
+            SocketPeer::Node(id, _) => {
                 self.find(id).map(|node| Address { host: &node.host, port: node.port }).unwrap_or_default()
             }
-            Peer::Retired => Address::default(),
+            SocketPeer::Retired => Address::default(),
         }
     }
 
     /// The name of a peer, for logs.
-    pub(super) fn describe<'a>(&'a self, peer: Peer, config: &Config<'a>) -> PeerName<'a> {
+    pub(super) fn describe<'a>(&'a self, peer: SocketPeer, config: &Config<'a>) -> PeerName<'a> {
         PeerName { peer, address: self.address(peer, config) }
     }
 
-    /// Gives a broker the same right to an entry as a leader, in place of the previous one.
-    pub fn keep(&mut self, id: i32) {
-        self.kept = id;
+    /// Gives a broker the same right to an entry as a leader has. The broker of the previous call loses that right.
+    pub(super) fn mark_needed(&mut self, id: i32) {
+        self.needed_non_leader = id;
     }
 
-    /// Stores the broker if there is room, or if it is needed and another is not.
+    /// Stores a broker if there is room, or if the broker is needed and can replace one that is not.
     ///
     /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
-    pub fn store(&mut self, found: &FoundNode<'_>, topics: &Topics<'_>) -> Result<Stored, Error> {
-        let (id @ 0.., Ok(port)) = (found.id, u16::try_from(found.port)) else { return Ok(Stored::No) };
-        Resource::HostName.check(MAX_HOST_LEN, found.host.len())?;
-        let known = self.position(id);
-        let (nodes, is_needed) = (&mut self.nodes, |id| id == self.kept || topics.has_leader(id));
-        let index = match known {
-            Some(index) => index,
-            None => match nodes.push(Node::UNUSED).map_err(|_| Resource::Brokers.needs(nodes.len() + 1)) {
-                Ok(()) => nodes.len() - 1,
-                Err(full) if is_needed(id) => nodes.iter().position(|node| !is_needed(node.id)).ok_or(full)?,
-                Err(_) => return Ok(Stored::No),
-            },
-        };
-        let Some(node) = nodes.get_mut(index) else { return Ok(Stored::No) };
-        node.is_listed = true;
-        let has_moved = known.is_some() && (node.port != port || node.host.as_bytes() != found.host.as_bytes());
-        if known.is_none() || has_moved {
-            info!("broker {} is at {:?}, port {}", id, found.host, port);
-            (node.id, node.port, node.candidate) = (id, port, Candidate::NEW);
-            self.by_id.set(index, &id);
-            node.host.clear();
-            let _ = node.host.push_str(found.host.to_str().unwrap_or_default()); // its length has been checked
+    pub(super) fn store(&mut self, advertised: &AdvertisedNode<'_>, topics: &Topics<'_>) -> Result<NodeUpdate, Error> {
+        let AdvertisedNode { id, host, port } = *advertised;
+        let Ok(port) = u16::try_from(port) else { return Ok(NodeUpdate::Skipped) };
+        if id < 0 {
+            return Ok(NodeUpdate::Skipped);
         }
-        Ok(if has_moved { Stored::Moved } else { Stored::Yes })
+        Resource::HostName.check(MAX_HOST_LEN, host.len())?;
+        let existing_row = self.row_of(id);
+        let is_new = existing_row.is_none();
+        let row = if is_new { self.allocate_row(id, topics)? } else { existing_row };
+        let Some(row) = row else { return Ok(NodeUpdate::Skipped) };
+        let Some(node) = self.nodes.get_mut(row) else { return Ok(NodeUpdate::Skipped) };
+
+        node.is_listed = true;
+        let has_moved = !is_new && (node.port != port || node.host.as_bytes() != host.as_bytes());
+        if is_new || has_moved {
+            info!("broker {} is at {:?}, port {}", id, host, port);
+            node.id = id;
+            node.port = port;
+            node.connect_state = ConnectState::NEW;
+            node.host.clear();
+            // The length has been checked above.
+            let _ = node.host.push_str(host.to_str().unwrap_or_default());
+            self.by_id.set(row, &id);
+        }
+        Ok(if has_moved { NodeUpdate::AddressChanged } else { NodeUpdate::Stored })
     }
 
-    /// Forgets the brokers that have not been stored since the last call.
-    pub(super) fn retain_listed(&mut self) {
+    /// Finds a row for a new broker. In a full table, a needed broker gets the row of an unneeded one, and others get `None`.
+    fn allocate_row(&mut self, id: i32, topics: &Topics<'_>) -> Result<Option<usize>, Error> {
+        let old_len = self.len();
+        if self.nodes.push(KnownNode::UNUSED).is_ok() {
+            return Ok(Some(old_len));
+        }
+        let is_needed = |id| id == self.needed_non_leader || topics.is_leader(id);
+        if !is_needed(id) {
+            return Ok(None);
+        }
+        match self.nodes.iter().position(|node| !is_needed(node.id)) {
+            Some(row) => Ok(Some(row)),
+            None => Err(Resource::Brokers.needs(old_len + 1)),
+        }
+    }
+
+    /// Removes the brokers that have not been stored since the last call.
+    pub(super) fn remove_unlisted(&mut self) {
         let old_len = self.len();
         self.nodes.retain_mut(|node| {
-            if !node.is_listed {
+            let was_listed = core::mem::take(&mut node.is_listed);
+            if !was_listed {
                 info!("broker {} has left the metadata", node.id);
             }
-            core::mem::take(&mut node.is_listed)
+            was_listed
         });
-        self.renumber(old_len);
+        self.reindex(old_len);
     }
 
     pub(super) fn clear(&mut self) {
         let old_len = self.len();
         self.nodes.clear();
-        self.renumber(old_len);
+        self.reindex(old_len);
     }
 
-    /// Tells the lookup where the brokers are after some were removed.
-    fn renumber(&mut self, old_len: usize) {
-        (self.len()..old_len).for_each(|row| self.by_id.remove(row));
-        self.nodes.iter().enumerate().for_each(|(row, node)| self.by_id.set(row, &node.id));
+    /// Updates the lookup after brokers have been removed from a table of `old_len` rows.
+    fn reindex(&mut self, old_len: usize) {
+        for row in self.len()..old_len {
+            self.by_id.remove(row);
+        }
+        self.by_id.set_all(self.nodes.iter().map(|node| node.id));
     }
 }
 
+/// Formats a socket's peer with its address, such as `broker 1 at kafka-1:9092`.
 pub(crate) struct PeerName<'a> {
-    peer: Peer,
+    peer: SocketPeer,
     address: Address<'a>,
 }
 
@@ -204,14 +238,15 @@ pub(crate) struct PeerName<'a> {
 impl fmt::Display for PeerName<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.peer {
-            Peer::Bootstrap(_) => f.write_str("bootstrap server ")?,
-            Peer::Node(id, _) => write!(f, "broker {id} at ")?,
-            Peer::Retired => return f.write_str("a connection that is being replaced"),
+            SocketPeer::Bootstrap(_) => f.write_str("bootstrap server ")?,
+            SocketPeer::Node(id, _) => write!(f, "broker {id} at ")?,
+            SocketPeer::Retired => return f.write_str("a connection that is being replaced"),
         }
         let Address { host, port } = self.address;
-        match host.bytes().all(|byte| byte.is_ascii_graphic()) {
-            true => self.address.fmt(f),
-            false => write!(f, "{:?}:{port}", Str::from(host)),
+        if host.bytes().all(|byte| byte.is_ascii_graphic()) {
+            self.address.fmt(f)
+        } else {
+            write!(f, "{:?}:{port}", Str::from(host))
         }
     }
 }
@@ -221,49 +256,51 @@ impl defmt::Format for PeerName<'_> {
     fn format(&self, f: defmt::Formatter<'_>) {
         let Address { host, port } = self.address;
         match self.peer {
-            Peer::Bootstrap(_) => defmt::write!(f, "bootstrap server {=str:?}:{=u16}", host, port),
-            Peer::Node(id, _) => defmt::write!(f, "broker {=i32} at {=str:?}:{=u16}", id, host, port),
-            Peer::Retired => defmt::write!(f, "a connection that is being replaced"),
+            SocketPeer::Bootstrap(_) => defmt::write!(f, "bootstrap server {=str:?}:{=u16}", host, port),
+            SocketPeer::Node(id, _) => defmt::write!(f, "broker {=i32} at {=str:?}:{=u16}", id, host, port),
+            SocketPeer::Retired => defmt::write!(f, "a connection that is being replaced"),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::topics::TopicCacheStorage;
     use super::*;
-    use heapless::Vec;
     use std::string::ToString;
 
-    fn store(nodes: &mut Nodes<'_>, id: i32, host: &str) -> Result<Stored, Error> {
-        let (mut topics, mut partitions) = (Vec::<_, 0>::new(), Vec::<_, 0>::new());
-        nodes.store(&FoundNode { id, host: host.into(), port: 1 }, &Topics::new(&mut topics, &mut partitions))
+    fn store(nodes: &mut Nodes<'_>, id: i32, host: &str) -> Result<NodeUpdate, Error> {
+        nodes.store(&AdvertisedNode { id, host: host.into(), port: 1 }, &TopicCacheStorage::<0, 0>::new().topics())
     }
 
     #[test]
     fn only_a_needed_broker_displaces_another() {
-        let mut table = Vec::<_, 1>::new();
-        let mut nodes = Nodes::new(&mut table);
+        let mut storage = NodesStorage::<1>::new();
+        let mut nodes = storage.nodes();
         let stored = [(1, "a"), (1, "a"), (1, "b"), (2, "c")].map(|(id, host)| store(&mut nodes, id, host).unwrap());
-        assert_eq!(stored, [Stored::Yes, Stored::Yes, Stored::Moved, Stored::No]);
-        nodes.keep(2);
-        assert_eq!(store(&mut nodes, 2, "c"), Ok(Stored::Yes));
+        assert_eq!(stored, [NodeUpdate::Stored, NodeUpdate::Stored, NodeUpdate::AddressChanged, NodeUpdate::Skipped]);
+        nodes.mark_needed(2);
+        assert_eq!(store(&mut nodes, 2, "c"), Ok(NodeUpdate::Stored));
         assert!(nodes.ids().eq([2]));
     }
 
     #[test]
     fn a_broker_that_the_next_response_leaves_out_is_forgotten() {
-        let mut table = Vec::<_, 2>::new();
-        let mut nodes = Nodes::new(&mut table);
+        let mut storage = NodesStorage::<2>::new();
+        let mut nodes = storage.nodes();
         for ids in [&[1, 2][..], &[2]] {
-            ids.iter().for_each(|id| assert!(store(&mut nodes, *id, "a").is_ok()));
-            nodes.retain_listed();
+            for id in ids {
+                store(&mut nodes, *id, "a").unwrap();
+            }
+            nodes.remove_unlisted();
         }
         assert!(nodes.ids().eq([2]));
     }
 
     #[test]
     fn a_host_name_cannot_forge_a_line_of_the_log() {
-        let name = |host| PeerName { peer: Peer::Node(1, Lane::Data), address: Address { host, port: 2 } }.to_string();
+        let name =
+            |host| PeerName { peer: SocketPeer::Node(1, Lane::Data), address: Address { host, port: 2 } }.to_string();
         assert_eq!([name("a.b"), name("a\nb")], ["broker 1 at a.b:2", r#"broker 1 at "a\nb":2"#]);
     }
 }

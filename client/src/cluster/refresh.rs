@@ -1,69 +1,75 @@
-//! When to refresh the metadata, and when refreshing has stopped helping.
+//! Decides when to refresh the metadata, and notices when refreshing has stopped helping.
+//!
+//! A refresh asks for all topics in the order of their slots, with several requests if there are many. It counts the
+//! topics that are up to date, so a topic that is added later is requested without a new refresh.
 
 use crate::time::NEVER;
 
-/// After this many refreshes for a cause, the broker that answers them may be cut off from its cluster.
+/// After this many refreshes for one cause, the broker that answers them may be cut off from its cluster.
 const REFRESHES_PER_BROKER: u8 = 8;
 
-/// A refresh takes several requests if there are many topics.
-pub(super) struct Refresh {
+/// The progress of the current refresh, and the time of the next.
+pub(super) struct RefreshSchedule {
     /// Whether a refresh is wanted, and its first request has not succeeded yet.
     is_starting: bool,
-    cause: Cause,
-    /// The numbers of refreshes by cause. They wrap.
-    for_missing_topics: u8,
-    for_other_causes: u8,
+    cause: RefreshCause,
+    /// The number of refreshes since a topic went missing. It wraps.
+    missing_topic_refreshes: u8,
+    /// The number of refreshes for failures and other incomplete metadata. It wraps.
+    other_refreshes: u8,
     /// The number of topics that are up to date.
-    done: usize,
+    refreshed_topics: usize,
     /// When a client in use starts the next refresh.
     due_at: u64,
     /// When the partition counts reach their maximum age.
-    expires_at: u64,
+    counts_expire_at: u64,
 }
 
-/// The strongest reason for a refresh.
+/// The strongest reason for a refresh, in ascending order.
 #[derive(Clone, Copy, PartialEq)]
-enum Cause {
-    Age,
+enum RefreshCause {
+    MaxAge,
     /// The metadata lacks something, or the application has asked.
-    Doubt,
+    IncompleteMetadata,
     /// A connection or a request has failed.
     Failure,
 }
 
-/// What a refresh calls for.
+/// What the client does after a refresh.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Verdict {
-    /// Nothing was wrong.
-    Routine,
-    Patience,
-    AnotherBroker,
-    /// Also another connection for the application's own requests.
-    AnotherBrokerAndConnection,
+pub(super) enum RefreshFollowUp {
+    /// The refresh was routine, so the backoff does not grow.
+    KeepBackoff,
+    /// The same broker gets the next refresh, after a longer backoff.
+    IncreaseBackoff,
+    ChangeBroker,
+    /// The connection for the application's own requests is replaced too.
+    ChangeBrokerAndReconnect,
 }
 
-impl Refresh {
-    pub const NEW: Self = Refresh {
+impl RefreshSchedule {
+    pub const NEW: Self = RefreshSchedule {
         is_starting: false,
-        cause: Cause::Age,
-        for_missing_topics: 0,
-        for_other_causes: 0,
-        done: 0,
+        cause: RefreshCause::MaxAge,
+        missing_topic_refreshes: 0,
+        other_refreshes: 0,
+        refreshed_topics: 0,
         due_at: 0,
-        expires_at: 0,
+        counts_expire_at: 0,
     };
 
+    /// Whether a refresh is wanted, and its first request has not succeeded yet.
     pub fn is_starting(&self) -> bool {
         self.is_starting
     }
 
     /// The number of topics that are up to date.
-    pub fn done(&self) -> usize {
-        self.done
+    pub fn refreshed_topics(&self) -> usize {
+        self.refreshed_topics
     }
 
-    pub fn is_running(&self, topics: usize) -> bool {
-        self.is_starting || self.done < topics
+    pub fn is_running(&self, topic_count: usize) -> bool {
+        self.is_starting || self.refreshed_topics < topic_count
     }
 
     pub fn is_due(&self, now: u64) -> bool {
@@ -71,67 +77,75 @@ impl Refresh {
     }
 
     pub fn start(&mut self) {
-        (self.is_starting, self.done) = (true, 0);
+        self.is_starting = true;
+        self.refreshed_topics = 0;
     }
 
     /// Asks for all topics again. Unlike a new refresh, this does not wait for the backoff.
-    pub fn repeat(&mut self) {
-        self.done = 0;
+    pub fn repeat_without_backoff(&mut self) {
+        self.refreshed_topics = 0;
     }
 
-    pub fn doubt(&mut self) {
-        if self.cause == Cause::Age {
-            self.cause = Cause::Doubt;
+    pub fn on_incomplete_metadata(&mut self) {
+        if self.cause == RefreshCause::MaxAge {
+            self.cause = RefreshCause::IncompleteMetadata;
         }
     }
 
-    pub fn request_failed(&mut self) {
-        self.cause = Cause::Failure;
+    pub fn on_request_failed(&mut self) {
+        self.cause = RefreshCause::Failure;
     }
 
-    /// The next use of a broker starts a refresh.
-    pub fn connection_failed(&mut self) {
-        (self.due_at, self.cause) = (0, Cause::Failure);
+    /// Makes the next use of a broker start a refresh.
+    pub fn on_connection_failed(&mut self) {
+        self.due_at = 0;
+        self.cause = RefreshCause::Failure;
     }
 
-    /// Takes a response after which `done` topics are up to date. Returns whether it is the first of its refresh.
-    pub fn answered(&mut self, done: usize, now: u64, max_age_ms: u32) -> bool {
+    /// Records a response after which `refreshed_topics` are up to date. Returns whether it is the first of its refresh.
+    pub fn on_response(&mut self, refreshed_topics: usize, now: u64, max_age_ms: u32) -> bool {
+        let is_first = self.refreshed_topics == 0;
         self.is_starting = false;
-        let is_first = core::mem::replace(&mut self.done, done) == 0;
+        self.refreshed_topics = refreshed_topics;
         if is_first {
-            self.expires_at = now + u64::from(max_age_ms);
-            // It is early, so that a busy producer never has to wait for partition counts.
-            self.due_at = self.expires_at - u64::from(max_age_ms / 8);
+            self.counts_expire_at = now + u64::from(max_age_ms);
+            // The next refresh starts early, so that a busy producer never has to wait for partition counts.
+            self.due_at = self.counts_expire_at - u64::from(max_age_ms / 8);
         }
         is_first
     }
 
-    /// Returns `true` once, when the partition counts are past their maximum age.
-    pub fn take_expiry(&mut self, now: u64) -> bool {
-        let has_expired = now > self.expires_at;
-        if has_expired {
-            self.expires_at = NEVER;
-        }
-        has_expired
+    /// Whether the partition counts are past their maximum age, and have not been cleared.
+    pub fn have_counts_expired(&self, now: u64) -> bool {
+        now > self.counts_expire_at
     }
 
-    /// Counts a refresh whose first request has ended.
-    pub fn count(&mut self, has_missing_topic: bool) -> Verdict {
+    pub fn on_counts_cleared(&mut self) {
+        self.counts_expire_at = NEVER;
+    }
+
+    /// Counts an attempt to refresh under its cause, and decides what follows.
+    pub fn count_attempt(&mut self, has_missing_topic: bool) -> RefreshFollowUp {
         if !has_missing_topic {
-            self.for_missing_topics = 0;
+            self.missing_topic_refreshes = 0;
         }
-        match core::mem::replace(&mut self.cause, Cause::Age) {
-            Cause::Age => Verdict::Routine,
-            // That is mostly a typo. So a second broker is asked soon, but the next only when the count has wrapped.
-            Cause::Doubt if has_missing_topic => {
-                self.for_missing_topics = self.for_missing_topics.wrapping_add(1);
-                if self.for_missing_topics == REFRESHES_PER_BROKER { Verdict::AnotherBroker } else { Verdict::Patience }
+        let cause = self.cause;
+        self.cause = RefreshCause::MaxAge;
+        match cause {
+            RefreshCause::MaxAge => RefreshFollowUp::KeepBackoff,
+            // A missing topic is mostly a typo. So a second broker is asked soon, but a third only when the count has wrapped.
+            RefreshCause::IncompleteMetadata if has_missing_topic => {
+                self.missing_topic_refreshes = self.missing_topic_refreshes.wrapping_add(1);
+                match self.missing_topic_refreshes {
+                    REFRESHES_PER_BROKER => RefreshFollowUp::ChangeBroker,
+                    _ => RefreshFollowUp::IncreaseBackoff,
+                }
             }
-            Cause::Doubt | Cause::Failure => {
-                self.for_other_causes = self.for_other_causes.wrapping_add(1);
-                match self.for_other_causes % REFRESHES_PER_BROKER {
-                    0 => Verdict::AnotherBrokerAndConnection,
-                    _ => Verdict::Patience,
+            RefreshCause::IncompleteMetadata | RefreshCause::Failure => {
+                self.other_refreshes = self.other_refreshes.wrapping_add(1);
+                match self.other_refreshes % REFRESHES_PER_BROKER {
+                    0 => RefreshFollowUp::ChangeBrokerAndReconnect,
+                    _ => RefreshFollowUp::IncreaseBackoff,
                 }
             }
         }
@@ -142,31 +156,42 @@ impl Refresh {
 mod tests {
     use super::*;
 
+    const TOPIC_IS_MISSING: bool = true;
+    const TOPICS_EXIST: bool = false;
+
     /// How many of 100 refreshes with a cause change the broker.
-    fn changes(cause: fn(&mut Refresh), has_missing_topic: bool) -> usize {
-        let mut refresh = Refresh::NEW;
-        let verdicts = (0..100).map(|_| {
-            cause(&mut refresh);
-            refresh.count(has_missing_topic)
-        });
-        verdicts.filter(|verdict| !matches!(verdict, Verdict::Routine | Verdict::Patience)).count()
+    fn broker_changes(set_cause: fn(&mut RefreshSchedule), has_missing_topic: bool) -> usize {
+        let mut schedule = RefreshSchedule::NEW;
+        let mut changes = 0;
+        for _ in 0..100 {
+            set_cause(&mut schedule);
+            let follow_up = schedule.count_attempt(has_missing_topic);
+            if matches!(follow_up, RefreshFollowUp::ChangeBroker | RefreshFollowUp::ChangeBrokerAndReconnect) {
+                changes += 1;
+            }
+        }
+        changes
     }
 
     #[test]
     fn failures_keep_changing_the_broker_and_a_typo_does_so_once() {
-        assert_eq!(changes(Refresh::request_failed, true), 12);
-        assert_eq!(changes(Refresh::doubt, false), 12);
-        assert_eq!(changes(Refresh::doubt, true), 1);
-        assert_eq!(changes(|_| (), false), 0);
+        assert_eq!(broker_changes(RefreshSchedule::on_request_failed, TOPIC_IS_MISSING), 12);
+        assert_eq!(broker_changes(RefreshSchedule::on_incomplete_metadata, TOPICS_EXIST), 12);
+        assert_eq!(broker_changes(RefreshSchedule::on_incomplete_metadata, TOPIC_IS_MISSING), 1);
+        assert_eq!(broker_changes(|_| (), TOPICS_EXIST), 0);
     }
 
     #[test]
     fn the_age_counts_from_the_first_response_and_a_refresh_is_due_before_it_is_reached() {
-        let mut refresh = Refresh::NEW;
-        refresh.start();
-        assert!(refresh.answered(4, 0, 800) && refresh.is_running(5));
-        assert!(!refresh.answered(5, 50, 800) && !refresh.is_running(5));
-        assert_eq!([699, 700].map(|now| refresh.is_due(now)), [false, true]);
-        assert_eq!([800, 801, 802].map(|now| refresh.take_expiry(now)), [false, true, false]);
+        let mut schedule = RefreshSchedule::NEW;
+        schedule.start();
+        assert!(schedule.on_response(4, 0, 800));
+        assert!(schedule.is_running(5));
+        assert!(!schedule.on_response(5, 50, 800));
+        assert!(!schedule.is_running(5));
+        assert_eq!([699, 700].map(|now| schedule.is_due(now)), [false, true]);
+        assert_eq!([800, 801].map(|now| schedule.have_counts_expired(now)), [false, true]);
+        schedule.on_counts_cleared();
+        assert!(!schedule.have_counts_expired(802));
     }
 }

@@ -1,7 +1,9 @@
 //! Finds the connection for an application's own request.
+//!
+//! In each step, a [`Route`] resolves its [`Target`] to a node ID, and asks for a socket to that broker.
 
+use super::connect_queue::Lane;
 use super::coordinator::Coordinator;
-use super::queue::Lane;
 use super::state::Cluster;
 use crate::error::Error;
 use crate::machine::{Machine, Socket};
@@ -30,7 +32,7 @@ pub struct Route<'a, 'm> {
     cluster: &'a mut Cluster<'m>,
     target: Target<'a>,
     coordinator: Coordinator,
-    /// Whether this search has asked for metadata, so that a missing partition is not old news.
+    /// Whether this search has seen a refresh. Before that, a partition may be missing only because the metadata is old.
     has_refreshed: bool,
     result: Option<Result<SocketSlot, Error>>,
 }
@@ -49,28 +51,32 @@ impl<'a, 'm> Route<'a, 'm> {
         self.result.map(|result| result.map(Slot::index))
     }
 
+    /// Returns the socket to the target, or `None` while the search has to continue.
     fn search(&mut self) -> Result<Option<SocketSlot>, Error> {
-        self.cluster.take_error().map_or(Ok(()), Err)?;
+        if let Some(error) = self.cluster.take_error() {
+            return Err(error);
+        }
         let node = match self.target {
             Target::Any => return Ok(self.cluster.brokers.any_socket()),
             Target::Node(id) => {
-                self.cluster.brokers.nodes.keep(id);
+                self.cluster.brokers.nodes.mark_needed(id);
                 Some(id)
             }
-            Target::Leader(topic, index) => self.leader(topic, index)?,
+            Target::Leader(topic, index) => self.find_leader(topic, index)?,
             Target::Coordinator(group) => self.coordinator.node(&mut self.cluster.brokers, group),
         };
         let Some(node) = node else { return Ok(None) };
-        self.cluster.brokers.route_to(node);
+        self.cluster.brokers.on_routed_to(node);
         Ok(self.cluster.brokers.socket_to(node, Lane::Data))
     }
 
-    fn leader(&mut self, name: &str, index: i32) -> Result<Option<i32>, Error> {
+    /// Returns the node ID of a partition's leader, or `None` while metadata is on its way.
+    fn find_leader(&mut self, name: &str, index: i32) -> Result<Option<i32>, Error> {
         let brokers = &mut self.cluster.brokers;
-        let known = brokers.topics.len();
+        let old_topic_count = brokers.topics.len();
         let topic = brokers.topics.add_evicting(name, &mut ())?;
         brokers.topics.touch(topic, brokers.context.now());
-        if brokers.topics.len() > known {
+        if brokers.topics.len() > old_topic_count {
             brokers.context.wake();
         }
         if brokers.is_refreshing() {
@@ -84,14 +90,15 @@ impl<'a, 'm> Route<'a, 'm> {
         let topics = &brokers.topics;
         let error = match (topics.error(topic), topics.find_partition(topic, index)) {
             (None, Some(slot)) => return Ok(Some(topics[slot].leader)),
-            // It has taken the slot of a retired topic too late for the latest refresh.
+            // The topic has reused the slot of a retired topic too late for the latest refresh.
             (None, None) if topics.partition_count(topic) == 0 => {
                 brokers.refresh();
                 return Ok(None);
             }
             (error, _) => error.unwrap_or(Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
         };
-        if self.has_refreshed && !(error.is_retriable() && brokers.context.config().create_topics) {
+        let may_be_created = error.is_retriable() && brokers.context.config().create_topics;
+        if self.has_refreshed && !may_be_created {
             return Err(error);
         }
         brokers.refresh();
@@ -106,9 +113,12 @@ impl<'m> Machine<'m> for Route<'_, 'm> {
         self.cluster.begin(now);
         self.result = self.search().transpose();
         let wake_at = self.cluster.end();
-        // Ending the round may have closed the socket.
-        let links = &self.cluster.brokers.links;
-        self.result.take_if(|result| result.is_ok_and(|socket| !links[socket].connection.is_ready()));
+        // Ending the step may have closed the socket.
+        if let Some(Ok(socket)) = self.result {
+            if !self.cluster.brokers.links[socket].connection.is_ready() {
+                self.result = None;
+            }
+        }
         wake_at
     }
 

@@ -1,8 +1,11 @@
-//! The public face of a cluster, and the start and end of every client's round.
+//! The public [`Cluster`], which also begins and ends every client's step.
+//!
+//! A step is one call of a client's `advance`. It begins by updating the connections and the metadata. Then the client's
+//! parts send and receive, and the step ends by opening the connections that the parts have asked for.
 
 use super::brokers::Brokers;
 use super::memory::Memory;
-use super::metadata::Metadata;
+use super::metadata::MetadataUpdater;
 use crate::config::Config;
 use crate::connection::{Connection, LoginFailure};
 use crate::error::Error;
@@ -13,9 +16,9 @@ use core::fmt;
 /// Sans-IO connections to the brokers of a cluster. Drive it as a [`Machine`], and get a connection with a
 /// [`Route`](super::Route).
 pub struct Cluster<'m> {
-    /// What the parts of a client work with, between `begin` and `end`.
+    /// What the parts of a client work with during a step.
     pub(crate) brokers: Brokers<'m>,
-    metadata: Metadata,
+    metadata: MetadataUpdater,
 }
 
 impl<'m> Cluster<'m> {
@@ -33,7 +36,7 @@ impl<'m> Cluster<'m> {
     }
 
     pub(super) fn with_brokers(brokers: Brokers<'m>) -> Self {
-        Cluster { brokers, metadata: Metadata::NEW }
+        Cluster { brokers, metadata: MetadataUpdater::NEW }
     }
 
     /// The connection of a socket.
@@ -48,7 +51,7 @@ impl<'m> Cluster<'m> {
         self.brokers.refresh();
     }
 
-    /// Takes an error that retrying is unlikely to fix, such as a wrong password. The client retries all the same.
+    /// Returns and clears an error that retrying is unlikely to fix, such as a wrong password. The client retries all the same.
     pub fn take_error(&mut self) -> Option<Error> {
         self.brokers.context.take_error()
     }
@@ -65,26 +68,27 @@ impl<'m> Cluster<'m> {
         self.brokers.login_failure()
     }
 
-    /// Starts a round: updates the connections and the metadata.
+    /// Begins a step: updates the connections and the metadata.
     pub(crate) fn begin(&mut self, now: Time) {
         let brokers = &mut self.brokers;
-        brokers.begin(now.uptime());
+        brokers.begin_step(now.uptime());
         for socket in brokers.links.slots() {
-            let link = &mut brokers.links[socket];
-            link.connection.update(now.uptime());
-            if link.has_just_logged_in()
-                && (brokers.cluster_id().is_none() || self.metadata.poll_check(brokers, socket).is_ready())
-            {
-                brokers.establish(socket);
+            let pooled = &mut brokers.links[socket];
+            pooled.connection.update(now.uptime());
+            if pooled.has_just_logged_in() {
+                let needs_check = brokers.cluster_id().is_some();
+                if !needs_check || self.metadata.poll_cluster_id_check(brokers, socket).is_ready() {
+                    brokers.establish(socket);
+                }
             }
-            brokers.take_news(socket);
+            brokers.process_connection_outcome(socket);
         }
         self.metadata.advance(brokers);
     }
 
-    /// Ends a round: opens the connections that were asked for. Returns when to start the next.
+    /// Ends a step: opens the connections that were asked for. Returns when to start the next step.
     pub(crate) fn end(&mut self) -> u64 {
-        self.brokers.end()
+        self.brokers.end_step()
     }
 }
 
@@ -95,7 +99,7 @@ impl<'m> Machine<'m> for Cluster<'m> {
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.brokers.links.slot(index).map(|socket| self.brokers.socket(socket))
+        self.brokers.links.slot(index).map(|socket| self.brokers.io_socket(socket))
     }
 }
 

@@ -1,73 +1,82 @@
-//! Keeps a retry loop from repeating its warning in every round.
+//! Keeps a retry loop from repeating its warning in every step.
+//!
+//! The limiter remembers the latest warnings. The same error of the same broker or topic is not warned of again for
+//! [`QUIET_MS`].
 
-use super::nodes::Peer;
-use super::queue::Lane;
+use super::connect_queue::Lane;
+use super::nodes::SocketPeer;
 use crate::error::Error;
-use crate::platform::IS_HOST;
 use crate::slot::TopicSlot;
 use crate::trace::{IS_TRACING, QUIET_MS};
 
-const CAPACITY: usize = match (IS_TRACING || cfg!(test), IS_HOST) {
+/// How many warnings are remembered.
+const CAPACITY: usize = match (IS_TRACING || cfg!(test), crate::platform::IS_HOST) {
     (false, _) => 0,
     (true, false) => 4,
     (true, true) => 16,
 };
 
-/// The latest warnings.
-pub(super) struct Warnings([Option<Warning>; CAPACITY]);
+/// Limits how often the same warning is logged.
+pub(super) struct WarningLimiter {
+    recent: [Option<RecentWarning>; CAPACITY],
+}
 
+/// What a warning is about.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Subject {
-    Peer(Peer),
+pub(super) enum WarningSubject {
+    Peer(SocketPeer),
     Topic(TopicSlot),
 }
 
+/// A warning that has been logged.
 #[derive(Clone, Copy)]
-struct Warning {
-    subject: Subject,
+struct RecentWarning {
+    subject: WarningSubject,
     error: Error,
-    at: u64,
+    logged_at: u64,
     /// Whether the peer has answered since. The warning stays, because a peer may answer between any two failures.
-    has_ended: bool,
+    has_recovered: bool,
 }
 
-impl Warnings {
-    pub const NONE: Self = Warnings([None; CAPACITY]);
+impl WarningLimiter {
+    pub const NEW: Self = WarningLimiter { recent: [None; CAPACITY] };
 
-    /// Returns whether to warn, and if so remembers that in place of the oldest warning.
-    pub fn add(&mut self, subject: Subject, error: Error, now: u64) -> bool {
-        let subject = subject.without_lane();
-        let recent = || self.0.iter().flatten().filter(|old| now < old.at + QUIET_MS);
-        // Otherwise, more subjects than fit would displace each other in every round.
-        let is_full = recent().count() == CAPACITY;
-        if recent().any(|old| old.error == error && (old.subject == subject || is_full)) {
+    /// Returns whether to warn, and if so remembers the warning in place of the oldest one.
+    pub fn admit(&mut self, subject: WarningSubject, error: Error, now: u64) -> bool {
+        let subject = subject.per_broker();
+        let active = || self.recent.iter().flatten().filter(|old| now < old.logged_at + QUIET_MS);
+        // A full limiter suppresses an error for all subjects, which would otherwise displace each other in every step.
+        let is_full = active().count() == CAPACITY;
+        if active().any(|old| old.error == error && (old.subject == subject || is_full)) {
             return false;
         }
-        if let Some(oldest) = self.0.iter_mut().min_by_key(|old| old.map(|old| old.at)) {
-            *oldest = Some(Warning { subject, error, at: now, has_ended: false });
+        if let Some(oldest) = self.recent.iter_mut().min_by_key(|old| old.map(|old| old.logged_at)) {
+            *oldest = Some(RecentWarning { subject, error, logged_at: now, has_recovered: false });
         }
         true
     }
 
-    /// Notes that a peer has answered. Returns whether that ends an outage that was warned of.
-    pub fn end_outage(&mut self, peer: Peer) -> bool {
-        let subject = Subject::Peer(peer).without_lane();
-        let mut is_news = false;
-        for old in self.0.iter_mut().flatten() {
-            if old.subject == subject && !old.has_ended && !matches!(old.error, Error::Broker(..)) {
-                old.has_ended = true;
-                is_news = true;
+    /// Records that a peer has answered. Returns whether that ends an outage that was warned of.
+    pub fn end_outage(&mut self, peer: SocketPeer) -> bool {
+        let subject = WarningSubject::Peer(peer).per_broker();
+        let mut was_in_outage = false;
+        for old in self.recent.iter_mut().flatten() {
+            // An error code is an answer, so it is no outage.
+            let is_outage = !matches!(old.error, Error::Broker(..));
+            if old.subject == subject && is_outage && !old.has_recovered {
+                old.has_recovered = true;
+                was_in_outage = true;
             }
         }
-        is_news
+        was_in_outage
     }
 }
 
-impl Subject {
+impl WarningSubject {
     /// Both connections to a broker have the same name in the log.
-    fn without_lane(self) -> Self {
+    fn per_broker(self) -> Self {
         match self {
-            Subject::Peer(Peer::Node(id, _)) => Subject::Peer(Peer::Node(id, Lane::Data)),
+            WarningSubject::Peer(SocketPeer::Node(id, _)) => WarningSubject::Peer(SocketPeer::Node(id, Lane::Data)),
             other => other,
         }
     }
@@ -78,31 +87,34 @@ mod tests {
     use super::*;
     use kafka_view::{ApiKey, ErrorCode};
 
-    const SUBJECT: Subject = Subject::Peer(Peer::Bootstrap(0));
+    const SUBJECT: WarningSubject = WarningSubject::Peer(SocketPeer::Bootstrap(0));
 
     #[test]
-    fn the_same_trouble_is_news_once_a_minute_even_after_a_recovery() {
-        let mut warnings = Warnings::NONE;
+    fn the_same_error_warns_once_a_minute_even_after_a_recovery() {
+        let mut limiter = WarningLimiter::NEW;
         assert_eq!(
-            [0, 59_999, 60_000, 60_001].map(|now| warnings.add(SUBJECT, Error::TimedOut, now)),
+            [0, 59_999, 60_000, 60_001].map(|now| limiter.admit(SUBJECT, Error::TimedOut, now)),
             [true, false, true, false]
         );
-        let refusal = Error::Broker(ApiKey::PRODUCE, ErrorCode::NOT_ENOUGH_REPLICAS);
-        assert!(warnings.add(SUBJECT, refusal, 60_001));
-        assert_eq!([(); 2].map(|()| warnings.end_outage(Peer::Bootstrap(0))), [true, false]);
-        assert_eq!([Error::TimedOut, refusal].map(|error| warnings.add(SUBJECT, error, 60_001)), [false, false]);
-        assert!(!warnings.end_outage(Peer::Bootstrap(0)));
+        let broker_error = Error::Broker(ApiKey::PRODUCE, ErrorCode::NOT_ENOUGH_REPLICAS);
+        assert!(limiter.admit(SUBJECT, broker_error, 60_001));
+        assert_eq!([(); 2].map(|()| limiter.end_outage(SocketPeer::Bootstrap(0))), [true, false]);
+        assert_eq!([Error::TimedOut, broker_error].map(|error| limiter.admit(SUBJECT, error, 60_001)), [false, false]);
+        assert!(!limiter.end_outage(SocketPeer::Bootstrap(0)));
     }
 
     #[test]
-    fn many_brokers_and_their_lanes_do_not_defeat_the_limit() {
-        let mut warnings = Warnings::NONE;
-        let mut round = |lane, now| {
-            let brokers = (0..100).map(|id| Subject::Peer(Peer::Node(id, lane)));
-            brokers.filter(|broker| warnings.add(*broker, Error::TimedOut, now)).count()
+    fn many_brokers_and_their_connections_do_not_defeat_the_limit() {
+        let mut limiter = WarningLimiter::NEW;
+        let mut count_warnings = |kind, now| {
+            let brokers = (0..100).map(|id| WarningSubject::Peer(SocketPeer::Node(id, kind)));
+            brokers.filter(|broker| limiter.admit(*broker, Error::TimedOut, now)).count()
         };
-        assert_eq!([round(Lane::Data, 0), round(Lane::Control, 1), round(Lane::Data, 2)], [CAPACITY, 0, 0]);
-        assert_eq!(round(Lane::Data, QUIET_MS), CAPACITY);
-        assert!(warnings.add(SUBJECT, Error::Full, QUIET_MS), "another cause is still news");
+        assert_eq!(
+            [count_warnings(Lane::Data, 0), count_warnings(Lane::Control, 1), count_warnings(Lane::Data, 2)],
+            [CAPACITY, 0, 0]
+        );
+        assert_eq!(count_warnings(Lane::Data, QUIET_MS), CAPACITY);
+        assert!(limiter.admit(SUBJECT, Error::Full, QUIET_MS), "another error still warns");
     }
 }

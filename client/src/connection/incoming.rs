@@ -1,26 +1,28 @@
 //! Splits the received bytes into responses, which may be larger than the window.
+//!
+//! A reader consumes a response directly from the window. Counting the received bytes shows how much of the response is left.
 
 use crate::bytes::take;
 use crate::error::{Error, ProtocolError, Resource};
-use crate::platform::IS_HOST;
 use kafka_view::{ApiKey, Window, frame};
 
-/// How far to read ahead of the reader. What it leaves in the window is moved to the front before the next read.
+/// How far to read ahead of the reader. The bytes that the reader leaves in the window are moved to the front before the next read.
 const READ_AHEAD_LEN: usize = 256 << 10;
 
-pub(super) struct Incoming<'m> {
+/// A connection's receive window, and the position of the current response in it.
+pub(super) struct IncomingResponses<'m> {
     window: Window<'m>,
-    /// The number of bytes received. Like `end`, it wraps.
-    received: usize,
+    /// The number of bytes received. Like `response_end`, it wraps.
+    total_received: usize,
     /// Where the latest response ends in the stream.
-    end: usize,
-    /// The length of its body, until it is finished.
+    response_end: usize,
+    /// The length of the latest response's body, until that response ends.
     body_len: Option<usize>,
 }
 
-impl<'m> Incoming<'m> {
+impl<'m> IncomingResponses<'m> {
     pub const fn new(memory: &'m mut [u8]) -> Self {
-        Incoming { window: Window::new(memory), received: 0, end: 0, body_len: None }
+        IncomingResponses { window: Window::new(memory), total_received: 0, response_end: 0, body_len: None }
     }
 
     pub fn window(&mut self) -> &mut Window<'m> {
@@ -38,58 +40,64 @@ impl<'m> Incoming<'m> {
 
     pub fn clear(&mut self) {
         self.window.consume(usize::MAX);
-        (self.received, self.end, self.body_len) = (0, 0, None);
+        self.total_received = 0;
+        self.response_end = 0;
+        self.body_len = None;
     }
 
-    /// The room for the next read. A reader that needs more than is read ahead gets it in further steps.
+    /// The room for the next read. A reader that needs more than [`READ_AHEAD_LEN`] gets the rest in further reads.
     pub fn space(&mut self) -> &mut [u8] {
-        let (limit, space) = (READ_AHEAD_LEN - self.available() % READ_AHEAD_LEN, self.window.space());
-        if IS_HOST { take(&mut { space }, limit) } else { space }
+        let limit = READ_AHEAD_LEN - self.buffered_len() % READ_AHEAD_LEN;
+        let mut space = self.window.space();
+        take(&mut space, limit)
     }
 
-    pub fn filled(&mut self, len: usize) {
-        let before = self.available();
+    pub fn on_received(&mut self, len: usize) {
+        let before = self.buffered_len();
         self.window.filled(len);
-        self.received = self.received.wrapping_add(self.available() - before);
+        self.total_received = self.total_received.wrapping_add(self.buffered_len() - before);
     }
 
-    pub fn available(&self) -> usize {
+    /// The number of unread bytes in the window, of any response.
+    pub fn buffered_len(&self) -> usize {
         self.window.unread().len()
     }
 
     /// The number of unread bytes of the latest response, including those that have not arrived.
-    pub fn left(&self) -> usize {
-        self.end.wrapping_sub(self.received).wrapping_add(self.available())
+    pub fn remaining_len(&self) -> usize {
+        self.response_end.wrapping_sub(self.total_received).wrapping_add(self.buffered_len())
     }
 
     /// Whether the response waits for its reader rather than for the broker.
-    pub fn awaits_reader(&self) -> bool {
-        self.body_len.is_some() && self.available() >= self.left().min(self.window.capacity())
+    pub fn is_waiting_for_reader(&self) -> bool {
+        self.body_len.is_some() && self.buffered_len() >= self.remaining_len().min(self.window.capacity())
     }
 
-    /// Drops what has arrived of the latest response. Returns whether that was all of it.
-    pub fn skip(&mut self) -> bool {
-        self.window.consume(self.left());
-        self.left() == 0
+    /// Drops the bytes of the latest response that have arrived. Returns whether the whole response has been dropped.
+    pub fn skip_body(&mut self) -> bool {
+        self.window.consume(self.remaining_len());
+        self.remaining_len() == 0
     }
 
     /// Ends a response that has been skipped.
-    pub fn end(&mut self) {
-        debug_assert_eq!(self.left(), 0, "the response should have been skipped");
+    pub fn end_response(&mut self) {
+        debug_assert_eq!(self.remaining_len(), 0, "the response should have been skipped");
         self.body_len = None;
     }
 
     /// Starts the next response, if its header has arrived.
-    pub fn start(&mut self, api: ApiKey, version: i16, correlation_id: i32) -> Result<(), Error> {
+    pub fn read_header(&mut self, api: ApiKey, version: i16, correlation_id: i32) -> Result<(), Error> {
         match frame::response_preamble(self.window.unread(), api, version, usize::MAX) {
             Ok(preamble) if preamble.correlation_id == correlation_id => {
                 self.window.consume(preamble.size);
-                self.end = self.end.wrapping_add(preamble.size + preamble.body_len);
+                self.response_end = self.response_end.wrapping_add(preamble.size + preamble.body_len);
                 self.body_len = Some(preamble.body_len);
                 Ok(())
             }
             Ok(_) => Err(ProtocolError::Correlation.into()),
-            Err(error) if error.is_incomplete() => Resource::Window.check(self.window.capacity(), self.available() + 1),
+            Err(error) if error.is_incomplete() => {
+                Resource::Window.check(self.window.capacity(), self.buffered_len() + 1)
+            }
             Err(_) => Err(ProtocolError::Malformed(api).into()),
         }
     }
@@ -106,46 +114,46 @@ impl<'m> Incoming<'m> {
 mod tests {
     use super::*;
 
-    fn receive(incoming: &mut Incoming<'_>, bytes: &[u8]) {
+    fn receive(incoming: &mut IncomingResponses<'_>, bytes: &[u8]) {
         incoming.window().space()[..bytes.len()].copy_from_slice(bytes);
-        incoming.filled(bytes.len());
+        incoming.on_received(bytes.len());
     }
 
     #[test]
     fn a_response_larger_than_the_window_can_be_skipped() {
         let mut memory = [0; 10];
-        let mut incoming = Incoming::new(&mut memory);
+        let mut incoming = IncomingResponses::new(&mut memory);
         receive(&mut incoming, &[0, 0, 0, 16, 0, 0, 0, 7, 1, 2]);
-        incoming.start(ApiKey::METADATA, 4, 7).unwrap();
+        incoming.read_header(ApiKey::METADATA, 4, 7).unwrap();
         assert_eq!(incoming.body(), Err(Resource::Window.needs(12)));
-        assert!(!incoming.skip() && !incoming.awaits_reader());
+        assert!(!incoming.skip_body());
+        assert!(!incoming.is_waiting_for_reader());
         receive(&mut incoming, &[0; 10]);
-        assert!(incoming.awaits_reader() && incoming.skip());
+        assert!(incoming.is_waiting_for_reader());
+        assert!(incoming.skip_body());
     }
 
     #[test]
-    fn a_large_window_fills_in_steps() {
+    fn a_large_window_fills_in_several_reads() {
         let mut memory = std::vec![0; 2 * READ_AHEAD_LEN + 10];
-        let mut incoming = Incoming::new(&mut memory);
-        incoming.filled(100);
-        let steps = [(); 4].map(|()| {
+        let mut incoming = IncomingResponses::new(&mut memory);
+        incoming.on_received(100);
+        let reads = [(); 4].map(|()| {
             let len = incoming.space().len();
-            incoming.filled(len);
+            incoming.on_received(len);
             len
         });
-        assert_eq!(
-            steps,
-            if IS_HOST { [READ_AHEAD_LEN - 100, READ_AHEAD_LEN, 10, 0] } else { [2 * READ_AHEAD_LEN - 90, 0, 0, 0] }
-        );
+        assert_eq!(reads, [READ_AHEAD_LEN - 100, READ_AHEAD_LEN, 10, 0]);
     }
 
     #[test]
     fn a_header_has_to_be_whole_and_to_match() {
         let mut memory = [0; 10];
-        let mut incoming = Incoming::new(&mut memory);
+        let mut incoming = IncomingResponses::new(&mut memory);
         receive(&mut incoming, &[0, 0, 0, 4, 0, 0, 0]);
-        assert_eq!((incoming.start(ApiKey::METADATA, 4, 7), incoming.body_len()), (Ok(()), None));
+        assert_eq!(incoming.read_header(ApiKey::METADATA, 4, 7), Ok(()));
+        assert_eq!(incoming.body_len(), None);
         receive(&mut incoming, &[8]);
-        assert_eq!(incoming.start(ApiKey::METADATA, 4, 7), Err(ProtocolError::Correlation.into()));
+        assert_eq!(incoming.read_header(ApiKey::METADATA, 4, 7), Err(ProtocolError::Correlation.into()));
     }
 }

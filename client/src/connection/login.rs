@@ -1,9 +1,11 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
+//!
+//! The pipeline's [`Phase`] says which of them is in flight. A re-authentication (KIP-368) repeats the two SASL requests.
 
 use super::login_failure::{LoginFailure, LoginProgress};
 use super::outgoing::encode_error;
-use super::pipeline::{Phase, Pipeline, decode};
-use super::versions::{ROW_LEN, Versions};
+use super::pipeline::{Phase, RequestPipeline, decode_response};
+use super::versions::{API_VERSIONS_ROW_LEN, NodeApiVersions};
 use crate::bytes::{Writer, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
 use crate::sasl::{Exchange, Sasl, Step};
@@ -19,63 +21,66 @@ const HANDSHAKE_VERSION: i16 = 1;
 /// In these versions, the SASL message is the request's last field, with a length of four bytes.
 const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=1;
 
+/// Negotiates versions and authenticates.
 pub(super) struct Login {
+    /// When the latest SaslHandshake was sent. The login's lifetime counts from then.
     started_at: u64,
     exchange: Exchange,
-    versions: Versions,
+    versions: NodeApiVersions,
 }
 
 impl Login {
     pub const fn new() -> Self {
-        Login { started_at: 0, exchange: Exchange::new([0; 16]), versions: Versions::UNKNOWN }
+        Login { started_at: 0, exchange: Exchange::new([0; 16]), versions: NodeApiVersions::UNKNOWN }
     }
 
-    /// Takes the secret from which SCRAM derives its nonces.
-    pub fn seed(&mut self, seed: [u8; 16]) {
+    /// Sets the secret from which SCRAM derives its nonces.
+    pub fn set_nonce_seed(&mut self, seed: [u8; 16]) {
         self.exchange = Exchange::new(seed);
     }
 
-    pub fn versions(&self) -> &Versions {
+    pub fn versions(&self) -> &NodeApiVersions {
         &self.versions
     }
 
     /// Makes the next login start with ApiVersions.
     pub fn restart(&mut self) {
-        self.versions = Versions::UNKNOWN;
+        self.versions = NodeApiVersions::UNKNOWN;
     }
 
     /// Makes the next login start with the handshake.
     pub fn skip_versions(&mut self) {
-        self.versions = Versions::for_reauthentication();
+        self.versions = NodeApiVersions::for_reauthentication();
     }
 
     /// Reads the latest response of a login, and sends the next request. It also starts a re-authentication.
-    pub fn advance(&mut self, pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+    pub fn advance(&mut self, pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
         match (pipeline.phase(), &pipeline.config().sasl) {
+            // A resumed connection skips ApiVersions.
             (Phase::Negotiating, Some(sasl)) if pipeline.in_flight().is_empty() && self.versions.is_complete() => {
                 self.send_handshake(pipeline, sasl)
             }
-            (Phase::Negotiating, _) => self.negotiate(pipeline),
+            (Phase::Negotiating, _) => self.negotiate_versions(pipeline),
             (Phase::Handshaking | Phase::Authenticating, Some(sasl)) => self.authenticate(pipeline, sasl),
-            (_, Some(sasl)) if pipeline.is_idle() && pipeline.timers.needs_reauthentication() => {
+            (_, Some(sasl)) if pipeline.is_idle() && pipeline.timers.should_reauthenticate() => {
                 self.send_handshake(pipeline, sasl)
             }
             _ => Ok(()),
         }
     }
 
-    /// Reads the response that has failed the connection. It is still in the window.
-    pub fn failure<'a>(&self, pipeline: &'a Pipeline<'_>) -> Option<LoginFailure<'a>> {
+    /// Explains a failed login. The response that has failed the connection is still in the window.
+    pub fn failure<'a>(&self, pipeline: &'a RequestPipeline<'_>) -> Option<LoginFailure<'a>> {
         let body = pipeline.incoming.body().ok().flatten().unwrap_or_default();
         match pipeline.login_progress() {
-            LoginProgress::Silent | LoginProgress::Greeted | LoginProgress::Unremarkable => None,
+            LoginProgress::NoResponse | LoginProgress::ApiVersionsAnswered | LoginProgress::NothingToExplain => None,
             LoginProgress::Rejected => {
                 let version = self.versions.choose(ApiKey::SASL_AUTHENTICATE, AUTHENTICATE_VERSIONS).ok()?;
-                let response = decode::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
+                let response = decode_response::<SaslAuthenticateRequest<'_>>(body, version).unwrap_or_default();
                 Some(LoginFailure::Rejected(response.error_message))
             }
-            LoginProgress::Mechanisms => {
-                let response = decode::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default();
+            LoginProgress::UnsupportedMechanism => {
+                let response = decode_response::<SaslHandshakeRequest<'_>>(body, HANDSHAKE_VERSION).unwrap_or_default();
                 Some(LoginFailure::Mechanisms(response.mechanisms))
             }
             LoginProgress::MayExpectTls => Some(LoginFailure::MayExpectTls),
@@ -83,7 +88,8 @@ impl Login {
         }
     }
 
-    fn negotiate(&mut self, pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+    /// Sends ApiVersions, and reads its response as it arrives. Then starts SASL, or completes the login.
+    fn negotiate_versions(&mut self, pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
         const API: ApiKey = ApiKey::API_VERSIONS;
         if pipeline.in_flight().is_empty() {
             let encoded = pipeline.encode(&ApiVersionsRequest::default(), 0);
@@ -94,17 +100,18 @@ impl Login {
             return Ok(());
         }
         while !self.versions.is_complete() {
-            if incoming.left() < ROW_LEN {
+            if incoming.remaining_len() < API_VERSIONS_ROW_LEN {
                 return Err(ProtocolError::Malformed(API).into());
             }
             let Some(row) = incoming.unread().first_chunk() else { return Ok(()) };
             self.versions.read_row(*row).map_err(|code| Error::Broker(API, code))?;
-            incoming.window().consume(ROW_LEN);
+            incoming.window().consume(API_VERSIONS_ROW_LEN);
         }
-        if !incoming.skip() {
+        let is_skipped = incoming.skip_body();
+        if !is_skipped {
             return Ok(());
         }
-        finish_step(pipeline)?;
+        finish_request(pipeline)?;
         match &pipeline.config().sasl {
             Some(sasl) => self.send_handshake(pipeline, sasl)?,
             None => self.complete(pipeline, 0),
@@ -112,9 +119,9 @@ impl Login {
         Ok(())
     }
 
-    fn send_handshake(&mut self, pipeline: &mut Pipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
+    fn send_handshake(&mut self, pipeline: &mut RequestPipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
         debug!("logging in with {}", sasl.mechanism());
-        pipeline.enter(Phase::Handshaking);
+        pipeline.set_phase(Phase::Handshaking);
         self.started_at = pipeline.timers.now();
         self.exchange.restart();
         let request = SaslHandshakeRequest { mechanism: sasl.mechanism().into(), ..Default::default() };
@@ -123,64 +130,72 @@ impl Login {
     }
 
     /// Reads the response to the handshake or to a SASL message, and sends the next message.
-    fn authenticate(&mut self, pipeline: &mut Pipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
+    fn authenticate(&mut self, pipeline: &mut RequestPipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
         const API: ApiKey = ApiKey::SASL_AUTHENTICATE;
         let version = self.versions.choose(API, AUTHENTICATE_VERSIONS)?;
         if matches!(pipeline.incoming.body(), Ok(None)) {
             return Ok(());
         }
-        // Both responses start with their error code, which counts even if its message is larger than the window.
-        let code = pipeline.incoming.unread().first_chunk().filter(|_| pipeline.incoming.left() >= 2);
-        let api = pipeline.in_flight().oldest().api;
-        check(api, ErrorCode(i16::from_be_bytes(*code.ok_or(ProtocolError::Malformed(api))?)))?;
+        check_error_code(pipeline)?;
 
         // The mechanism writes its message in place, so a token needs no second buffer.
         let encoded = pipeline.encode(&SaslAuthenticateRequest::default(), version);
-        let start = encoded.map_err(|error| encode_error(API, &error))?;
+        let message_start = encoded.map_err(|error| encode_error(API, &error))?;
         let phase = pipeline.phase();
         let (buffer, incoming) = pipeline.buffer_and_incoming();
         let response = match (phase, incoming.body()?) {
-            (Phase::Authenticating, Some(body)) => decode::<SaslAuthenticateRequest<'_>>(body, version)?,
+            (Phase::Authenticating, Some(body)) => decode_response::<SaslAuthenticateRequest<'_>>(body, version)?,
+            // The handshake's response has no SASL message.
             _ => Default::default(),
         };
-        let mut message = Writer::new(buffer.get_mut(start..).unwrap_or_default());
-        let step = sasl.respond(&mut self.exchange, response.auth_bytes, &mut message)?;
-        let (end, lifetime_ms) = (start.saturating_add(message.len()), response.session_lifetime_ms);
-        finish_step(pipeline)?;
-        if step == Step::Done {
+        let mut message = Writer::new(buffer.get_mut(message_start..).unwrap_or_default());
+        let progress = sasl.respond(&mut self.exchange, response.auth_bytes, &mut message)?;
+        let request_len = message_start.saturating_add(message.len());
+        let lifetime_ms = response.session_lifetime_ms;
+        finish_request(pipeline)?;
+        if progress == Step::Done {
             self.complete(pipeline, lifetime_ms);
             return Ok(());
         }
-        let request = pipeline.buffer().get_mut(..end).ok_or(Resource::RequestBuffer.needs(end))?;
+        let request = pipeline.buffer().get_mut(..request_len).ok_or(Resource::RequestBuffer.needs(request_len))?;
         set_length_before(request, frame::PREFIX);
-        set_length_before(request, start);
-        pipeline.enter(Phase::Authenticating);
-        pipeline.enqueue(API, version, 0, &Ok(end)).map(drop)
+        set_length_before(request, message_start);
+        pipeline.set_phase(Phase::Authenticating);
+        pipeline.enqueue(API, version, 0, &Ok(request_len)).map(drop)
     }
 
-    fn complete(&self, pipeline: &mut Pipeline<'_>, lifetime_ms: i64) {
-        pipeline.enter(Phase::Ready);
-        pipeline.timers.logged_in(self.started_at, lifetime_ms, pipeline.config());
+    /// Makes the connection ready. A `lifetime_ms` of 0 means that the login does not expire.
+    fn complete(&self, pipeline: &mut RequestPipeline<'_>, lifetime_ms: i64) {
+        pipeline.set_phase(Phase::Ready);
+        pipeline.timers.on_logged_in(self.started_at, lifetime_ms, pipeline.config());
     }
 }
 
-/// Drops a response that has arrived. Stray bytes after it fail the connection.
-fn finish_step(pipeline: &mut Pipeline<'_>) -> Result<(), Error> {
+/// Drops the response that has arrived. Stray bytes after the response fail the connection.
+fn finish_request(pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
     pipeline.finish(pipeline.in_flight().oldest_id());
     pipeline.error().map_or(Ok(()), Err)
 }
 
-fn check(api: ApiKey, code: ErrorCode) -> Result<(), Error> {
-    Err(match (api, code) {
-        (_, ErrorCode::NONE) => return Ok(()),
-        (_, ErrorCode::SASL_AUTHENTICATION_FAILED) => AuthError::Rejected.into(),
-        (_, ErrorCode::UNSUPPORTED_SASL_MECHANISM) => AuthError::Mechanism.into(),
-        (ApiKey::SASL_HANDSHAKE, ErrorCode::ILLEGAL_SASL_STATE) => AuthError::NotEnabled.into(),
-        _ => Error::Broker(api, code),
-    })
+/// Checks the error code of a SaslHandshake or SaslAuthenticate response.
+///
+/// Both responses start with the code, so it can be read even if the error message is larger than the window.
+fn check_error_code(pipeline: &RequestPipeline<'_>) -> Result<(), Error> {
+    let api = pipeline.in_flight().oldest().api;
+    let code = match pipeline.incoming.unread().first_chunk() {
+        Some(bytes) if pipeline.incoming.remaining_len() >= 2 => ErrorCode(i16::from_be_bytes(*bytes)),
+        _ => return Err(ProtocolError::Malformed(api).into()),
+    };
+    match code {
+        ErrorCode::NONE => Ok(()),
+        ErrorCode::SASL_AUTHENTICATION_FAILED => Err(AuthError::Rejected.into()),
+        ErrorCode::UNSUPPORTED_SASL_MECHANISM => Err(AuthError::Mechanism.into()),
+        ErrorCode::ILLEGAL_SASL_STATE if api == ApiKey::SASL_HANDSHAKE => Err(AuthError::NotEnabled.into()),
+        _ => Err(Error::Broker(api, code)),
+    }
 }
 
-/// Writes the length of `request[start..]` into the four bytes before it.
+/// Writes the length of `request[start..]` into the four bytes before `start`.
 fn set_length_before(request: &mut [u8], start: usize) {
     let length = i32::try_from(request.len().saturating_sub(start)).unwrap_or(i32::MAX);
     copy(request.get_mut(start.wrapping_sub(4)..).unwrap_or_default(), &length.to_be_bytes());

@@ -1,11 +1,13 @@
-//! What is known about a connection that never came into use.
+//! Explains why a connection never came into use.
+//!
+//! A listener that expects TLS or SASL just closes the connection, so the hint comes from how far the connection got.
 
 use crate::error::{AuthError, Error, NetworkError};
 use core::fmt;
 use kafka_view::{Array, Str};
 
-/// The most mechanisms in a message.
-const MAX_SHOWN: usize = 16;
+/// The most mechanisms that an error message lists.
+const MAX_DISPLAYED_MECHANISMS: usize = 16;
 
 /// The details of a failed login, or the likely cause of a connection that closed before its first request was answered.
 ///
@@ -26,14 +28,14 @@ pub enum LoginFailure<'a> {
 }
 
 impl LoginFailure<'_> {
-    /// Whether it goes with an error of this kind.
+    /// Whether this failure is the explanation of `error`.
     pub(crate) fn explains(&self, error: Error) -> bool {
-        error
-            == match self {
-                LoginFailure::Rejected(_) => AuthError::Rejected.into(),
-                LoginFailure::Mechanisms(_) => AuthError::Mechanism.into(),
-                LoginFailure::MayExpectTls | LoginFailure::MayExpectSasl => NetworkError::Closed.into(),
-            }
+        let explained: Error = match self {
+            LoginFailure::Rejected(_) => AuthError::Rejected.into(),
+            LoginFailure::Mechanisms(_) => AuthError::Mechanism.into(),
+            LoginFailure::MayExpectTls | LoginFailure::MayExpectSasl => NetworkError::Closed.into(),
+        };
+        error == explained
     }
 }
 
@@ -44,7 +46,7 @@ impl fmt::Display for LoginFailure<'_> {
             LoginFailure::Rejected(None) => f.write_str("the broker gives no reason"),
             LoginFailure::Mechanisms(offered) => {
                 f.write_str("the broker offers ")?;
-                f.debug_list().entries(offered.iter().take(MAX_SHOWN)).finish()
+                f.debug_list().entries(offered.iter().take(MAX_DISPLAYED_MECHANISMS)).finish()
             }
             LoginFailure::MayExpectTls => {
                 f.write_str("the peer closed the connection without answering, so it may expect TLS, or refuse it")
@@ -60,32 +62,37 @@ impl fmt::Display for LoginFailure<'_> {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum LoginProgress {
     /// Nothing has been answered.
-    Silent,
+    NoResponse,
     /// Only ApiVersions has been answered.
-    Greeted,
+    ApiVersionsAnswered,
     /// Another request has been answered, or the connection has failed for another reason.
-    Unremarkable,
+    NothingToExplain,
     Rejected,
-    Mechanisms,
+    UnsupportedMechanism,
     MayExpectTls,
     MayExpectSasl,
 }
 
 impl LoginProgress {
-    pub fn answered(&mut self) {
-        *self = if *self == LoginProgress::Silent { LoginProgress::Greeted } else { LoginProgress::Unremarkable };
+    pub fn on_response(&mut self) {
+        *self = if *self == LoginProgress::NoResponse {
+            LoginProgress::ApiVersionsAnswered
+        } else {
+            LoginProgress::NothingToExplain
+        };
     }
 
-    /// `lacks_login` says that a request was in flight, and the client has no SASL settings.
-    pub fn failed(&mut self, error: Error, lacks_login: bool) {
+    /// Chooses the explanation of `error`. `is_request_without_sasl` says that a request was in flight, and
+    /// the client has no SASL settings.
+    pub fn on_failure(&mut self, error: Error, is_request_without_sasl: bool) {
         *self = match (error, *self) {
             (Error::Authentication(AuthError::Rejected), _) => LoginProgress::Rejected,
-            (Error::Authentication(AuthError::Mechanism), _) => LoginProgress::Mechanisms,
-            (Error::Network(NetworkError::Closed), LoginProgress::Silent) => LoginProgress::MayExpectTls,
-            (Error::Network(NetworkError::Closed), LoginProgress::Greeted) if lacks_login => {
+            (Error::Authentication(AuthError::Mechanism), _) => LoginProgress::UnsupportedMechanism,
+            (Error::Network(NetworkError::Closed), LoginProgress::NoResponse) => LoginProgress::MayExpectTls,
+            (Error::Network(NetworkError::Closed), LoginProgress::ApiVersionsAnswered) if is_request_without_sasl => {
                 LoginProgress::MayExpectSasl
             }
-            _ => LoginProgress::Unremarkable,
+            _ => LoginProgress::NothingToExplain,
         };
     }
 }
@@ -94,15 +101,23 @@ impl LoginProgress {
 mod tests {
     use super::*;
 
+    const WITH_SASL: bool = false;
+    const WITHOUT_SASL: bool = true;
+
     #[test]
     fn only_an_early_close_gives_a_hint() {
-        let closed = |answers, lacks_login| {
-            let mut progress = LoginProgress::Silent;
-            (0..answers).for_each(|_| progress.answered());
-            progress.failed(NetworkError::Closed.into(), lacks_login);
+        let closed = |answers, is_request_without_sasl| {
+            let mut progress = LoginProgress::NoResponse;
+            for _ in 0..answers {
+                progress.on_response();
+            }
+            progress.on_failure(NetworkError::Closed.into(), is_request_without_sasl);
             progress
         };
-        assert_eq!([closed(0, false), closed(1, true)], [LoginProgress::MayExpectTls, LoginProgress::MayExpectSasl]);
-        assert_eq!([closed(1, false), closed(2, true)], [LoginProgress::Unremarkable; 2]);
+        assert_eq!(
+            [closed(0, WITH_SASL), closed(1, WITHOUT_SASL)],
+            [LoginProgress::MayExpectTls, LoginProgress::MayExpectSasl]
+        );
+        assert_eq!([closed(1, WITH_SASL), closed(2, WITHOUT_SASL)], [LoginProgress::NothingToExplain; 2]);
     }
 }

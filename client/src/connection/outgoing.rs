@@ -1,9 +1,12 @@
 //! The request that is being written.
+//!
+//! A request is encoded into the request buffer, except for its records. The records stay in the producer's memory, and are
+//! spliced in between the encoded bytes as the socket writes.
 
 use crate::error::{Error, Invalid, Resource};
 use kafka_view::{ApiKey, EncodeError};
 
-/// Records that belong into a request, and are sent from where they are.
+/// The position of records that are part of a request, and are sent without being copied.
 #[derive(Clone, Copy)]
 pub(crate) struct Splice {
     /// The number of encoded bytes between the previous splice and this one.
@@ -17,7 +20,7 @@ impl Splice {
     pub const EMPTY: Self = Splice { after: 0, start: 0, len: 0 };
 }
 
-/// The records of the latest request that had any.
+/// The records of the latest request that had any: the memory that holds them, and their positions.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Payload<'a> {
     pub bytes: [&'a [u8]; 2],
@@ -25,25 +28,29 @@ pub(crate) struct Payload<'a> {
 }
 
 impl<'a> Payload<'a> {
+    /// The bytes that a splice refers to.
     pub fn records(&self, splice: &Splice) -> Option<&'a [u8]> {
         let [first, second] = self.bytes;
-        let (part, start) =
-            splice.start.checked_sub(first.len()).map_or((first, splice.start), |start| (second, start));
-        part.get(start..)?.get(..splice.len)
+        let from_start = match splice.start.checked_sub(first.len()) {
+            Some(start_in_second) => second.get(start_in_second..)?,
+            None => first.get(splice.start..)?,
+        };
+        from_start.get(..splice.len)
     }
 }
 
-pub(super) struct Outgoing<'m> {
+/// A connection's request buffer, and how much of its request has been written.
+pub(super) struct OutgoingRequest<'m> {
     buffer: &'m mut [u8],
     /// The length of the frame, with its records.
     len: usize,
     written: usize,
-    has_payload: bool,
+    has_splices: bool,
 }
 
-impl<'m> Outgoing<'m> {
+impl<'m> OutgoingRequest<'m> {
     pub const fn new(buffer: &'m mut [u8]) -> Self {
-        Outgoing { buffer, len: 0, written: 0, has_payload: false }
+        OutgoingRequest { buffer, len: 0, written: 0, has_splices: false }
     }
 
     /// The place for the next request.
@@ -52,10 +59,24 @@ impl<'m> Outgoing<'m> {
         self.buffer
     }
 
-    pub fn start(&mut self, len: usize, has_payload: bool) {
-        (self.len, self.written, self.has_payload) = (len, 0, has_payload);
+    /// Starts to write the frame of `len` bytes that has been encoded into the buffer.
+    pub fn start(&mut self, len: usize) {
+        self.len = len;
+        self.written = 0;
+        self.has_splices = false;
     }
 
+    /// Marks the frame that has just been started as one whose records come from a [`Payload`].
+    pub fn enable_splices(&mut self) {
+        self.has_splices = true;
+    }
+
+    /// Drops the request, even if it is partly written.
+    pub fn clear(&mut self) {
+        self.start(0);
+    }
+
+    /// Whether no bytes are left to write.
     pub fn is_empty(&self) -> bool {
         self.written == self.len
     }
@@ -65,29 +86,35 @@ impl<'m> Outgoing<'m> {
     }
 
     pub fn has_unwritten_records(&self) -> bool {
-        self.has_payload && !self.is_empty()
+        self.has_splices && !self.is_empty()
     }
 
     /// The unwritten bytes, in pieces that are not empty.
     pub fn pieces<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
-        let mut splices = if self.has_payload { payload.splices } else { &[] }.iter();
-        let (mut encoded, mut records, mut skip, mut left) = (&*self.buffer, None, self.written, self.len);
+        let splices = if self.has_splices { payload.splices } else { &[] };
+        let mut splices = splices.iter();
+        let mut encoded = &*self.buffer;
+        let mut pending_splice = None;
+        let mut bytes_to_skip = self.written;
+        let mut remaining_len = self.len;
         core::iter::from_fn(move || {
-            while left > 0 {
-                let piece = match records.take() {
+            while remaining_len > 0 {
+                // Encoded bytes and records alternate.
+                let piece = match pending_splice.take() {
                     Some(splice) => payload.records(splice)?,
                     None => {
-                        records = splices.next().filter(|splice| splice.len > 0);
-                        let piece;
-                        (piece, encoded) = encoded.split_at_checked(records.map_or(left, |splice| splice.after))?;
+                        pending_splice = splices.next().filter(|splice| splice.len > 0);
+                        let len = pending_splice.map_or(remaining_len, |splice| splice.after);
+                        let (piece, rest) = encoded.split_at_checked(len)?;
+                        encoded = rest;
                         piece
                     }
                 };
-                left = left.saturating_sub(piece.len());
-                let unwritten = piece.get(skip..).filter(|unwritten| !unwritten.is_empty());
-                skip = skip.saturating_sub(piece.len());
-                if unwritten.is_some() {
-                    return unwritten;
+                remaining_len = remaining_len.saturating_sub(piece.len());
+                let unwritten = piece.get(bytes_to_skip..).unwrap_or_default();
+                bytes_to_skip = bytes_to_skip.saturating_sub(piece.len());
+                if !unwritten.is_empty() {
+                    return Some(unwritten);
                 }
             }
             None
@@ -95,6 +122,7 @@ impl<'m> Outgoing<'m> {
     }
 }
 
+/// Converts the error of a request that cannot be encoded.
 pub(super) fn encode_error(api: ApiKey, error: &EncodeError) -> Error {
     error.needed().map_or(Invalid::Request(api).into(), |needed| Resource::RequestBuffer.needs(needed))
 }
@@ -110,8 +138,9 @@ mod tests {
         let payload = Payload { bytes: [b"XYZ-", b"VW"], splices: &splices };
         for written in 0..=10 {
             let mut buffer = *b"abcde...";
-            let mut outgoing = Outgoing::new(&mut buffer);
-            outgoing.start(10, true);
+            let mut outgoing = OutgoingRequest::new(&mut buffer);
+            outgoing.start(10);
+            outgoing.enable_splices();
             outgoing.advance(written);
             assert_eq!(outgoing.pieces(payload).collect::<Vec<_>>().concat(), b"abVWcXYZde"[written..]);
             assert!(outgoing.pieces(payload).all(|piece| !piece.is_empty()));

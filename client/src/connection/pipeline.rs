@@ -1,10 +1,13 @@
 //! Puts requests in flight on one socket, and matches the responses to them.
+//!
+//! One request is written at a time. A broker answers in order, so the next response always belongs to the oldest request.
+//! That response stays in the window until its reader finishes the request.
 
-use super::in_flight::{InFlight, MAX_IN_FLIGHT, Sent};
-use super::incoming::Incoming;
+use super::in_flight::{InFlightEntry, InFlightRequests, MAX_IN_FLIGHT};
+use super::incoming::IncomingResponses;
 use super::login_failure::LoginProgress;
-use super::outgoing::{Outgoing, Payload, Splice, encode_error};
-use super::timers::Timers;
+use super::outgoing::{OutgoingRequest, Payload, Splice, encode_error};
+use super::timers::ConnectionTimers;
 use crate::bytes::take;
 use crate::config::Config;
 use crate::error::{Error, NetworkError, ProtocolError};
@@ -14,21 +17,23 @@ use kafka_view::{ApiKey, ChunkedEvents, Decode, EncodeError, Request, WithLifeti
 /// The first byte of a TLS alert.
 const TLS_ALERT: u8 = 0x15;
 
-pub(super) struct Pipeline<'m> {
+/// The buffers, requests in flight and timers of one connection.
+pub(super) struct RequestPipeline<'m> {
     config: &'m Config<'m>,
     phase: Phase,
     login_progress: LoginProgress,
-    /// Whether a request has ended since the timers were checked, so that other work may be possible.
-    has_changed: bool,
-    /// Whether the broker has answered a request after the login, since the owner last asked.
+    /// Whether a request has ended since the timers were checked, so that the client should take another step at once.
+    needs_step: bool,
+    /// Whether the broker has answered a request after the login, since the last [`take_outcome`](Self::take_outcome).
     has_answered: bool,
     error: Option<Error>,
-    outgoing: Outgoing<'m>,
-    in_flight: InFlight,
-    pub incoming: Incoming<'m>,
-    pub timers: Timers,
+    outgoing: OutgoingRequest<'m>,
+    in_flight: InFlightRequests,
+    pub incoming: IncomingResponses<'m>,
+    pub timers: ConnectionTimers,
 }
 
+/// The state of a connection. The order matters: an opening connection only moves down this list.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub(crate) enum Phase {
     Closed,
@@ -36,9 +41,13 @@ pub(crate) enum Phase {
     Closing,
     /// The caller has to connect the socket.
     Connecting,
+    /// ApiVersions is in flight.
     Negotiating,
+    /// SaslHandshake is in flight.
     Handshaking,
+    /// SaslAuthenticate is in flight.
     Authenticating,
+    /// The login is complete. A re-authentication returns to `Handshaking`.
     Ready,
 }
 
@@ -60,27 +69,27 @@ pub enum Status {
     Lost,
 }
 
-impl<'m> Pipeline<'m> {
+impl<'m> RequestPipeline<'m> {
     /// A closed pipeline without memory.
     pub fn unused() -> Self {
-        Pipeline {
+        RequestPipeline {
             config: const { &Config::new("") },
             phase: Phase::Closed,
-            login_progress: LoginProgress::Silent,
-            has_changed: false,
+            login_progress: LoginProgress::NoResponse,
+            needs_step: false,
             has_answered: false,
             error: None,
-            outgoing: Outgoing::new(&mut []),
-            in_flight: InFlight::NONE,
-            incoming: Incoming::new(&mut []),
-            timers: Timers::NEW,
+            outgoing: OutgoingRequest::new(&mut []),
+            in_flight: InFlightRequests::EMPTY,
+            incoming: IncomingResponses::new(&mut []),
+            timers: ConnectionTimers::NEW,
         }
     }
 
     pub fn set_up(&mut self, config: &'m Config<'m>, mut memory: &'m mut [u8]) {
         self.config = config;
-        self.outgoing = Outgoing::new(take(&mut memory, config.request_buffer_len));
-        self.incoming = Incoming::new(memory);
+        self.outgoing = OutgoingRequest::new(take(&mut memory, config.request_buffer_len));
+        self.incoming = IncomingResponses::new(memory);
     }
 
     pub fn config(&self) -> &'m Config<'m> {
@@ -94,7 +103,7 @@ impl<'m> Pipeline<'m> {
     }
 
     /// Moves an open connection to a phase of its login.
-    pub fn enter(&mut self, phase: Phase) {
+    pub fn set_phase(&mut self, phase: Phase) {
         debug_assert!(self.is_open() && phase > Phase::Connecting, "{:?} cannot lead to {phase:?}", self.phase);
         self.phase = phase;
     }
@@ -109,37 +118,41 @@ impl<'m> Pipeline<'m> {
 
     pub fn open(&mut self) {
         debug_assert_eq!(self.phase, Phase::Closed);
-        (self.phase, self.login_progress, self.error, self.has_answered) =
-            (Phase::Connecting, LoginProgress::Silent, None, false);
+        self.phase = Phase::Connecting;
+        self.login_progress = LoginProgress::NoResponse;
+        self.error = None;
+        self.has_answered = false;
         self.incoming.clear();
-        self.timers.open();
+        self.timers.on_open();
         self.restart_timeout();
     }
 
-    /// Takes over a socket that has been in use.
+    /// Continues on a socket that has been in use, where an early close does not hint at TLS or SASL.
     pub fn resume(&mut self) {
-        self.login_progress = LoginProgress::Unremarkable;
+        self.login_progress = LoginProgress::NothingToExplain;
     }
 
     #[inline(never)]
     pub fn close(&mut self) {
         if self.is_open() {
-            (self.phase, self.has_changed) = (Phase::Closing, true);
-            self.in_flight.lose_all();
-            self.outgoing.start(0, false);
+            self.phase = Phase::Closing;
+            self.needs_step = true;
+            self.in_flight.clear();
+            self.outgoing.clear();
         }
     }
 
     pub fn fail(&mut self, error: Error) {
         if self.is_open() {
             self.error = Some(error);
-            self.login_progress.failed(error, self.config.sasl.is_none() && !self.in_flight.is_empty());
+            let is_request_without_sasl = self.config.sasl.is_none() && !self.in_flight.is_empty();
+            self.login_progress.on_failure(error, is_request_without_sasl);
             self.close();
         }
     }
 
-    /// Takes the news that the socket is closed, whether or not the pipeline asked for that.
-    pub fn closed(&mut self) {
+    /// Records that the socket is closed, whether or not the pipeline asked for that.
+    pub fn on_closed(&mut self) {
         self.fail(NetworkError::Closed.into());
         self.phase = Phase::Closed;
     }
@@ -149,7 +162,7 @@ impl<'m> Pipeline<'m> {
     }
 
     /// Why a request cannot be sent or is lost, on a connection that is not open.
-    pub fn cause(&self) -> Error {
+    pub fn close_reason(&self) -> Error {
         self.error.unwrap_or(NetworkError::Closed.into())
     }
 
@@ -157,20 +170,23 @@ impl<'m> Pipeline<'m> {
         self.login_progress
     }
 
-    /// Takes the error, or else `Ok` if the broker has answered a request since the last call.
-    pub fn take_news(&mut self) -> Option<Result<(), Error>> {
+    /// Returns and clears what has happened since the last call: an error, or else `Ok` if the broker has answered a request.
+    pub fn take_outcome(&mut self) -> Option<Result<(), Error>> {
         let has_answered = core::mem::take(&mut self.has_answered);
-        self.error.take().map(Err).or(has_answered.then_some(Ok(())))
+        match self.error.take() {
+            Some(error) => Some(Err(error)),
+            None => has_answered.then_some(Ok(())),
+        }
     }
 
-    /// Leaves the answers so far out of the news.
-    pub fn forget_answers(&mut self) {
+    /// Keeps the responses so far from counting as a successful outcome.
+    pub fn clear_answered(&mut self) {
         self.has_answered = false;
     }
 
     // Requests
 
-    pub fn in_flight(&self) -> &InFlight {
+    pub fn in_flight(&self) -> &InFlightRequests {
         &self.in_flight
     }
 
@@ -178,7 +194,7 @@ impl<'m> Pipeline<'m> {
         self.phase == Phase::Ready
             && self.in_flight.len() < MAX_IN_FLIGHT
             && self.outgoing.is_empty()
-            && self.timers.allow_request()
+            && self.timers.can_send()
     }
 
     /// Writes the next request to the start of the [buffer](Self::buffer), and returns its length.
@@ -192,7 +208,7 @@ impl<'m> Pipeline<'m> {
     }
 
     /// The request buffer, for a request that is built from the current response.
-    pub fn buffer_and_incoming(&mut self) -> (&mut [u8], &Incoming<'m>) {
+    pub fn buffer_and_incoming(&mut self) -> (&mut [u8], &IncomingResponses<'m>) {
         (self.outgoing.buffer(), &self.incoming)
     }
 
@@ -204,7 +220,8 @@ impl<'m> Pipeline<'m> {
         wait_ms: u32,
         encoded: &Result<usize, EncodeError>,
     ) -> Result<i32, Error> {
-        self.outgoing.start(*encoded.as_ref().map_err(|error| encode_error(api, error))?, false);
+        let len = *encoded.as_ref().map_err(|error| encode_error(api, error))?;
+        self.outgoing.start(len);
         let id = self.in_flight.push(api, version, wait_ms);
         if self.in_flight.len() == 1 {
             self.restart_timeout();
@@ -213,12 +230,13 @@ impl<'m> Pipeline<'m> {
             self.timers.start_long_poll(wait_ms.min(self.config.backoff_ms));
         }
         if self.phase == Phase::Ready {
-            self.timers.restart_idle(wait_ms.saturating_add(self.config.max_idle_ms));
+            self.timers.restart_idle_timer(wait_ms.saturating_add(self.config.max_idle_ms));
         }
         Ok(id)
     }
 
-    /// Sends a request without copying its records. `splices` has their places, and gets the distances between them.
+    /// Sends a request without copying its records. `splices` says where the records are, and this fills in each
+    /// [`Splice::after`].
     pub fn send_spliced<R: Request>(
         &mut self,
         request: &R,
@@ -226,19 +244,28 @@ impl<'m> Pipeline<'m> {
         splices: &mut [Splice],
         wait_ms: u32,
     ) -> Result<i32, Error> {
-        let (id, client_id) = (self.in_flight.next_id(), Some(self.config.client_id.into()));
-        let encoded =
-            frame::request_pieces(request, version, id, client_id, self.outgoing.buffer()).map(|mut pieces| {
-                let len = pieces.left();
-                for splice in splices {
-                    splice.after = pieces.first().len();
-                    pieces.advance(splice.after + splice.len);
-                }
-                len
-            });
-        self.enqueue(R::API_KEY, version, wait_ms, &encoded)?;
-        self.outgoing.start(encoded.unwrap_or(0), true);
+        let encoded = self.encode_without_records(request, version, splices);
+        let id = self.enqueue(R::API_KEY, version, wait_ms, &encoded)?;
+        self.outgoing.enable_splices();
         Ok(id)
+    }
+
+    /// Encodes the bytes around a request's records, and returns the length of the frame with the records.
+    fn encode_without_records(
+        &mut self,
+        request: &impl Request,
+        version: i16,
+        splices: &mut [Splice],
+    ) -> Result<usize, EncodeError> {
+        let id = self.in_flight.next_id();
+        let client_id = Some(self.config.client_id.into());
+        let mut pieces = frame::request_pieces(request, version, id, client_id, self.outgoing.buffer())?;
+        let frame_len = pieces.left();
+        for splice in splices {
+            splice.after = pieces.first().len();
+            pieces.advance(splice.after + splice.len);
+        }
+        Ok(frame_len)
     }
 
     pub fn is_writing(&self) -> bool {
@@ -253,28 +280,30 @@ impl<'m> Pipeline<'m> {
         self.outgoing.pieces(payload)
     }
 
-    pub fn written(&mut self, len: usize) {
+    pub fn on_written(&mut self, len: usize) {
         self.outgoing.advance(len);
         // A dead connection accepts bytes too, so later requests must not extend the timeout of the oldest.
         if len > 0 && self.in_flight.len() == 1 {
-            self.timers.bytes_moved();
+            self.timers.on_bytes_moved();
         }
     }
 
     // Responses
 
-    pub fn received(&mut self, len: usize) {
-        self.incoming.filled(len);
+    pub fn on_received(&mut self, len: usize) {
+        self.incoming.on_received(len);
         if len > 0 {
-            self.timers.bytes_moved();
+            self.timers.on_bytes_moved();
         }
     }
 
     #[inline(never)]
     pub fn status(&self, id: i32) -> Status {
+        if !self.in_flight.contains(id) {
+            return Status::Lost;
+        }
         let oldest = self.in_flight.oldest();
         match self.incoming.body_len() {
-            _ if !self.in_flight.contains(id) => Status::Lost,
             Some(len) if id == self.in_flight.oldest_id() && !oldest.is_finished => {
                 Status::Arriving { version: oldest.version, len }
             }
@@ -287,47 +316,69 @@ impl<'m> Pipeline<'m> {
         match self.status(id) {
             Status::Pending => Ok(None),
             Status::Arriving { .. } => self.incoming.body(),
-            Status::Lost => Err(self.cause()),
+            Status::Lost => Err(self.close_reason()),
         }
     }
 
     pub fn finish(&mut self, id: i32) {
         if self.in_flight.contains(id) {
             self.in_flight.finish(id);
-            self.find_response();
+            self.advance_to_next_response();
         }
     }
 
-    /// Skips finished responses, and starts the next.
-    pub fn find_response(&mut self) {
-        if let Err(error) = self.try_find_response() {
+    /// Skips the responses of finished requests, and reads the header of the next response.
+    pub fn advance_to_next_response(&mut self) {
+        if let Err(error) = self.try_advance_to_next_response() {
             self.fail(error);
         }
     }
 
-    fn try_find_response(&mut self) -> Result<(), Error> {
+    fn try_advance_to_next_response(&mut self) -> Result<(), Error> {
         while !self.in_flight.is_empty() {
-            let Sent { api, version, is_finished, .. } = *self.in_flight.oldest();
             if self.incoming.body_len().is_none() {
-                match (self.phase, self.incoming.unread()) {
-                    (Phase::Negotiating, [TLS_ALERT, ..]) => return Err(ProtocolError::Tls.into()),
-                    (Phase::Negotiating, [1..=u8::MAX, ..]) => return Err(ProtocolError::NotKafka.into()),
-                    // A premature response must not free records that are still being written.
-                    _ if self.in_flight.len() == 1 && self.is_writing() => return Ok(()),
-                    _ => self.incoming.start(api, version, self.in_flight.oldest_id())?,
-                }
+                self.read_response_header()?;
             }
-            if !(is_finished && self.incoming.body_len().is_some() && self.incoming.skip()) {
+            let has_header = self.incoming.body_len().is_some();
+            if !has_header || !self.in_flight.oldest().is_finished {
                 return Ok(());
             }
-            self.incoming.end();
-            self.in_flight.pop();
-            self.login_progress.answered();
-            self.has_answered |= self.phase == Phase::Ready;
-            self.has_changed = true;
-            self.restart_timeout();
+            let is_skipped = self.incoming.skip_body();
+            if !is_skipped {
+                return Ok(());
+            }
+            self.remove_oldest_request();
         }
-        if self.incoming.available() > 0 { Err(ProtocolError::Correlation.into()) } else { Ok(()) }
+        // With no request in flight, no bytes may arrive.
+        if self.incoming.buffered_len() > 0 { Err(ProtocolError::Correlation.into()) } else { Ok(()) }
+    }
+
+    /// Reads the header of the oldest request's response, if the header has arrived.
+    fn read_response_header(&mut self) -> Result<(), Error> {
+        if self.phase == Phase::Negotiating {
+            // The first response is small, so its length starts with a zero byte.
+            match self.incoming.unread().first() {
+                None | Some(0) => {}
+                Some(&TLS_ALERT) => return Err(ProtocolError::Tls.into()),
+                Some(_) => return Err(ProtocolError::NotKafka.into()),
+            }
+        }
+        // A premature response must not free records that are still being written.
+        if self.in_flight.len() == 1 && self.is_writing() {
+            return Ok(());
+        }
+        let InFlightEntry { api, version, .. } = *self.in_flight.oldest();
+        self.incoming.read_header(api, version, self.in_flight.oldest_id())
+    }
+
+    /// Removes the oldest request, whose response has left the window.
+    fn remove_oldest_request(&mut self) {
+        self.incoming.end_response();
+        self.in_flight.pop();
+        self.login_progress.on_response();
+        self.has_answered |= self.phase == Phase::Ready;
+        self.needs_step = true;
+        self.restart_timeout();
     }
 
     // Time
@@ -340,34 +391,38 @@ impl<'m> Pipeline<'m> {
     }
 
     fn restart_timeout(&mut self) {
-        self.timers.restart_timeout(match self.phase {
+        let timeout_ms = match self.phase {
             Phase::Connecting | Phase::Negotiating => self.config.connect_timeout_ms,
             _ => self.config.request_timeout_ms.saturating_add(self.in_flight.oldest().wait_ms),
-        });
+        };
+        self.timers.restart_timeout(timeout_ms);
     }
 
+    /// Fails a connection that has timed out, and closes one that has been idle for too long.
     pub fn check_timers(&mut self) {
-        if self.timers.take_progress() || self.incoming.awaits_reader() {
+        let have_bytes_moved = self.timers.take_bytes_moved();
+        if have_bytes_moved || self.incoming.is_waiting_for_reader() {
             self.restart_timeout();
         }
         if !self.is_idle() {
-            self.timers.excuse_absence();
+            self.timers.extend_timeout_if_called_late();
             if self.timers.has_timed_out() {
                 self.fail(Error::TimedOut);
             }
-        } else if self.timers.is_idle_too_long() {
+        } else if self.timers.has_idle_time_expired() {
             debug!("closing an idle connection");
             self.close();
         }
-        self.has_changed = false;
+        self.needs_step = false;
     }
 
     /// When the connection next has something to do.
     pub fn deadline(&self) -> u64 {
-        if self.has_changed {
+        if self.needs_step {
             self.timers.now()
         } else if self.is_open() {
-            self.timers.deadline(self.is_idle())
+            let timer_at = if self.is_idle() { self.timers.idle_deadline() } else { self.timers.timeout_at() };
+            self.timers.or_end_of_throttling(timer_at)
         } else {
             NEVER
         }
@@ -379,7 +434,8 @@ pub(crate) fn response_events<M: WithLifetime>(len: usize, version: i16) -> Opti
     ChunkedEvents::new(len, version).ok().map(ChunkedEvents::allow_trailing_bytes)
 }
 
-pub(super) fn decode<R: Request>(body: &[u8], version: i16) -> Result<R::Response<'_>, Error> {
+/// Decodes a whole response. As in Kafka, bytes after the message are ignored.
+pub(super) fn decode_response<R: Request>(body: &[u8], version: i16) -> Result<R::Response<'_>, Error> {
     let decoded = R::Response::decode_prefix(body, version);
     decoded.map(|(response, _)| response).map_err(|_| ProtocolError::Malformed(R::API_KEY).into())
 }

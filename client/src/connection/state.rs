@@ -1,9 +1,9 @@
-//! The public face of a connection.
+//! The public [`Connection`], which drives the login and forwards everything else to its request pipeline.
 
 use super::login::Login;
 use super::login_failure::LoginFailure;
 use super::outgoing::{Payload, Splice};
-use super::pipeline::{Phase, Pipeline, Status, decode};
+use super::pipeline::{Phase, RequestPipeline, Status, decode_response};
 use crate::config::Config;
 use crate::error::{Error, Invalid};
 use crate::time::NEVER;
@@ -19,16 +19,18 @@ use kafka_view::{ApiKey, Array, Decode, Request, Str, VersionError, Window};
 ///
 /// When it has become [ready](Self::is_ready), no request is in flight. A proxy can then drop it and keep the socket.
 pub struct Connection<'m> {
-    pipeline: Pipeline<'m>,
+    pipeline: RequestPipeline<'m>,
     login: Login,
+    /// The number of times that the connection has been opened. It wraps.
     generation: u32,
+    /// Whether the latest long poll has come back without records.
     was_poll_empty: bool,
 }
 
 impl<'m> Connection<'m> {
     /// Starts a connection to the first address of `config.bootstrap`.
     ///
-    /// Requests take [`Config::request_buffer_len`] bytes of `memory`, and the rest is the window for responses.
+    /// Requests use [`Config::request_buffer_len`] bytes of `memory`, and the rest is the window for responses.
     /// `entropy` must be unpredictable, because SCRAM derives its nonces from it.
     ///
     /// # Errors
@@ -101,8 +103,11 @@ impl<'m> Connection<'m> {
     /// The mechanisms that the broker listed with [`AuthError::Mechanism`](crate::AuthError::Mechanism).
     #[deprecated = "use `login_failure`, which every client has"]
     pub fn offered_mechanisms(&self) -> impl Iterator<Item = Str<'_>> {
-        if let Some(LoginFailure::Mechanisms(offered)) = self.login_failure() { offered } else { Array::default() }
-            .iter()
+        let offered = match self.login_failure() {
+            Some(LoginFailure::Mechanisms(offered)) => offered,
+            _ => Array::default(),
+        };
+        offered.iter()
     }
 
     /// The uptime at which the login has to be renewed, if the broker limits its lifetime.
@@ -140,7 +145,9 @@ impl<'m> Connection<'m> {
     ///
     /// The request is lost, or the response is malformed or larger than the [window](Self::window).
     pub fn response<R: Request>(&self, id: i32) -> Result<Option<R::Response<'_>>, Error> {
-        self.pipeline.body(id)?.map(|body| decode::<R>(body, self.pipeline.in_flight().oldest().version)).transpose()
+        let Some(body) = self.pipeline.body(id)? else { return Ok(None) };
+        let version = self.pipeline.in_flight().oldest().version;
+        decode_response::<R>(body, version).map(Some)
     }
 
     /// The received bytes, for reading an [arriving](Status::Arriving) response of any size with `ChunkedEvents`.
@@ -149,7 +156,7 @@ impl<'m> Connection<'m> {
         self.pipeline.incoming.window()
     }
 
-    /// Ends a request. What is unread of its response is skipped, whenever it arrives.
+    /// Ends a request. The unread part of its response is skipped whenever it arrives.
     pub fn finish(&mut self, id: i32) {
         self.pipeline.finish(id);
     }
@@ -164,18 +171,19 @@ impl<'m> Connection<'m> {
 impl<'m> Connection<'m> {
     /// A closed connection without memory.
     pub(crate) fn unused() -> Self {
-        Connection { pipeline: Pipeline::unused(), login: Login::new(), generation: 0, was_poll_empty: false }
+        Connection { pipeline: RequestPipeline::unused(), login: Login::new(), generation: 0, was_poll_empty: false }
     }
 
+    /// Gives an unused connection its settings, its buffers, and the seed for its SCRAM nonces.
     pub(crate) fn set_up(&mut self, config: &'m Config<'m>, memory: &'m mut [u8], seed: [u8; 16]) {
         self.pipeline.set_up(config, memory);
-        self.login.seed(seed);
+        self.login.set_nonce_seed(seed);
     }
 
     /// Continues the login, and checks the timers.
     pub(crate) fn update(&mut self, now: u64) {
         self.pipeline.timers.set_now(now);
-        self.pipeline.find_response();
+        self.pipeline.advance_to_next_response();
         match self.login.advance(&mut self.pipeline) {
             Ok(()) => {}
             // A broker may accept on a new connection what it rejects here, such as another principal.
@@ -207,10 +215,12 @@ impl<'m> Connection<'m> {
         self.generation
     }
 
+    /// Whether the connection is connecting, logging in or ready.
     pub(crate) fn is_open(&self) -> bool {
         self.pipeline.is_open()
     }
 
+    /// Whether the login is complete, and no request is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.pipeline.is_idle()
     }
@@ -222,18 +232,22 @@ impl<'m> Connection<'m> {
 
     /// The bytes of the current response that have not been read.
     pub(crate) fn unread_len(&self) -> usize {
-        self.pipeline.incoming.left()
+        self.pipeline.incoming.remaining_len()
     }
 
+    /// The number of requests in flight.
     pub(crate) fn in_flight(&self) -> usize {
         self.pipeline.in_flight().len()
     }
 
-    /// The correlation ID and the version of the oldest request in flight, if it is of this API.
+    /// The correlation ID and the version of the oldest request in flight, if that request is for `api`.
     pub(crate) fn oldest_of(&self, api: ApiKey) -> Option<(i32, i16)> {
         let in_flight = self.pipeline.in_flight();
-        (!in_flight.is_empty() && in_flight.oldest().api == api)
-            .then_some((in_flight.oldest_id(), in_flight.oldest().version))
+        let oldest = in_flight.oldest();
+        if in_flight.is_empty() || oldest.api != api {
+            return None;
+        }
+        Some((in_flight.oldest_id(), oldest.version))
     }
 
     /// The highest of `ours` that the broker supports.
@@ -241,7 +255,8 @@ impl<'m> Connection<'m> {
         self.login.versions().choose(api, ours)
     }
 
-    /// Sends a request without copying its records. `splices` has their places, and gets the distances between them.
+    /// Sends a request without copying its records. `splices` says where the records are, and this fills in each
+    /// [`Splice::after`].
     pub(crate) fn send_spliced(
         &mut self,
         request: &impl Request,
@@ -259,32 +274,35 @@ impl<'m> Connection<'m> {
     }
 
     fn check_ready(&self) -> Result<(), Error> {
-        match self.is_ready() {
-            true => Ok(()),
-            false if self.is_open() => Err(Error::Full),
-            false => Err(self.pipeline.cause()),
+        if self.is_ready() {
+            Ok(())
+        } else if self.is_open() {
+            Err(Error::Full)
+        } else {
+            Err(self.pipeline.close_reason())
         }
     }
 
+    /// Closes an open connection with an error.
     pub(crate) fn fail(&mut self, error: Error) {
         self.pipeline.fail(error);
     }
 
-    /// Takes the error, or else `Ok` if the broker has answered a request since the last call.
-    pub(crate) fn take_news(&mut self) -> Option<Result<(), Error>> {
-        self.pipeline.take_news()
+    /// Returns and clears what has happened since the last call: an error, or else `Ok` if the broker has answered a request.
+    pub(crate) fn take_outcome(&mut self) -> Option<Result<(), Error>> {
+        self.pipeline.take_outcome()
     }
 
-    /// Leaves the answers so far out of the news.
+    /// Keeps the responses so far from counting as a successful [outcome](Self::take_outcome).
     pub(crate) fn forget_answers(&mut self) {
-        self.pipeline.forget_answers();
+        self.pipeline.clear_answered();
     }
 
     /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
     pub(crate) fn end_long_poll(&mut self, has_records: bool) {
         self.was_poll_empty = !has_records;
         if !has_records {
-            self.pipeline.timers.pause_polling();
+            self.pipeline.timers.pause_after_empty_poll();
         }
     }
 
@@ -311,7 +329,7 @@ impl Connection<'_> {
 
     pub(crate) fn connected(&mut self) {
         if self.phase() == Phase::Connecting {
-            self.pipeline.enter(Phase::Negotiating);
+            self.pipeline.set_phase(Phase::Negotiating);
         }
     }
 
@@ -320,7 +338,7 @@ impl Connection<'_> {
     }
 
     pub(crate) fn written(&mut self, len: usize) {
-        self.pipeline.written(len);
+        self.pipeline.on_written(len);
     }
 
     pub(crate) fn input(&mut self) -> &mut [u8] {
@@ -328,11 +346,11 @@ impl Connection<'_> {
     }
 
     pub(crate) fn received(&mut self, len: usize) {
-        self.pipeline.received(len);
+        self.pipeline.on_received(len);
     }
 
     pub(crate) fn closed(&mut self) {
-        self.pipeline.closed();
+        self.pipeline.on_closed();
     }
 
     /// When the connection fails unless bytes move.
@@ -343,7 +361,7 @@ impl Connection<'_> {
 
 /// For the adapters, which send one request of any type at a time.
 impl Connection<'_> {
-    /// Sends a request in the highest version that suits it.
+    /// Sends a request in the highest version that suits both the request and the broker.
     pub(crate) fn start_call<R: Request>(&mut self, request: &R) -> Result<i32, Error> {
         let version = request.best_version(self.versions(R::API_KEY)).map_err(|error| match error {
             VersionError::Encode(_) => Invalid::Request(R::API_KEY).into(),
@@ -357,15 +375,17 @@ impl Connection<'_> {
         !matches!(self.pipeline.body(id), Ok(None))
     }
 
-    /// Whether more of a response has to arrive, and the window has room for it.
+    /// Whether more of a response has to arrive, and the window has room for more.
     pub(crate) fn awaits_broker(&self) -> bool {
-        self.in_flight() > 0 && !self.pipeline.incoming.awaits_reader()
+        self.in_flight() > 0 && !self.pipeline.incoming.is_waiting_for_reader()
     }
 
     /// Decodes the response, and obeys its throttle time.
     pub(crate) fn end_call<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
         let body = self.pipeline.body(id)?.unwrap_or_default();
-        self.throttle(throttle_time_ms::<R>(body, self.pipeline.in_flight().oldest().version).unwrap_or(0));
+        let version = self.pipeline.in_flight().oldest().version;
+        let throttle_time_ms = find_throttle_time_ms::<R>(body, version).unwrap_or(0);
+        self.throttle(throttle_time_ms);
         self.response::<R>(id)?.ok_or(Error::TimedOut)
     }
 }
@@ -377,13 +397,12 @@ impl fmt::Debug for Connection<'_> {
     }
 }
 
-fn throttle_time_ms<R: Request>(body: &[u8], version: i16) -> Option<i32> {
-    Walk::new(R::Response::SCHEMA, body, version).ok()?.map_while(Result::ok).find_map(|step| match step.event {
-        Event::Value(Value::Int(ms))
-            if R::Response::NAMES.field(step.field?)?.1.eq_ignore_ascii_case("ThrottleTimeMs") =>
-        {
-            ms.try_into().ok()
-        }
-        _ => None,
+/// Finds the throttle time in a response of any type, by walking its schema.
+fn find_throttle_time_ms<R: Request>(body: &[u8], version: i16) -> Option<i32> {
+    let walk = Walk::new(R::Response::SCHEMA, body, version).ok()?;
+    walk.map_while(Result::ok).find_map(|item| {
+        let Event::Value(Value::Int(value)) = item.event else { return None };
+        let (_, field_name) = R::Response::NAMES.field(item.field?)?;
+        if field_name.eq_ignore_ascii_case("ThrottleTimeMs") { value.try_into().ok() } else { None }
     })
 }

@@ -1,41 +1,58 @@
-//! The versions that a broker supports.
+//! The API versions that a broker supports, read from its ApiVersions response.
 
 use crate::error::Error;
 use core::ops::RangeInclusive;
 use kafka_view::{ApiKey, ErrorCode};
 
 /// One more than the highest API key that the library knows.
-const KEYS: usize = match ApiKey::ALL.last() {
+const API_KEY_COUNT: usize = match ApiKey::ALL.last() {
     Some(last) => last.0 as usize + 1,
     None => 0,
 };
 
 /// ApiVersions 0 consists of rows of this length: the error code and the count, then one row per API. Reading them one
 /// by one needs no window for the whole response, and none of the flash and RAM of `ChunkedEvents`.
-pub(super) const ROW_LEN: usize = 6;
+pub(super) const API_VERSIONS_ROW_LEN: usize = 6;
 
-pub(super) struct Versions {
-    /// The lowest version, and one more than the highest.
-    ranges: [[u8; 2]; KEYS],
+/// The range of versions that one broker supports for each API.
+pub(super) struct NodeApiVersions {
+    /// Indexed by API key.
+    ranges: [VersionRange; API_KEY_COUNT],
     /// The number of rows to come, once the first has arrived.
     rows_left: Option<u32>,
 }
 
-impl Versions {
-    pub const UNKNOWN: Self = Versions { ranges: [[0; 2]; KEYS], rows_left: None };
+/// The versions `min..end`, in two bytes.
+#[derive(Clone, Copy)]
+struct VersionRange {
+    min: u8,
+    end: u8,
+}
 
-    /// What every broker supports that limits the lifetime of a login.
+impl VersionRange {
+    const EMPTY: Self = VersionRange { min: 0, end: 0 };
+
+    fn new(min: i16, max: i16) -> Self {
+        let clamp = |version: i16| u8::try_from(version.max(0)).unwrap_or(u8::MAX);
+        VersionRange { min: clamp(min), end: clamp(max.saturating_add(1)) }
+    }
+}
+
+impl NodeApiVersions {
+    pub const UNKNOWN: Self = NodeApiVersions { ranges: [VersionRange::EMPTY; API_KEY_COUNT], rows_left: None };
+
+    /// SaslAuthenticate 1, which a broker supports if it limits the lifetime of a login.
     pub fn for_reauthentication() -> Self {
-        let mut versions = Versions { rows_left: Some(0), ..Self::UNKNOWN };
+        let mut versions = NodeApiVersions { rows_left: Some(0), ..Self::UNKNOWN };
         if let Some(range) = versions.ranges.get_mut(ApiKey::SASL_AUTHENTICATE.0 as usize) {
-            *range = [1, 2];
+            *range = VersionRange::new(1, 1);
         }
         versions
     }
 
     pub fn get(&self, api: ApiKey) -> RangeInclusive<i16> {
-        let [min, end] = self.ranges.get(api.0 as usize).copied().unwrap_or_default();
-        i16::from(min)..=i16::from(end) - 1
+        let range = self.ranges.get(api.0 as usize).copied().unwrap_or(VersionRange::EMPTY);
+        i16::from(range.min)..=i16::from(range.end) - 1
     }
 
     /// The highest of `ours` that the broker supports.
@@ -49,18 +66,21 @@ impl Versions {
         self.rows_left == Some(0)
     }
 
-    pub fn read_row(&mut self, row: [u8; ROW_LEN]) -> Result<(), ErrorCode> {
-        let [a, b, rest @ ..] = row;
-        let first = i16::from_be_bytes([a, b]);
-        let Some(left) = &mut self.rows_left else {
-            self.rows_left = Some(u32::from_be_bytes(rest));
-            return if first == 0 { Ok(()) } else { Err(ErrorCode(first)) };
+    /// Reads the next row of the response. The error is the response's error code.
+    pub fn read_row(&mut self, row: [u8; API_VERSIONS_ROW_LEN]) -> Result<(), ErrorCode> {
+        let Some(rows_left) = &mut self.rows_left else {
+            let [code_high, code_low, count @ ..] = row;
+            let code = ErrorCode(i16::from_be_bytes([code_high, code_low]));
+            self.rows_left = Some(u32::from_be_bytes(count));
+            return if code.is_ok() { Ok(()) } else { Err(code) };
         };
-        *left = left.saturating_sub(1);
-        if let Some(range) = self.ranges.get_mut(first as usize) {
-            let [a, b, c, d] = rest;
-            let narrow = |version: i16| u8::try_from(version.max(0)).unwrap_or(u8::MAX);
-            *range = [narrow(i16::from_be_bytes([a, b])), narrow(i16::from_be_bytes([c, d]).saturating_add(1))];
+        *rows_left = rows_left.saturating_sub(1);
+        let [key_high, key_low, min_high, min_low, max_high, max_low] = row;
+        let key = i16::from_be_bytes([key_high, key_low]);
+        let min = i16::from_be_bytes([min_high, min_low]);
+        let max = i16::from_be_bytes([max_high, max_low]);
+        if let Some(range) = self.ranges.get_mut(key as usize) {
+            *range = VersionRange::new(min, max);
         }
         Ok(())
     }
@@ -72,7 +92,7 @@ mod tests {
 
     #[test]
     fn the_highest_common_version_is_chosen() {
-        let mut versions = Versions::UNKNOWN;
+        let mut versions = NodeApiVersions::UNKNOWN;
         // Two APIs: Fetch 4 to 17, and a key that the library does not know.
         for row in [[0, 0, 0, 0, 0, 2], [0, 1, 0, 4, 0, 17], [127, 0, 0, 0, 0, 1]] {
             assert!(!versions.is_complete());

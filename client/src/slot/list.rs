@@ -25,6 +25,11 @@ impl<T, const N: usize> ListStorage<T, N> {
     pub fn list(&mut self) -> List<'_, T> {
         List { fixed: &mut self.fixed, heap: self.heap.as_mut() }
     }
+
+    /// The rows that have been pushed, borrowed for as long as the storage.
+    pub fn as_mut_slice(&mut self) -> &mut [T] {
+        self.heap.get_mut().map_or(&mut self.fixed, |heap| heap)
+    }
 }
 
 /// A vector that never allocates.
@@ -34,16 +39,7 @@ pub(crate) struct List<'m, T> {
     heap: HostOnly<&'m mut Reserved<T>>,
 }
 
-impl<'m, T> List<'m, T> {
-    pub fn new(fixed: &'m mut VecView<T>) -> Self {
-        List { fixed, heap: HostOnly::NONE }
-    }
-
-    pub fn move_to(&mut self, heap: &'m mut Reserved<T>) {
-        debug_assert!(self.is_empty(), "the rows would be lost");
-        self.heap = HostOnly::new(|| heap);
-    }
-
+impl<T> List<'_, T> {
     pub fn is_on_heap(&self) -> bool {
         self.heap.get().is_some()
     }
@@ -56,6 +52,14 @@ impl<'m, T> List<'m, T> {
         match self.heap.get_mut() {
             Some(heap) => heap.push(row),
             None => self.fixed.push(row),
+        }
+    }
+
+    /// Pushes new rows until the list is full.
+    #[cfg(feature = "alloc")]
+    pub fn fill_to_capacity(&mut self, new_row: impl Fn() -> T) {
+        for _ in self.len()..self.capacity() {
+            let _ = self.push(new_row());
         }
     }
 

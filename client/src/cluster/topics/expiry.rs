@@ -1,17 +1,18 @@
 //! Forgets idle topics: after a time, or when another topic needs their slots.
 //!
-//! This applies to the clients that are given a topic with each record or request. They all use `Coverage::Whole`.
+//! This applies to the clients that are given a topic with each record or request. These clients want all partitions of
+//! each topic.
 
 use super::{Coverage, Topics};
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
-/// The state that a client keeps for its topics and partitions.
+/// A client's own state for its topics and partitions, which decides whether a topic can be forgotten.
 pub(crate) trait TopicState {
     /// Whether nothing waits for a topic.
     fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool;
 
-    /// Drops the state of a partition whose slot is given back.
+    /// Drops the state of a partition whose slot has been freed.
     fn forget(&mut self, partition: PartitionSlot);
 }
 
@@ -25,44 +26,47 @@ impl TopicState for () {
 }
 
 impl Topics<'_> {
-    /// Notes a use of a topic.
+    /// Records a use of a topic, which restarts its idle time.
     pub fn touch(&mut self, slot: TopicSlot, now: u64) {
         if let Some(topic) = self.topics.get_mut(slot.index()) {
             topic.used_at = now;
         }
     }
 
-    /// Forgets the idle topics that have been unused for `max_idle_ms`. It needs no timer, because a topic matters only
-    /// when the client asks for metadata.
+    /// Forgets the idle topics that have been unused for `max_idle_ms`. This needs no timer, because a topic matters
+    /// only when the client asks for metadata.
     pub fn forget_idle(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn TopicState) {
-        if now < self.next_expiry {
+        if now < self.next_expiry_at {
             return;
         }
-        self.next_expiry = now + max_idle_ms;
+        self.next_expiry_at = now + max_idle_ms;
         for slot in self.slots() {
-            match self.used_at(slot).map(|used_at| used_at + max_idle_ms) {
-                None => {}
-                Some(expiry) if expiry > now => self.next_expiry = self.next_expiry.min(expiry),
-                Some(_) if state.is_idle(self, slot) => self.forget(slot, state),
-                Some(_) => self.touch(slot, now),
+            let Some(used_at) = self.used_at(slot) else { continue };
+            let expires_at = used_at + max_idle_ms;
+            if expires_at > now {
+                self.next_expiry_at = self.next_expiry_at.min(expires_at);
+            } else if state.is_idle(self, slot) {
+                self.evict(slot, state);
+            } else {
+                self.touch(slot, now);
             }
         }
     }
 
-    /// Finds or adds a topic. In a full table, it takes the place of an idle one.
+    /// Finds or adds a topic. If the table is full, evicts the least recently used idle topic.
     pub fn add_evicting(&mut self, name: &str, state: &mut dyn TopicState) -> Result<TopicSlot, Error> {
         loop {
             match self.add(name, Coverage::Whole) {
                 Err(error @ Error::TooSmall { .. }) => {
                     let oldest = self.least_recently_used(&|slot| state.is_idle(self, slot)).ok_or(error)?;
-                    self.forget(oldest, state);
+                    self.evict(oldest, state);
                 }
                 result => return result,
             }
         }
     }
 
-    /// Finds or adds a partition. In a full table, an idle topic gives up its slots.
+    /// Finds or adds a partition. If the table is full, evicts the least recently used idle topic.
     pub fn add_partition_evicting(
         &mut self,
         topic: TopicSlot,
@@ -71,19 +75,24 @@ impl Topics<'_> {
     ) -> Result<PartitionSlot, Error> {
         loop {
             match self.add_partition(topic, index) {
-                Err(Error::TooSmall { .. }) if self.evict_for(topic, state) > 0 => {}
+                Err(error @ Error::TooSmall { .. }) => {
+                    let freed_slots = self.evict_other_topic(topic, state);
+                    if freed_slots == 0 {
+                        return Err(error);
+                    }
+                }
                 result => return result,
             }
         }
     }
 
-    /// Forgets idle topics if the latest metadata had more partitions for a topic than fit. Returns whether a refresh may
+    /// Evicts idle topics if the latest metadata had more partitions for a topic than fit. Returns whether a refresh may
     /// find enough room.
     pub fn make_room_for_partitions(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> bool {
         let Some(Error::TooSmall { resource: Resource::Partitions, needed }) = self.error(topic) else { return false };
         let mut freed = 0;
         while freed + self.partition_capacity() < needed {
-            match self.evict_for(topic, state) {
+            match self.evict_other_topic(topic, state) {
                 0 => break,
                 count => freed += count,
             }
@@ -94,25 +103,26 @@ impl Topics<'_> {
         freed > 0
     }
 
-    /// Forgets another idle topic that has partitions, and returns their number.
-    fn evict_for(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> usize {
-        let can_go = |slot| slot != topic && self.has_partitions(slot) && state.is_idle(self, slot);
-        let Some(oldest) = self.least_recently_used(&can_go) else { return 0 };
+    /// Evicts an idle topic other than `topic` that has partitions. Returns the number of partition slots that this frees.
+    fn evict_other_topic(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> usize {
+        let can_evict = |slot| slot != topic && self.has_partitions(slot) && state.is_idle(self, slot);
+        let Some(oldest) = self.least_recently_used(&can_evict) else { return 0 };
         let count = self.partitions_of(oldest).count();
-        self.forget(oldest, state);
+        self.evict(oldest, state);
         count
     }
 
-    /// The uptime of a topic's latest use, unless it is retired.
+    /// The uptime of a topic's latest use, unless the topic is retired.
     fn used_at(&self, slot: TopicSlot) -> Option<u64> {
         self.topic(slot).filter(|topic| !topic.is_retired).map(|topic| topic.used_at)
     }
 
-    fn least_recently_used(&self, can_go: &dyn Fn(TopicSlot) -> bool) -> Option<TopicSlot> {
+    fn least_recently_used(&self, can_evict: &dyn Fn(TopicSlot) -> bool) -> Option<TopicSlot> {
         let mut found = None;
         let mut earliest = u64::MAX;
         for slot in self.slots() {
-            if let Some(used_at) = self.used_at(slot).filter(|used_at| *used_at < earliest && can_go(slot)) {
+            let Some(used_at) = self.used_at(slot) else { continue };
+            if used_at < earliest && can_evict(slot) {
                 found = Some(slot);
                 earliest = used_at;
             }
@@ -120,14 +130,16 @@ impl Topics<'_> {
         found
     }
 
-    /// Retires a topic, and frees the slots of its partitions. If it is added again, it starts without metadata.
-    fn forget(&mut self, slot: TopicSlot, state: &mut dyn TopicState) {
+    /// Retires a topic, and frees the slots of its partitions. If the topic is added again, it starts without metadata.
+    fn evict(&mut self, slot: TopicSlot, state: &mut dyn TopicState) {
         debug!("forgetting the idle topic {}", self.name(slot));
-        while let Some(partition) = self.first_partition(slot) {
+        while let Some(partition) = self.any_partition_of(slot) {
             self.remove_partition(partition);
             state.forget(partition);
         }
         self.update_use(slot, Coverage::Chosen);
-        self.change(slot, |topic| topic.coverage = Coverage::Whole);
+        if let Some(topic) = self.edit_topic(slot) {
+            topic.scope = Coverage::Whole;
+        }
     }
 }

@@ -1,18 +1,18 @@
-//! The request engine. Every request of every client takes these steps:
+//! The request engine. Every request of every client goes through these stages:
 //!
-//! 1. [`Brokers`] gives it a socket, and [`Channel::open`] a version.
+//! 1. [`Brokers`] supplies a socket, and [`Channel::open`] chooses the version.
 //! 2. [`Channel::send`] returns a [`Ticket`].
 //! 3. [`Ticket::poll`] or [`Ticket::poll_whole`] waits for the response, or finds that the request is lost.
 //! 4. A [`Refusal`](super::Refusal) says what to do about an error code.
 //!
-//! An error of the protocol fails the connection, which reports it and starts the broker's backoff. A [`Call`] adds a
-//! backoff of its own, for a request that is repeated as a whole.
+//! A protocol error fails the connection, which reports the error and starts the broker's reconnect backoff. A [`Call`]
+//! adds a retry backoff, for a request that is repeated as a whole.
 
 use super::backoff::Backoff;
 use super::brokers::Brokers;
 use super::context::Context;
-use super::links::Links;
 use super::nodes::Nodes;
+use super::socket_pool::Links;
 use super::topics::Topics;
 use crate::connection::{Splice, Status};
 use crate::error::Error;
@@ -21,7 +21,7 @@ use core::ops::RangeInclusive;
 use core::task::{Poll, ready};
 use kafka_view::{ApiKey, ErrorCode, Request};
 
-/// A socket that is ready for a request, with the version to use.
+/// Sends one request on a socket that is ready, in the version that has been chosen for its broker.
 #[derive(Clone, Copy)]
 pub(crate) struct Channel {
     pub socket: SocketSlot,
@@ -29,51 +29,69 @@ pub(crate) struct Channel {
 }
 
 impl Channel {
-    /// Chooses the highest of `versions` that the broker supports. Without one, the connection fails.
+    /// Chooses the highest of `versions` that the broker supports. If it supports none, the connection fails.
     ///
-    /// It also returns `None` after it has interrupted an idle poll.
-    pub fn open(links: &mut Links<'_>, socket: SocketSlot, api: ApiKey, versions: RangeInclusive<i16>) -> Option<Self> {
-        if links.interrupt(socket) {
+    /// Also returns `None` if the socket had an idle poll, which this interrupts.
+    pub fn open(
+        sockets: &mut Links<'_>,
+        socket: SocketSlot,
+        api: ApiKey,
+        versions: RangeInclusive<i16>,
+    ) -> Option<Self> {
+        let was_interrupted = sockets.interrupt(socket);
+        if was_interrupted {
             return None;
         }
-        let connection = &mut links[socket].connection;
-        let version = connection.version(api, versions).map_err(|error| connection.fail(error)).ok()?;
-        Some(Channel { socket, version })
+        let connection = &mut sockets[socket].connection;
+        match connection.version(api, versions) {
+            Ok(version) => Some(Channel { socket, version }),
+            Err(error) => {
+                connection.fail(error);
+                None
+            }
+        }
     }
 
-    /// Sends a request. `wait_ms` extends the timeout, for a long poll. If it cannot be sent, the connection fails.
-    pub fn send<R: Request>(self, links: &mut Links<'_>, request: &R, wait_ms: u32) -> Option<Ticket> {
+    /// Sends a request. `wait_ms` extends the timeout, for a long poll. If the request cannot be sent, the connection fails.
+    pub fn send<R: Request>(self, sockets: &mut Links<'_>, request: &R, wait_ms: u32) -> Option<Ticket> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
-        let sent = links[self.socket].connection.send(request, self.version, wait_ms);
-        self.ticket(links, sent)
+        let sent = sockets[self.socket].connection.send(request, self.version, wait_ms);
+        self.on_send_result(sockets, sent)
     }
 
     /// Like `send`, without copying the request's records.
     pub fn send_spliced<R: Request>(
         self,
-        links: &mut Links<'_>,
+        sockets: &mut Links<'_>,
         request: &R,
         splices: &mut [Splice],
         wait_ms: u32,
     ) -> Option<Ticket> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
-        let sent = links[self.socket].connection.send_spliced(request, self.version, splices, wait_ms);
-        self.ticket(links, sent)
+        let sent = sockets[self.socket].connection.send_spliced(request, self.version, splices, wait_ms);
+        self.on_send_result(sockets, sent)
     }
 
-    fn ticket(self, links: &mut Links<'_>, sent: Result<i32, Error>) -> Option<Ticket> {
-        sent.map(|id| Ticket::new(self.socket, id)).map_err(|error| links[self.socket].connection.fail(error)).ok()
+    /// Wraps the correlation ID of a request that was sent, or fails the connection.
+    fn on_send_result(self, sockets: &mut Links<'_>, sent: Result<i32, Error>) -> Option<Ticket> {
+        match sent {
+            Ok(id) => Some(Ticket::new(self.socket, id)),
+            Err(error) => {
+                sockets[self.socket].connection.fail(error);
+                None
+            }
+        }
     }
 }
 
-/// A request in flight.
+/// A handle to a request in flight: its socket and its correlation ID.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Ticket {
     socket: SocketSlot,
     id: i32,
 }
 
-/// A response whose body is next in its socket's window.
+/// The version and length of a response whose body is next in its socket's window.
 #[derive(Clone, Copy)]
 pub(crate) struct Arriving {
     pub version: i16,
@@ -86,7 +104,7 @@ pub(crate) struct Known<'a, 'm> {
     pub nodes: &'a mut Nodes<'m>,
 }
 
-/// A request whose response is read as a whole.
+/// A request whose response is decoded in one piece, rather than streamed through the window.
 pub(crate) trait WholeResponse: Request {
     fn throttle_time_ms(response: &Self::Response<'_>) -> i32;
 }
@@ -118,43 +136,46 @@ impl Ticket {
         Ticket { socket, id }
     }
 
-    /// The oldest request on a socket and its version, if it is of this API.
-    pub fn oldest(links: &Links<'_>, socket: SocketSlot, api: ApiKey) -> Option<(Self, i16)> {
-        links[socket].connection.oldest_of(api).map(|(id, version)| (Ticket { socket, id }, version))
+    /// The oldest request on a socket and its version, if that request is for `api`.
+    pub fn oldest(sockets: &Links<'_>, socket: SocketSlot, api: ApiKey) -> Option<(Self, i16)> {
+        sockets[socket].connection.oldest_of(api).map(|(id, version)| (Ticket { socket, id }, version))
     }
 
     pub fn socket(self) -> SocketSlot {
         self.socket
     }
 
-    pub(super) fn id(self) -> i32 {
+    pub(super) fn correlation_id(self) -> i32 {
         self.id
     }
 
     /// Whether the request has been finished, or its connection has closed.
-    pub fn is_over(self, links: &Links<'_>) -> bool {
-        links[self.socket].connection.status(self.id) == Status::Lost
+    pub fn is_over(self, sockets: &Links<'_>) -> bool {
+        sockets[self.socket].connection.status(self.id) == Status::Lost
     }
 
-    /// The length of the response's body, once it is next in its socket's window.
-    pub fn response_len(self, links: &Links<'_>) -> Option<usize> {
-        match links[self.socket].connection.status(self.id) {
+    /// The length of the response's body, once the body is next in its socket's window.
+    pub fn response_len(self, sockets: &Links<'_>) -> Option<usize> {
+        match sockets[self.socket].connection.status(self.id) {
             Status::Arriving { len, .. } => Some(len),
             Status::Pending | Status::Lost => None,
         }
     }
 
     /// Whether part of the request has yet to be written.
-    pub fn is_being_written(self, links: &Links<'_>) -> bool {
-        let is_latest = Ticket { id: self.id.wrapping_add(1), ..self }.is_over(links);
-        is_latest && links[self.socket].connection.is_writing()
+    pub fn is_being_written(self, sockets: &Links<'_>) -> bool {
+        // Only the latest request on a socket can be partly written.
+        let next_request = Ticket { id: self.id.wrapping_add(1), ..self };
+        let is_latest = next_request.is_over(sockets);
+        is_latest && sockets[self.socket].connection.is_writing()
     }
 
-    /// Passes the response to `read` whenever some of it has arrived, until that has a result. Then the request has ended.
+    /// Calls `read` whenever part of the response has arrived. The request ends when `read` returns a result.
     ///
     /// # Errors
     ///
-    /// The request is lost, or `read` cannot read the response, which fails the connection. An error code is a value.
+    /// The request is lost, or `read` cannot read the response, which fails the connection. An error code in the
+    /// response belongs in `T`.
     pub fn poll<'m, T>(
         self,
         brokers: &mut Brokers<'m>,
@@ -169,7 +190,8 @@ impl Ticket {
         Poll::Ready(result)
     }
 
-    /// Like `poll`, for a response that fits into the window. It obeys the throttle time.
+    /// Decodes a response that fits into the window once all of it has arrived, and passes it to `read`. Applies the
+    /// response's throttle time.
     pub fn poll_whole<R: WholeResponse, T>(
         self,
         brokers: &mut Brokers<'_>,
@@ -184,10 +206,11 @@ impl Ticket {
         })
     }
 
-    fn end(self, links: &mut Links<'_>, error: Option<&Error>) {
+    /// Finishes the request, or fails its connection with `error`.
+    fn end(self, sockets: &mut Links<'_>, error: Option<&Error>) {
         // The connection of a lost request may be in use again.
-        if !self.is_over(links) {
-            let connection = &mut links[self.socket].connection;
+        if !self.is_over(sockets) {
+            let connection = &mut sockets[self.socket].connection;
             match error {
                 Some(error) => connection.fail(*error),
                 None => connection.finish(self.id),
@@ -198,7 +221,8 @@ impl Ticket {
     /// Holds back the socket's next requests for the `throttle_time_ms` of the response (KIP-219).
     pub fn throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
         if throttle_time_ms > 0 {
-            let key = Error::Broker(ApiKey::API_VERSIONS, ErrorCode::THROTTLING_QUOTA_EXCEEDED); // for any API
+            // The throttling of all APIs shares one warning.
+            let key = Error::Broker(ApiKey::API_VERSIONS, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
             warn_if!(
                 brokers.take_warning(self.socket, key),
                 "{}: a quota holds back requests for {} ms",
@@ -209,13 +233,13 @@ impl Ticket {
         brokers.links[self.socket].connection.throttle(throttle_time_ms);
     }
 
-    /// Skips what is unread of the response, whenever it arrives.
-    pub fn abandon(self, links: &mut Links<'_>) {
-        self.end(links, None);
+    /// Ends the request. The unread part of its response is skipped whenever it arrives.
+    pub fn abandon(self, sockets: &mut Links<'_>) {
+        self.end(sockets, None);
     }
 }
 
-/// A request that is repeated: one attempt at a time, with pauses between them.
+/// A request that is retried: one attempt at a time, with a backoff between attempts.
 #[derive(Debug)]
 pub(crate) struct Call {
     ticket: Option<Ticket>,
@@ -225,24 +249,24 @@ pub(crate) struct Call {
 impl Call {
     pub const NEW: Self = Call { ticket: None, backoff: Backoff::NONE };
 
-    /// The attempt in flight. Its response blocks the socket until it is polled.
+    /// The attempt in flight. Its response blocks the socket until the response is polled.
     pub fn ticket(&self) -> Option<Ticket> {
         self.ticket
     }
 
-    /// Ready when no attempt is in flight, and the pause is over.
+    /// Ready when no attempt is in flight, and the backoff has ended.
     pub fn poll_due(&self, context: &mut Context<'_>) -> Poll<()> {
         if self.ticket.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.until()) }
     }
 
-    /// Takes the result of [`Channel::send`]. Returns whether an attempt has started.
+    /// Stores the result of [`Channel::send`]. Returns whether an attempt has started.
     pub fn start(&mut self, ticket: Option<Ticket>) -> bool {
         debug_assert!(self.ticket.is_none(), "the previous attempt should have ended");
         self.ticket = ticket;
         ticket.is_some()
     }
 
-    /// Polls the attempt in flight with `poll`, and forgets it once it has ended. It is pending if there is none.
+    /// Polls the attempt in flight with `poll`, and forgets the attempt once it has ended. Pending if there is no attempt.
     pub fn poll<T>(&mut self, poll: impl FnOnce(Ticket) -> Poll<T>) -> Poll<(SocketSlot, T)> {
         let Some(ticket) = self.ticket else { return Poll::Pending };
         let result = ready!(poll(ticket));
@@ -250,29 +274,30 @@ impl Call {
         Poll::Ready((ticket.socket, result))
     }
 
-    /// Lets the next attempt start at once.
+    /// Resets the backoff, so that the next attempt can start at once.
     pub fn succeed(&mut self) {
         self.backoff = Backoff::NONE;
     }
 
-    /// Starts a pause that is longer than the previous one.
+    /// Starts a backoff that is longer than the previous one.
     pub fn back_off(&mut self, context: &mut Context<'_>) {
         context.back_off(&mut self.backoff);
     }
 
-    /// Like `back_off`, for a request that any broker can answer. After a few failures, another broker gets it.
+    /// Like `back_off`, for a request that any broker can answer. After a few failures, another broker gets the request.
     pub fn retry_anywhere(&mut self, brokers: &mut Brokers<'_>) {
-        brokers.retry_anywhere(&mut self.backoff);
+        brokers.back_off_or_change_broker(&mut self.backoff);
     }
 
-    /// The pause, for a request with a schedule of its own.
+    /// The backoff, for a request with a schedule of its own.
     pub fn backoff(&mut self) -> &mut Backoff {
         &mut self.backoff
     }
 
-    pub fn abandon(&mut self, links: &mut Links<'_>) {
+    /// Abandons the attempt in flight, if there is one.
+    pub fn abandon(&mut self, sockets: &mut Links<'_>) {
         if let Some(ticket) = self.ticket.take() {
-            ticket.abandon(links);
+            ticket.abandon(sockets);
         }
     }
 }
@@ -280,7 +305,7 @@ impl Call {
 #[cfg(test)]
 mod tests {
     use super::super::memory::with_brokers;
-    use super::super::nodes::Peer;
+    use super::super::nodes::SocketPeer;
     use super::*;
     use crate::error::{NetworkError, ProtocolError};
     use kafka_view::messages::init_producer_id::InitProducerIdRequest;
@@ -290,7 +315,7 @@ mod tests {
 
     /// Writes the pending request, and receives `body` as its response.
     fn answer(brokers: &mut Brokers<'_>, id: u8, body: &[u8]) {
-        let mut socket = brokers.socket(SOCKET);
+        let mut socket = brokers.io_socket(SOCKET);
         socket.written(usize::MAX);
         let frame = [&[0, 0, 0, 4 + body.len() as u8, 0, 0, 0, id], body].concat();
         socket.input()[..frame.len()].copy_from_slice(&frame);
@@ -300,31 +325,33 @@ mod tests {
 
     /// Connects to a broker that has only version 0 of the API. Its ApiVersions request has the correlation ID `id`.
     fn connect(brokers: &mut Brokers<'_>, id: u8) {
-        brokers.links[SOCKET].open(Peer::Bootstrap(0), false);
-        brokers.socket(SOCKET).connected();
+        brokers.links[SOCKET].open(SocketPeer::Bootstrap(0));
+        brokers.io_socket(SOCKET).connected();
         brokers.links[SOCKET].connection.update(0);
         answer(brokers, id, &[0, 0, 0, 0, 0, 1, 0, API.0 as u8, 0, 0, 0, 0]);
     }
 
     fn send(brokers: &mut Brokers<'_>) -> Call {
-        let (mut call, channel) = (Call::NEW, Channel::open(&mut brokers.links, SOCKET, API, 0..=4).unwrap());
-        assert!(call.start(channel.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)));
-        call
+        let mut request = Call::NEW;
+        let sender = Channel::open(&mut brokers.links, SOCKET, API, 0..=4).unwrap();
+        assert!(request.start(sender.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)));
+        request
     }
 
-    fn poll(call: &mut Call, brokers: &mut Brokers<'_>) -> Poll<Result<i64, Error>> {
+    fn poll(request: &mut Call, brokers: &mut Brokers<'_>) -> Poll<Result<i64, Error>> {
         let poll = |ticket: Ticket| ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |id, _| id.producer_id);
-        call.poll(poll).map(|(_, result)| result)
+        request.poll(poll).map(|(_, result)| result)
     }
 
     #[test]
     fn a_response_is_read_once_and_throttles_its_socket() {
         with_brokers(|brokers| {
             connect(brokers, 0);
-            let mut call = send(brokers);
-            assert!(poll(&mut call, brokers).is_pending() && call.poll_due(&mut brokers.context).is_pending());
+            let mut request = send(brokers);
+            assert!(poll(&mut request, brokers).is_pending());
+            assert!(request.poll_due(&mut brokers.context).is_pending());
             answer(brokers, 1, &[0, 0, 0, 50, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0]);
-            assert_eq!([(); 2].map(|()| poll(&mut call, brokers)), [Poll::Ready(Ok(7)), Poll::Pending]);
+            assert_eq!([(); 2].map(|()| poll(&mut request, brokers)), [Poll::Ready(Ok(7)), Poll::Pending]);
             let connection = &mut brokers.links[SOCKET].connection;
             let is_ready = [49, 50].map(|now| {
                 connection.update(now);
@@ -338,9 +365,10 @@ mod tests {
     fn a_malformed_response_or_a_missing_version_fails_the_connection() {
         with_brokers(|brokers| {
             connect(brokers, 0);
-            let (mut call, malformed) = (send(brokers), Error::from(ProtocolError::Malformed(API)));
+            let mut request = send(brokers);
+            let malformed = Error::from(ProtocolError::Malformed(API));
             answer(brokers, 1, &[0]);
-            assert_eq!(poll(&mut call, brokers), Poll::Ready(Err(malformed)));
+            assert_eq!(poll(&mut request, brokers), Poll::Ready(Err(malformed)));
             assert_eq!(brokers.links[SOCKET].connection.error(), Some(malformed));
         });
         with_brokers(|brokers| {
@@ -354,11 +382,11 @@ mod tests {
     fn a_lost_request_has_its_cause_and_leaves_the_next_connection_alone() {
         with_brokers(|brokers| {
             connect(brokers, 0);
-            let mut call = send(brokers);
-            brokers.socket(SOCKET).closed();
-            brokers.take_news(SOCKET);
+            let mut request = send(brokers);
+            brokers.io_socket(SOCKET).closed();
+            brokers.process_connection_outcome(SOCKET);
             connect(brokers, 2);
-            assert_eq!(poll(&mut call, brokers), Poll::Ready(Err(NetworkError::Closed.into())));
+            assert_eq!(poll(&mut request, brokers), Poll::Ready(Err(NetworkError::Closed.into())));
             assert!(brokers.links[SOCKET].connection.is_ready());
         });
     }

@@ -1,11 +1,11 @@
-//! What the client does about an error code in a response.
+//! Classifies the error codes in responses, and logs or reports them.
 
 use super::brokers::Brokers;
 use crate::error::Error;
 use crate::slot::{PartitionSlot, SocketSlot};
 use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
-/// An error code, with the API that it came in.
+/// An error code, with the API of its response and the action that it calls for.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Refusal {
     pub api: ApiKey,
@@ -14,7 +14,7 @@ pub(crate) struct Refusal {
 }
 
 impl Refusal {
-    /// Takes the library's action for the code, with two exceptions.
+    /// Classifies a code as the protocol library does, with two exceptions.
     #[inline(always)] // The API is a constant, so a program links only the rules for its own requests.
     pub fn new(api: ApiKey, code: ErrorCode) -> Self {
         debug_assert!(!code.is_ok());
@@ -40,12 +40,12 @@ impl Refusal {
         matches!(self.action, Retry | RefreshMetadata | FindCoordinator | ReopenSession)
     }
 
-    /// Traces the error of a whole response.
+    /// Logs the error of a whole response.
     pub fn trace(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         warn_if!(brokers.take_warning(socket, self.error()), "{}: {}", brokers.describe(socket), self.error());
     }
 
-    /// Traces the error of a partition.
+    /// Logs the error of a partition.
     pub fn trace_for(self, brokers: &mut Brokers<'_>, socket: SocketSlot, slot: PartitionSlot) {
         let error = self.error();
         warn_if!(
@@ -57,7 +57,8 @@ impl Refusal {
         );
     }
 
-    /// Traces the error of a whole response, and remembers it. The application gets it if retrying is unlikely to help.
+    /// Logs the error of a whole response, and makes it the last error. The application gets the error if retrying
+    /// is unlikely to help.
     pub fn report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         self.trace(brokers, socket);
         if self.is_transient() { brokers.context.note(self.error()) } else { brokers.context.report(self.error()) }

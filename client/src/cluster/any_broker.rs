@@ -1,0 +1,249 @@
+//! Chooses a broker for the requests that any broker can answer, such as Metadata and FindCoordinator.
+//!
+//! Like Java's `leastLoadedNode`, it prefers the established connection with the fewest requests in flight. If there is none,
+//! or the client has to change brokers, it opens an *any-broker connection*. These connections rotate through the known
+//! brokers and the bootstrap list.
+
+use super::connect_queue::{ConnectQueue, ConnectState, Lane};
+use super::context::Context;
+use super::nodes::{Nodes, SocketPeer};
+use super::pooled_socket::PooledSocket;
+use super::socket_pool::Links;
+use crate::config::Config;
+use crate::error::Error;
+use crate::slot::SocketSlot;
+
+/// How many addresses are considered for one new connection.
+const MAX_CONSIDERED_ADDRESSES: usize = 4;
+
+/// Selects a socket for a request that any broker can answer, and the address for a new any-broker connection.
+pub(super) struct AnyBrokerSelector {
+    /// Whether only a new any-broker connection may get the next request, because the last used peer does not help.
+    is_changing_broker: bool,
+    /// The peer that got the latest request.
+    last_used_peer: SocketPeer,
+    /// The position in the rotation of addresses, which starts at random. Once known brokers are used, odd positions are
+    /// brokers and even positions are bootstrap servers.
+    rotation: usize,
+    bootstrap_len: usize,
+    /// When the latest connection attempt has been silent for so long that other addresses are tried too.
+    attempt_overdue_at: u64,
+    connect_state: ConnectState,
+    /// Whether the known brokers are in the rotation. Without a cluster ID, nothing would show that a broker's address has
+    /// passed to another cluster.
+    uses_known_brokers: bool,
+}
+
+impl AnyBrokerSelector {
+    pub fn new(bootstrap_len: usize, random: u32) -> Self {
+        AnyBrokerSelector {
+            is_changing_broker: false,
+            last_used_peer: SocketPeer::Retired,
+            rotation: random as usize,
+            bootstrap_len,
+            attempt_overdue_at: 0,
+            connect_state: ConnectState::NEW,
+            uses_known_brokers: false,
+        }
+    }
+
+    /// The place of the next any-broker connection in the queue for sockets.
+    pub fn connect_state(&mut self) -> &mut ConnectState {
+        &mut self.connect_state
+    }
+
+    /// The peer that got the latest request.
+    pub fn last_used_peer(&self) -> SocketPeer {
+        self.last_used_peer
+    }
+
+    /// Adds the known brokers to the rotation.
+    pub fn on_cluster_id_known(&mut self) {
+        self.uses_known_brokers = true;
+    }
+
+    /// Starts again from the bootstrap list.
+    pub fn rebootstrap(&mut self) {
+        self.last_used_peer = SocketPeer::Retired;
+        self.uses_known_brokers = false;
+    }
+
+    /// The least loaded socket that accepts a request. Ask in every step until there is one.
+    pub fn least_loaded_socket(
+        &mut self,
+        sockets: &mut Links<'_>,
+        nodes: &Nodes<'_>,
+        context: &mut Context<'_>,
+    ) -> Option<SocketSlot> {
+        let attempts = sockets.iter().filter(|pooled| is_any_broker_attempt(pooled)).count();
+        // A silent address must not hold up the connected brokers, or the other addresses.
+        let is_overdue = attempts > 0 && context.poll_timer(self.attempt_overdue_at).is_ready();
+        let has_untried_address = attempts < self.bootstrap_len + nodes.len();
+        let can_start_attempt = attempts == 0 || (is_overdue && sockets.has_free_socket() && has_untried_address);
+
+        let mut has_eligible_socket = false;
+        let mut least_loaded = None;
+        let mut least_load = usize::MAX;
+        for socket in sockets.slots() {
+            let pooled = &sockets[socket];
+            let is_eligible = pooled.is_for_any_broker() || !self.is_changing_broker || is_overdue;
+            if !is_eligible || !pooled.is_established() || pooled.peer() == SocketPeer::Retired {
+                continue;
+            }
+            has_eligible_socket = true;
+            // A socket with an idle poll is the last resort, because the poll would have to be interrupted.
+            let load = if pooled.has_idle_poll() { usize::MAX - 1 } else { pooled.connection.in_flight() };
+            if pooled.is_ready() && load < least_load {
+                least_loaded = Some(socket);
+                least_load = load;
+                self.last_used_peer = pooled.peer();
+            }
+        }
+
+        self.connect_state.stop_waiting();
+        if can_start_attempt && !has_eligible_socket {
+            self.request_connection(sockets, nodes, context);
+        }
+        least_loaded
+    }
+
+    /// Queues for a socket to the next peer, unless that peer is already connected or there is no other peer.
+    fn request_connection(&mut self, sockets: &mut Links<'_>, nodes: &Nodes<'_>, context: &mut Context<'_>) {
+        let (peer, rotation) = self.peek_next_peer(sockets, nodes, context.config());
+        let open_socket = peer.and_then(|peer| open_socket_to_broker(sockets, peer));
+        match open_socket {
+            None if peer.is_some() => {
+                self.connect_state.wait_for_socket(Lane::Data);
+                return;
+            }
+            Some(socket) if !sockets[socket].is_for_any_broker() => {
+                sockets[socket].use_for_any_broker();
+                self.rotation = rotation;
+            }
+            // There is no other broker, or the other broker is silent, so the last used broker has to do.
+            _ => self.is_changing_broker = false,
+        }
+        context.wake();
+    }
+
+    /// Advances the rotation when a socket is free for a new connection. Returns the peer to connect to, if any.
+    pub fn start_attempt(
+        &mut self,
+        sockets: &Links<'_>,
+        nodes: &Nodes<'_>,
+        context: &mut Context<'_>,
+    ) -> Option<SocketPeer> {
+        let config = context.config();
+        let (peer, rotation) = self.peek_next_peer(sockets, nodes, config);
+        self.rotation = rotation;
+        self.attempt_overdue_at = context.after(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
+        let peer = peer?;
+        context.wake();
+        // A broker that has got a socket in this step does not need a second one.
+        open_socket_to_broker(sockets, peer).is_none().then_some(peer)
+    }
+
+    /// The next suitable peer, and the position of the rotation after the search.
+    ///
+    /// The rotation alternates between known brokers and the bootstrap list, so that either can be out of date.
+    fn peek_next_peer(
+        &self,
+        sockets: &Links<'_>,
+        nodes: &Nodes<'_>,
+        config: &Config<'_>,
+    ) -> (Option<SocketPeer>, usize) {
+        let has_known_brokers = self.uses_known_brokers && nodes.len() > 0;
+        let mut rotation = self.rotation;
+        for _ in 0..MAX_CONSIDERED_ADDRESSES {
+            rotation = rotation.wrapping_add(if has_known_brokers { 1 } else { 2 });
+            let position = rotation / 2;
+            let node = if has_known_brokers && rotation % 2 == 1 { nodes.nth_wrapping(position) } else { None };
+            let peer = match node {
+                Some((id, _)) => SocketPeer::Node(id, Lane::Data),
+                None => SocketPeer::Bootstrap(position.checked_rem(self.bootstrap_len).unwrap_or(0)),
+            };
+            let should_skip = if self.is_changing_broker {
+                nodes.address(peer, config) == nodes.address(self.last_used_peer, config)
+            } else {
+                // The broker has a connection of its own, or is about to get one.
+                node.is_some_and(|(id, state)| state.is_waiting() || sockets.to_node(id, Lane::Data).is_some())
+            };
+            if !should_skip {
+                return (Some(peer), rotation);
+            }
+        }
+        (None, rotation)
+    }
+
+    /// Records that an any-broker connection has failed, or has answered a request. Either ends a change of broker.
+    pub fn on_connection_outcome(&mut self, outcome: &Result<(), Error>, context: &mut Context<'_>) {
+        self.connect_state.on_connection_outcome(outcome, context);
+        self.is_changing_broker = false;
+    }
+
+    /// Sends the next request to another broker than the last used one.
+    pub fn change_broker(&mut self, sockets: &mut Links<'_>, queue: &ConnectQueue) {
+        if !self.is_changing_broker {
+            debug!("asking another broker");
+            self.is_changing_broker = true;
+            queue.move_to_front(&mut self.connect_state);
+            sockets.release_any_broker_sockets(None);
+        }
+    }
+
+    /// Gives up a change of broker that cannot get a socket.
+    pub fn cancel_broker_change(&mut self, context: &mut Context<'_>) {
+        if self.is_changing_broker {
+            self.is_changing_broker = false;
+            context.wake();
+        }
+    }
+}
+
+/// Whether a socket is an any-broker connection that is still connecting or logging in.
+fn is_any_broker_attempt(pooled: &PooledSocket<'_>) -> bool {
+    pooled.is_for_any_broker() && pooled.connection.is_open() && !pooled.is_established()
+}
+
+/// The open socket to a peer, if the peer is a known broker.
+fn open_socket_to_broker(sockets: &Links<'_>, peer: SocketPeer) -> Option<SocketSlot> {
+    match peer {
+        SocketPeer::Node(id, kind) => sockets.to_node(id, kind),
+        SocketPeer::Bootstrap(_) | SocketPeer::Retired => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::nodes::{AdvertisedNode, NodesStorage};
+    use super::super::socket_pool::{SocketPoolStorage, SocketSettings};
+    use super::super::topics::TopicCacheStorage;
+    use super::*;
+    use crate::slot::InvalidSlotFlag;
+
+    #[test]
+    fn attempts_alternate_between_brokers_and_the_bootstrap_list_and_skip_the_last_used_address() {
+        let mut context = Context::at(0);
+        let mut socket_storage = SocketPoolStorage::<1>::new();
+        let settings = SocketSettings { config: context.config(), buffer_len: 0, secret: [0; 16] };
+        let mut sockets = socket_storage.pool(settings, &mut [], 1, InvalidSlotFlag::for_test()).unwrap();
+        let mut node_storage = NodesStorage::<1>::new();
+        let mut nodes = node_storage.nodes();
+        let advertised = AdvertisedNode { id: 7, host: "a".into(), port: 9092 };
+        nodes.store(&advertised, &TopicCacheStorage::<0, 0>::new().topics()).unwrap();
+        let node = SocketPeer::Node(7, Lane::Data);
+
+        let mut selector = AnyBrokerSelector::new(2, 0);
+        let peers = [(); 2].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        assert_eq!(peers, [SocketPeer::Bootstrap(1), SocketPeer::Bootstrap(0)], "the cluster ID is unknown");
+        selector.on_cluster_id_known();
+        let peers = [(); 4].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        assert_eq!(peers, [node, SocketPeer::Bootstrap(1), node, SocketPeer::Bootstrap(0)]);
+
+        // The broker has the address of the first bootstrap server.
+        selector.last_used_peer = node;
+        selector.change_broker(&mut sockets, &ConnectQueue::NEW);
+        let peers = [(); 2].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());
+        assert_eq!(peers, [SocketPeer::Bootstrap(1); 2]);
+    }
+}

@@ -1,0 +1,104 @@
+//! Breaks out of retry loops that are stuck.
+//!
+//! After a few failures, each retry loop changes the connection, the broker or the metadata:
+//!
+//! | what keeps happening | what changes |
+//! |---|---|
+//! | a broker denies that it is the leader or coordinator | the connection, which may lead to another broker |
+//! | a request that any broker can answer fails | the broker |
+//! | new metadata does not help | the broker |
+//! | the metadata has an earlier leader epoch | the broker, and in the end the epoch |
+//! | `REBOOTSTRAP_REQUIRED`, or another cluster at a bootstrap address | all brokers and connections |
+
+use super::{Brokers, ClusterIdState};
+use crate::cluster::backoff::Backoff;
+use crate::cluster::connect_queue::Lane;
+use crate::cluster::pooled_socket::PooledSocket;
+use crate::cluster::refresh::RefreshFollowUp;
+use crate::error::Error;
+use crate::slot::SocketSlot;
+use kafka_view::ErrorCode;
+
+impl Brokers<'_> {
+    /// Refreshes the metadata after the broker at `socket` has returned an error for a partition, and replaces the connection
+    /// if the broker keeps denying that it is the leader. `backoff` has counted the partition's earlier failures.
+    pub fn doubt_leader(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
+        self.start_refresh();
+        self.refresh_schedule.on_request_failed();
+        let is_wrong_broker = matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        if is_wrong_broker && backoff.is_stuck() {
+            self.links.reconnect(socket);
+        }
+    }
+
+    /// Backs off after the failure of a request that any broker can answer. After a few failures, changes the broker instead.
+    pub(in crate::cluster) fn back_off_or_change_broker(&mut self, backoff: &mut Backoff) {
+        let is_stuck = backoff.is_stuck();
+        self.context.back_off(backoff);
+        if !is_stuck {
+            return;
+        }
+        // The retry does not wait, because the new broker might lose its socket again during a backoff.
+        backoff.pause_until(self.context.now());
+        self.context.wake();
+        self.reconnect_random_suspect();
+        self.change_broker();
+        // The client may not know another broker yet.
+        self.start_refresh();
+    }
+
+    /// Replaces the any-broker connection, the connection that got the latest request, or neither.
+    ///
+    /// Either connection may lead to the wrong broker. A random choice avoids a cycle.
+    fn reconnect_random_suspect(&mut self) {
+        let choice = self.context.random() % 4;
+        let last_used_peer = self.any_broker.last_used_peer();
+        let is_chosen = |pooled: &PooledSocket<'_>| match choice {
+            0 => pooled.is_for_any_broker(),
+            1 => pooled.peer() == last_used_peer,
+            _ => false,
+        };
+        let socket = self.links.find(|pooled| pooled.is_established() && is_chosen(pooled));
+        self.links.reconnect(socket);
+    }
+
+    /// Sends the next request that any broker can answer to another broker than the latest.
+    pub(in crate::cluster) fn change_broker(&mut self) {
+        self.any_broker.change_broker(&mut self.links, &self.connect_queue);
+    }
+
+    /// Starts the backoff before the next refresh, and changes the broker if refreshes have stopped helping.
+    ///
+    /// Call it when the first request of a refresh has succeeded, or any of its requests has failed.
+    pub(in crate::cluster) fn on_refresh_attempt_ended(&mut self, backoff: &mut Backoff) {
+        let quiet_ms = 2 * u64::from(self.context.config().request_timeout_ms);
+        backoff.start_over_after(quiet_ms, self.context.now());
+        self.context.extend_backoff(backoff);
+        let has_missing_topic = self.topics.slots().any(|topic| self.topics.is_missing(topic));
+        match self.refresh_schedule.count_attempt(has_missing_topic) {
+            RefreshFollowUp::KeepBackoff => backoff.uncount_failure(),
+            RefreshFollowUp::IncreaseBackoff => {}
+            RefreshFollowUp::ChangeBroker => self.change_broker(),
+            RefreshFollowUp::ChangeBrokerAndReconnect => {
+                self.change_broker();
+                // Only the application knows how its own requests were answered, so their connection is suspect too.
+                let routed_socket = self.last_routed_node.and_then(|node| self.links.to_node(node, Lane::Data));
+                self.links.reconnect(routed_socket);
+            }
+        }
+    }
+
+    /// Closes all connections, forgets all brokers, and starts again from the bootstrap list (KIP-1102).
+    pub fn rebootstrap(&mut self, reason: Error) {
+        for socket in self.links.slots() {
+            self.links[socket].connection.close();
+        }
+        self.nodes.clear();
+        if let ClusterIdState::Known(previous) = self.cluster_id {
+            self.cluster_id = ClusterIdState::Rebootstrapping { previous };
+        }
+        self.any_broker.rebootstrap();
+        self.context.note(reason);
+        self.refresh_schedule.start();
+    }
+}

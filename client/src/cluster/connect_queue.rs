@@ -1,0 +1,141 @@
+//! The queue of brokers that need a socket.
+//!
+//! The queue stores no entries. Each broker's [`ConnectState`] remembers the number of its latest connection attempt, and
+//! the waiting broker with the oldest attempt gets the next free socket.
+
+use super::backoff::Backoff;
+use super::context::Context;
+use crate::error::Error;
+
+/// Which of the two connections to a broker is meant.
+///
+/// A broker answers a connection's requests in order, so requests that must not wait for a long poll need a second connection.
+#[derive(Clone, Copy, Debug, PartialEq, Hash)]
+pub(crate) enum Lane {
+    /// The main connection, which may carry long polls.
+    Data,
+    /// A connection to a coordinator, without long polls.
+    Control,
+}
+
+/// The reconnect backoff and the place in the queue of one broker, or of the any-broker connections together.
+#[derive(Clone, Copy)]
+pub(super) struct ConnectState {
+    backoff: Backoff,
+    /// The value of [`ConnectQueue::attempts`] after the broker's latest connection attempt.
+    last_attempt: u32,
+    /// The connection that the broker lacks in this step.
+    waiting_for: Option<Lane>,
+}
+
+impl ConnectState {
+    pub const NEW: Self = ConnectState { backoff: Backoff::NONE, last_attempt: 0, waiting_for: None };
+
+    /// The backoff after failed connections.
+    pub fn backoff(&self) -> &Backoff {
+        &self.backoff
+    }
+
+    pub fn is_waiting(&self) -> bool {
+        self.waiting_for.is_some()
+    }
+
+    /// Joins the queue for this step. Only the first kind of connection that is asked for counts.
+    pub fn wait_for_socket(&mut self, kind: Lane) {
+        self.waiting_for = self.waiting_for.or(Some(kind));
+    }
+
+    pub fn stop_waiting(&mut self) {
+        self.waiting_for = None;
+    }
+
+    /// Extends the backoff if the connection has failed, and resets it if the connection has answered a request.
+    pub fn on_connection_outcome(&mut self, outcome: &Result<(), Error>, context: &mut Context<'_>) {
+        if outcome.is_err() {
+            context.extend_backoff(&mut self.backoff);
+        } else if self.backoff.failures() > 0 {
+            self.backoff = Backoff::NONE;
+            context.clear_last_error();
+        }
+    }
+}
+
+/// Decides which waiting broker connects next.
+pub(super) struct ConnectQueue {
+    /// The number of connection attempts to all brokers. It wraps.
+    attempts: u32,
+}
+
+impl ConnectQueue {
+    pub const NEW: Self = ConnectQueue { attempts: 0 };
+
+    /// The broker that has waited longest, among those that want a socket and are not backing off. `T` identifies a broker.
+    pub fn longest_waiting<'s, T>(
+        &self,
+        brokers: impl Iterator<Item = (T, &'s mut ConnectState)>,
+        context: &mut Context<'_>,
+    ) -> Option<(T, Lane, &'s mut ConnectState)> {
+        let mut chosen = None;
+        let mut longest_wait = 0;
+        for (broker, state) in brokers {
+            let Some(kind) = state.waiting_for else { continue };
+            if context.poll_timer(state.backoff.until()).is_pending() {
+                continue;
+            }
+            let wait = self.attempts.wrapping_sub(state.last_attempt);
+            if chosen.is_none() || wait > longest_wait {
+                chosen = Some((broker, kind, state));
+                longest_wait = wait;
+            }
+        }
+        chosen
+    }
+
+    /// Moves a broker that has got a socket to the back of the queue.
+    pub fn on_socket_granted(&mut self, state: &mut ConnectState) {
+        self.attempts = self.attempts.wrapping_add(1);
+        state.last_attempt = self.attempts;
+        state.stop_waiting();
+    }
+
+    pub fn move_to_front(&self, state: &mut ConnectState) {
+        // The broker's wait wraps around to the longest possible one.
+        state.last_attempt = self.attempts.wrapping_add(1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Lets all brokers ask for a socket, and returns the index of the one that gets it.
+    fn grant(queue: &mut ConnectQueue, brokers: &mut [ConnectState], context: &mut Context<'_>) -> Option<usize> {
+        for state in brokers.iter_mut() {
+            state.wait_for_socket(Lane::Data);
+        }
+        let (index, _, state) = queue.longest_waiting(brokers.iter_mut().enumerate(), context)?;
+        queue.on_socket_granted(state);
+        Some(index)
+    }
+
+    #[test]
+    fn brokers_take_turns_unless_one_is_moved_to_the_front() {
+        let mut queue = ConnectQueue::NEW;
+        let mut brokers = [ConnectState::NEW; 3];
+        let mut context = Context::at(0);
+        assert_eq!([(); 4].map(|()| grant(&mut queue, &mut brokers, &mut context).unwrap()), [0, 1, 2, 0]);
+        queue.move_to_front(&mut brokers[0]);
+        assert_eq!(grant(&mut queue, &mut brokers, &mut context), Some(0));
+    }
+
+    #[test]
+    fn a_failed_broker_waits_until_its_backoff_ends() {
+        let mut queue = ConnectQueue::NEW;
+        let mut brokers = [ConnectState::NEW];
+        let mut context = Context::at(0);
+        brokers[0].on_connection_outcome(&Err(Error::TimedOut), &mut context);
+        assert_eq!(grant(&mut queue, &mut brokers, &mut context), None);
+        context.begin_step(context.next_step_at());
+        assert_eq!(grant(&mut queue, &mut brokers, &mut context), Some(0));
+    }
+}

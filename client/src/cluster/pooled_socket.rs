@@ -1,0 +1,235 @@
+//! One socket of a cluster: its connection, the broker that it leads to, and whether another broker may have it.
+
+use super::nodes::SocketPeer;
+use crate::connection::{Connection, Phase, Status, response_events};
+use crate::time::NEVER;
+use kafka_view::messages::metadata::MetadataResponseView;
+use kafka_view::{ChunkedEvents, Window};
+
+/// How long after its login a connection accepts requests while another broker waits for its socket.
+const TURN_MS: u64 = 200;
+
+type MetadataDecoder = ChunkedEvents<MetadataResponseView<'static>>;
+
+/// A socket of the pool, with what the cluster knows about its current connection.
+pub(crate) struct PooledSocket<'m> {
+    peer: SocketPeer,
+    stage: SocketStage,
+    /// Whether the socket was chosen for the requests that any broker can answer.
+    is_for_any_broker: bool,
+    /// Whether a part of the client has asked for the socket in this step.
+    is_wanted: bool,
+    /// Whether closing the socket would release a share consumer's acquired records.
+    is_pinned: bool,
+    /// Whether the socket's latest Metadata response has listed a broker.
+    has_listed_brokers: bool,
+    /// When the socket may be given to another broker.
+    turn_ends_at: u64,
+    /// When the connection was established, or last had work that an idle poll would have held up.
+    quiet_since: u64,
+    /// The correlation ID of the latest idle poll.
+    idle_poll_id: Option<i32>,
+    pub connection: Connection<'m>,
+    /// The decoder of the Metadata response that is arriving.
+    metadata_decoder: Option<MetadataDecoder>,
+}
+
+/// Whether the cluster lets the client's parts use an open socket.
+#[derive(Clone, Copy, PartialEq)]
+enum SocketStage {
+    /// The login is not complete, or the cluster ID has not been checked.
+    Opening,
+    Established,
+    /// The socket accepts no more requests, because another broker is waiting for it.
+    Draining,
+}
+
+impl<'m> PooledSocket<'m> {
+    /// A closed socket without buffers.
+    pub(super) fn unused() -> Self {
+        PooledSocket {
+            peer: SocketPeer::Retired,
+            stage: SocketStage::Opening,
+            is_for_any_broker: false,
+            is_wanted: false,
+            is_pinned: false,
+            has_listed_brokers: false,
+            turn_ends_at: 0,
+            quiet_since: 0,
+            idle_poll_id: None,
+            connection: Connection::unused(),
+            metadata_decoder: None,
+        }
+    }
+
+    /// Starts to connect a closed socket.
+    pub(super) fn open(&mut self, peer: SocketPeer) {
+        debug_assert!(self.connection.is_closed(), "the socket should be free");
+        self.peer = peer;
+        self.stage = SocketStage::Opening;
+        self.is_for_any_broker = false;
+        self.is_wanted = false;
+        self.is_pinned = false;
+        self.has_listed_brokers = false;
+        self.metadata_decoder = None;
+        self.connection.open();
+    }
+
+    pub(super) fn peer(&self) -> SocketPeer {
+        self.peer
+    }
+
+    pub(super) fn is_open_to(&self, peer: SocketPeer) -> bool {
+        self.connection.is_open() && self.peer == peer
+    }
+
+    /// Records which broker a bootstrap address has turned out to be.
+    pub(super) fn identify_as(&mut self, node: SocketPeer) {
+        debug_assert!(matches!((self.peer, node), (SocketPeer::Bootstrap(_), SocketPeer::Node(..))));
+        self.peer = node;
+    }
+
+    /// Makes the socket close once its requests have ended.
+    pub(super) fn retire(&mut self) {
+        self.peer = SocketPeer::Retired;
+        self.is_for_any_broker = false;
+    }
+
+    pub(super) fn is_for_any_broker(&self) -> bool {
+        self.is_for_any_broker
+    }
+
+    pub(super) fn use_for_any_broker(&mut self) {
+        self.is_for_any_broker = true;
+    }
+
+    /// The socket stays open only if it leads to a known broker.
+    pub(super) fn stop_using_for_any_broker(&mut self) {
+        self.is_for_any_broker = false;
+        if let SocketPeer::Bootstrap(_) = self.peer {
+            self.retire();
+        }
+    }
+
+    /// Whether the login is complete, and the socket is not yet in use.
+    pub(super) fn has_just_logged_in(&self) -> bool {
+        self.stage == SocketStage::Opening && self.connection.phase() == Phase::Ready
+    }
+
+    /// Puts the socket into use, and starts its turn.
+    pub(super) fn establish(&mut self, now: u64) {
+        self.stage = SocketStage::Established;
+        self.extend_turn(now);
+        self.postpone_idle_poll(now);
+        // The check of the cluster ID does not show that the broker serves other requests.
+        self.connection.forget_answers();
+    }
+
+    /// Restarts the socket's turn, because the next request needs the same connection.
+    pub fn extend_turn(&mut self, now: u64) {
+        self.turn_ends_at = now + TURN_MS;
+    }
+
+    /// Whether the socket is open and has been put into use. It may be draining.
+    pub(super) fn is_established(&self) -> bool {
+        self.connection.is_open() && self.stage != SocketStage::Opening
+    }
+
+    /// Whether the socket accepts a request.
+    pub(super) fn is_ready(&self) -> bool {
+        self.connection.is_ready() && self.stage == SocketStage::Established
+    }
+
+    /// Whether another broker is waiting for the socket.
+    pub fn is_draining(&self) -> bool {
+        self.stage == SocketStage::Draining
+    }
+
+    /// Keeps the socket from counting as unused in this step.
+    pub(super) fn mark_wanted(&mut self) {
+        self.is_wanted = true;
+    }
+
+    pub(super) fn quiet_since(&self) -> u64 {
+        self.quiet_since
+    }
+
+    /// Restarts the quiet period that has to pass before an idle poll.
+    pub fn postpone_idle_poll(&mut self, now: u64) {
+        self.quiet_since = now;
+    }
+
+    pub(super) fn set_idle_poll(&mut self, correlation_id: i32) {
+        self.idle_poll_id = Some(correlation_id);
+    }
+
+    /// Whether the broker is holding back the response to an idle poll.
+    #[inline(never)]
+    pub fn has_idle_poll(&self) -> bool {
+        self.idle_poll_id.is_some_and(|id| self.connection.status(id) == Status::Pending)
+    }
+
+    pub(super) fn is_pinned(&self) -> bool {
+        self.is_pinned
+    }
+
+    /// A pinned socket is not given to another broker. The pin ends when the socket closes.
+    pub fn pin(&mut self, is_pinned: bool) {
+        self.is_pinned = is_pinned;
+    }
+
+    /// Ends a step, and closes a retired socket that has finished its work.
+    ///
+    /// Returns when the socket may be given to another broker, which may be [`NEVER`].
+    pub(super) fn end_step(&mut self) -> u64 {
+        let is_unused = !self.is_wanted && self.connection.is_idle();
+        self.is_wanted = false;
+        if self.is_draining() {
+            self.stage = SocketStage::Established;
+        }
+        if self.peer == SocketPeer::Retired && (is_unused || !self.is_established() || self.has_idle_poll()) {
+            self.connection.close();
+        }
+        if !self.is_established() || self.is_pinned {
+            NEVER
+        } else if is_unused {
+            0
+        } else {
+            self.turn_ends_at
+        }
+    }
+
+    /// Makes the socket refuse requests in the next step, and closes it if nothing but an idle poll is in flight.
+    pub(super) fn drain(&mut self) {
+        self.stage = SocketStage::Draining;
+        if self.connection.is_idle() || self.has_idle_poll() {
+            self.connection.close();
+        }
+    }
+
+    /// Starts to decode a Metadata response, unless that is under way.
+    pub(super) fn begin_metadata_response(&mut self, version: i16, len: usize) {
+        if self.metadata_decoder.is_none() {
+            self.metadata_decoder = response_events(len, version);
+            self.has_listed_brokers = false;
+        }
+    }
+
+    /// The decoder of the arriving Metadata response, and the window that it reads from.
+    pub(super) fn metadata_decoder(&mut self) -> Option<(&mut MetadataDecoder, &mut Window<'m>)> {
+        Some((self.metadata_decoder.as_mut()?, self.connection.window()))
+    }
+
+    pub(super) fn end_metadata_response(&mut self) {
+        self.metadata_decoder = None;
+    }
+
+    /// Whether the socket's latest Metadata response has listed a broker.
+    pub(super) fn has_listed_brokers(&self) -> bool {
+        self.has_listed_brokers
+    }
+
+    pub(super) fn on_broker_listed(&mut self) {
+        self.has_listed_brokers = true;
+    }
+}

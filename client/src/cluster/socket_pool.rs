@@ -1,0 +1,226 @@
+//! The sockets of a cluster.
+//!
+//! When a broker needs a socket and none is free, a pool on the heap adds one. If the pool cannot grow, the brokers take
+//! turns: a socket stops accepting requests, closes, and is connected to the broker that has waited longest.
+
+use super::connect_queue::Lane;
+use super::context::Context;
+use super::lookup::{Lookup, LookupStorage};
+use super::nodes::SocketPeer;
+use super::pooled_socket::PooledSocket;
+use crate::bytes::take;
+use crate::config::Config;
+use crate::error::Error;
+use crate::slot::{InvalidSlotFlag, ListStorage, Reserved, Slot, SocketSlot, Table, TableStorage, slots};
+use crate::time::NEVER;
+use core::ops::{Deref, DerefMut};
+
+/// The table of a client's sockets.
+pub(crate) struct Links<'m> {
+    table: Table<'m, SocketSlot, PooledSocket<'m>>,
+    /// Finds a socket by the peer that it was last connected to.
+    by_peer: Lookup<'m, SocketPeer>,
+    /// One buffer for each socket that can still be added. Each is empty until then, because together they would take much
+    /// address space.
+    spare_buffers: &'m mut [Reserved<u8>],
+    settings: SocketSettings<'m>,
+    has_interrupted_idle_poll: bool,
+}
+
+/// What each socket of a pool is initialized with.
+#[derive(Clone, Copy)]
+pub(super) struct SocketSettings<'m> {
+    pub config: &'m Config<'m>,
+    /// The bytes for the socket's request buffer and receive window together.
+    pub buffer_len: usize,
+    /// The secret from which each socket derives its own seed for SCRAM nonces.
+    pub secret: [u8; 16],
+}
+
+impl<'m> SocketSettings<'m> {
+    fn initialize(&self, pooled: &mut PooledSocket<'m>, socket: SocketSlot, buffer: &'m mut [u8]) {
+        let seed = u128::from_ne_bytes(self.secret) ^ socket.index() as u128;
+        pooled.connection.set_up(self.config, buffer, seed.to_ne_bytes());
+    }
+}
+
+/// The room of [`Links`]: for `N` sockets, or for more after [`reserve`](Self::reserve).
+pub(super) struct SocketPoolStorage<'m, const N: usize> {
+    table: TableStorage<PooledSocket<'m>, N>,
+    by_peer: LookupStorage,
+    spare_buffers: ListStorage<Reserved<u8>, 0>,
+}
+
+impl<'m, const N: usize> SocketPoolStorage<'m, N> {
+    pub fn new() -> Self {
+        SocketPoolStorage {
+            table: TableStorage::from_fn(PooledSocket::unused),
+            by_peer: LookupStorage::new(),
+            spare_buffers: ListStorage::new(),
+        }
+    }
+
+    /// On a host, reserves room on the heap for `capacity` sockets in all, without their buffers.
+    #[cfg(feature = "alloc")]
+    pub fn reserve(&mut self, capacity: usize) {
+        self.table.reserve(capacity, PooledSocket::unused);
+        self.by_peer.reserve(capacity, capacity);
+        self.spare_buffers.reserve(capacity.saturating_sub(N));
+        self.spare_buffers.list().fill_to_capacity(|| Reserved::new(0));
+    }
+
+    /// A pool whose first `N` sockets share `bytes`. It can grow to `max_sockets`, as far as room has been reserved.
+    pub fn pool(
+        &'m mut self,
+        settings: SocketSettings<'m>,
+        mut bytes: &'m mut [u8],
+        max_sockets: usize,
+        invalid_slot: &'m InvalidSlotFlag,
+    ) -> Result<Links<'m>, Error> {
+        let mut table = self.table.table(invalid_slot)?;
+        for socket in slots(N) {
+            let buffer = take(&mut bytes, settings.buffer_len);
+            settings.initialize(&mut table[socket], socket, buffer);
+        }
+        let spare_buffers = self.spare_buffers.as_mut_slice();
+        let spare_count = max_sockets.saturating_sub(N).min(spare_buffers.len());
+        Ok(Links {
+            table,
+            by_peer: self.by_peer.lookup(),
+            spare_buffers: spare_buffers.get_mut(..spare_count).unwrap_or_default(),
+            settings,
+            has_interrupted_idle_poll: false,
+        })
+    }
+}
+
+impl Links<'_> {
+    /// The number of sockets that the pool can grow to.
+    pub fn limit(&self) -> usize {
+        self.len() + self.spare_buffers.len()
+    }
+
+    /// The open socket to a broker, whether or not it accepts requests.
+    #[inline(never)]
+    pub fn to_node(&self, node: i32, kind: Lane) -> Option<SocketSlot> {
+        let peer = SocketPeer::Node(node, kind);
+        self.by_peer.candidates(&peer, self.len()).map(Slot::at).find(|socket| self[*socket].is_open_to(peer))
+    }
+
+    /// Whether a socket is closed, or the pool can grow.
+    pub(super) fn has_free_socket(&self) -> bool {
+        !self.spare_buffers.is_empty() || self.find_closed().is_some()
+    }
+
+    /// Returns a closed socket, and adds one if there is none.
+    pub(super) fn find_closed_or_grow(&mut self) -> Option<SocketSlot> {
+        self.find_closed().or_else(|| self.grow())
+    }
+
+    fn find_closed(&self) -> Option<SocketSlot> {
+        self.find(|pooled| pooled.connection.is_closed())
+    }
+
+    /// Adds a socket. If the allocator has no room, the pool stops growing, and the brokers take turns.
+    fn grow(&mut self) -> Option<SocketSlot> {
+        let (buffer, other_buffers) = core::mem::take(&mut self.spare_buffers).split_first_mut()?;
+        *buffer = Reserved::zeroed(self.settings.buffer_len)?;
+        self.spare_buffers = other_buffers;
+        let socket = Slot::at(self.table.len());
+        self.settings.initialize(&mut self.table[socket], socket, buffer);
+        Some(socket)
+    }
+
+    /// Lets [`to_node`](Self::to_node) find the sockets whose peers have changed.
+    pub(super) fn reindex_peers(&mut self) {
+        self.by_peer.set_all(self.table.iter().map(PooledSocket::peer));
+    }
+
+    /// Replaces a connection that may lead to the wrong broker, unless closing it would release acquired records.
+    pub fn reconnect(&mut self, socket: Option<SocketSlot>) {
+        let Some(socket) = socket else { return };
+        if !self[socket].is_pinned() {
+            debug!("reconnecting socket {:?}, which may lead to the wrong broker", socket);
+            self[socket].retire();
+        }
+    }
+
+    /// Closes a socket if it has an idle poll, which would hold up the next request. Returns whether it had one.
+    #[inline(never)]
+    pub fn interrupt(&mut self, socket: SocketSlot) -> bool {
+        let has_idle_poll = self[socket].has_idle_poll();
+        if has_idle_poll {
+            debug!("closing socket {:?} to end its idle poll", socket);
+            self[socket].connection.close();
+            self.has_interrupted_idle_poll = true;
+        }
+        has_idle_poll
+    }
+
+    /// Whether any idle poll has ever been interrupted.
+    pub(super) fn has_interrupted_idle_poll(&self) -> bool {
+        self.has_interrupted_idle_poll
+    }
+
+    /// Stops treating the sockets as any-broker connections, apart from `except`, to make room for a newer such connection.
+    pub(super) fn release_any_broker_sockets(&mut self, except: Option<SocketSlot>) {
+        for socket in self.slots() {
+            if Some(socket) != except {
+                self[socket].stop_using_for_any_broker();
+            }
+        }
+    }
+
+    /// Ends a step. If a broker is waiting and no socket is closing, drains an unused socket, or else the socket whose turn
+    /// ends first.
+    ///
+    /// Returns whether a broker is waiting in vain, because all sockets are pinned.
+    pub(super) fn end_step(&mut self, is_broker_waiting: bool, context: &mut Context<'_>) -> bool {
+        let mut first_available = None;
+        let mut first_available_at = NEVER;
+        let mut previously_draining = None;
+        let mut are_all_open = true;
+        let mut are_all_pinned = true;
+        for socket in self.slots() {
+            let pooled = &mut self[socket];
+            if pooled.is_draining() {
+                previously_draining = Some(socket);
+            }
+            let available_at = pooled.end_step();
+            if available_at < first_available_at {
+                first_available = Some(socket);
+                first_available_at = available_at;
+            }
+            are_all_open &= pooled.connection.is_open();
+            are_all_pinned &= pooled.is_pinned();
+        }
+
+        let needs_socket = is_broker_waiting && are_all_open;
+        let mut draining = None;
+        if let Some(socket) = first_available {
+            if needs_socket && context.poll_timer(first_available_at).is_ready() {
+                self[socket].drain();
+                draining = Some(socket);
+            }
+        }
+        if previously_draining.is_some() && previously_draining != draining {
+            // A socket that refused requests in this step accepts them again.
+            context.wake();
+        }
+        needs_socket && are_all_pinned
+    }
+}
+
+impl<'m> Deref for Links<'m> {
+    type Target = Table<'m, SocketSlot, PooledSocket<'m>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.table
+    }
+}
+
+impl DerefMut for Links<'_> {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.table
+    }
+}
