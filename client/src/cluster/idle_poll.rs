@@ -19,7 +19,8 @@ const QUIET_PERIOD_MS: u64 = 5000;
 const QUIET_PERIOD_AFTER_INTERRUPT_MS: u64 = 60_000;
 
 impl Brokers<'_> {
-    /// Caps `idle_wait_ms`. An idle poll has the timeout of a normal poll, so its response has to arrive well before that timeout.
+    /// Caps `idle_wait_ms`. An idle poll has the timeout of a normal poll, so its response has to arrive well before
+    /// that timeout.
     pub fn idle_wait_ms(&self, idle_wait_ms: u32) -> u32 {
         idle_wait_ms.min(self.context.config().request_timeout_ms / 3 * 2)
     }

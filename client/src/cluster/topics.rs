@@ -1,7 +1,7 @@
 //! The metadata cache: the topics and partitions that a client uses, with their IDs and leaders.
 //!
 //! Each topic and partition has a slot, which also indexes the client's own tables. This file manages the topics.
-//! `partitions` manages the partitions, `update` applies Metadata responses, and `expiry` forgets idle topics.
+//! `partitions` manages the partitions, `update` applies Metadata responses, and `expiry` evicts idle topics.
 
 mod expiry;
 mod partitions;
@@ -33,7 +33,8 @@ pub(crate) struct Topics<'m> {
     allows_partial_topics: bool,
     /// The earliest uptime at which an idle topic can expire.
     next_expiry_at: u64,
-    revision: u64,
+    /// See [`revision`](Self::revision). It wraps.
+    revision: usize,
     /// The topic that `add` has found last. The next record is likely to be for the same topic.
     last_found: TopicSlot,
     topics_by_name: Lookup<'m, [u8]>,
@@ -147,14 +148,14 @@ impl Topics<'_> {
         self.allows_partial_topics = !self.partitions.is_on_heap();
     }
 
-    /// On a host, a number that grows whenever a topic, a partition or a leader may have changed. While it stays the same,
+    /// On a host, a number that changes whenever a topic, a partition or a leader may have changed. While it stays the same,
     /// the caller can skip its searches.
     pub fn revision(&self) -> Option<u64> {
-        crate::platform::IS_HOST.then_some(self.revision)
+        crate::platform::IS_HOST.then_some(self.revision as u64)
     }
 
     fn bump_revision(&mut self) {
-        self.revision += 1;
+        self.revision = self.revision.wrapping_add(1);
     }
 
     /// The number of topic slots that have ever been used.

@@ -6,7 +6,8 @@ use crate::bytes::take;
 use crate::error::{Error, ProtocolError, Resource};
 use kafka_view::{ApiKey, Window, frame};
 
-/// How far to read ahead of the reader. The bytes that the reader leaves in the window are moved to the front before the next read.
+/// How far to read ahead of the reader. The bytes that the reader leaves in the window are moved to the front before
+/// the next read.
 const READ_AHEAD_LEN: usize = 256 << 10;
 
 /// A connection's receive window, and the position of the current response in it.

@@ -1,4 +1,4 @@
-//! Forgets idle topics: after a time, or when another topic needs their slots.
+//! Evicts idle topics from the metadata cache: after a time, or when another topic needs their slots.
 //!
 //! This applies to the clients that are given a topic with each record or request. These clients want all partitions of
 //! each topic.
@@ -7,7 +7,7 @@ use super::{Coverage, Topics};
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
-/// A client's own state for its topics and partitions, which decides whether a topic can be forgotten.
+/// A client's own state for its topics and partitions, which decides whether a topic can be evicted.
 pub(crate) trait TopicState {
     /// Whether nothing waits for a topic.
     fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool;
@@ -33,7 +33,7 @@ impl Topics<'_> {
         }
     }
 
-    /// Forgets the idle topics that have been unused for `max_idle_ms`. This needs no timer, because a topic matters
+    /// Evicts the idle topics that have been unused for `max_idle_ms`. This needs no timer, because a topic matters
     /// only when the client asks for metadata.
     pub fn forget_idle(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn TopicState) {
         if now < self.next_expiry_at {
