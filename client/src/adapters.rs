@@ -13,7 +13,7 @@
 //! # Cancellation safety
 //!
 //! All protocol state is in the clients, and none in their futures. You can drop any future, for example in a `select!`,
-//! and keep using the client. Each method says what then becomes of its arguments.
+//! and keep using the client. Each method documents what cancellation means for its arguments.
 
 mod cluster;
 mod connection;
@@ -68,13 +68,13 @@ pub use network::{Blocking, Network};
 pub use outbox::Outbox;
 pub use producer::Producer;
 #[cfg(feature = "tokio")]
-pub(crate) use producer::RETRY_MS;
+pub(crate) use producer::SEND_RETRY_MS;
 pub use share::ShareConsumer;
 #[cfg(feature = "std")]
 pub use std_network::{StdNetwork, StdStream};
 #[cfg(feature = "rustls")]
 pub use tls::Tls;
 #[cfg(feature = "properties")]
-pub(crate) use tls::read as read_file;
+pub(crate) use tls::read_file;
 #[cfg(feature = "tokio")]
 pub use tokio_network::TokioNetwork;

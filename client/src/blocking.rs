@@ -1,6 +1,6 @@
 //! Blocking clients, for `StdNetwork` or any other [`Blocking`](crate::adapters::Blocking) network.
 //!
-//! Each wraps its namesake in [`adapters`](crate::adapters), which documents the methods and their errors.
+//! Each wraps the async client of the same name in [`adapters`](crate::adapters), which documents the methods and their errors.
 
 #![allow(clippy::missing_errors_doc, reason = "each method links to its async form")]
 

@@ -8,9 +8,9 @@
 //! }
 //! ```
 //!
-//! Each wraps its namesake in [`adapters`](crate::adapters), which documents the methods and their errors. The network
-//! decides their form: they block on a [`Blocking`](crate::adapters::Blocking) network, and are async on a `TokioNetwork`,
-//! where a call allocates its future. On any network, `with` and `with_ref` lend the wrapped client.
+//! Each wraps the client of the same name in [`adapters`](crate::adapters), which documents the methods and their errors. The
+//! network decides the form of the methods: they block on a [`Blocking`](crate::adapters::Blocking) network, and are async
+//! on a `TokioNetwork`, where a call allocates its future. On any network, `with` and `with_ref` lend the wrapped client.
 //!
 //! A client is `Send` if its network and handler are. The constructors copy the configuration, and pass `memory_len` to
 //! `Memory::on_heap`. Wrap your own [`TokenSource`](crate::TokenSource) in an `Arc`.
@@ -21,23 +21,27 @@
 mod forward;
 
 mod commit_schedule;
+mod config_strings;
 #[cfg(feature = "tokio")]
 mod connect_error;
 mod consumer;
-mod departure;
 mod group;
+mod leave_on_drop;
 #[cfg(feature = "tokio")]
-mod outcomes;
+mod non_waiting;
+#[cfg(feature = "tokio")]
+mod outcome_table;
 mod pipeline;
 mod producer;
 mod share;
 #[cfg(feature = "tokio")]
 mod shared;
 #[cfg(feature = "tokio")]
-mod shared_line;
-#[cfg(feature = "tokio")]
 mod shared_state;
-mod strings;
+#[cfg(feature = "tokio")]
+mod shared_task;
+#[cfg(feature = "tokio")]
+mod wait_queue;
 
 pub use commit_schedule::PipelineError;
 #[cfg(feature = "tokio")]
@@ -45,7 +49,7 @@ pub use connect_error::ConnectError;
 pub use consumer::Consumer;
 pub use group::GroupConsumer;
 #[cfg(feature = "tokio")]
-pub use outcomes::{DeliveryError, Queued, Stored};
+pub use outcome_table::{DeliveryError, Queued, Stored};
 pub use pipeline::{Output, Pipeline};
 pub use producer::Producer;
 pub use share::ShareConsumer;

@@ -14,15 +14,15 @@ use crate::error::AuthError;
 use alloc::{boxed::Box, string::String};
 use core::fmt;
 pub use exchange::TokenSource;
-use exchange::{Credentials, Respond};
 pub(crate) use exchange::{Exchange, Step};
+use exchange::{SaslCredentials, SaslRespondFn};
 
 /// A SASL mechanism with its credentials. `Debug` and `defmt` show only the mechanism.
 #[derive(Clone, Copy)]
 pub struct Sasl<'a> {
     mechanism: &'static str,
-    respond: Respond,
-    credentials: Credentials<'a>,
+    respond: SaslRespondFn,
+    credentials: SaslCredentials<'a>,
 }
 
 impl<'a> Sasl<'a> {
@@ -49,12 +49,12 @@ impl<'a> Sasl<'a> {
     /// OAUTHBEARER (RFC 7628). It asks `token` at each login and re-authentication. Use it over TLS.
     #[must_use]
     pub const fn oauth_bearer(token: &'a dyn TokenSource) -> Self {
-        let credentials = Credentials { user: "", password: "", token: Some(token) };
+        let credentials = SaslCredentials { user: "", password: "", token: Some(token) };
         Sasl { mechanism: "OAUTHBEARER", respond: oauth::respond, credentials }
     }
 
-    const fn with_password(mechanism: &'static str, respond: Respond, user: &'a str, password: &'a str) -> Self {
-        Sasl { mechanism, respond, credentials: Credentials { user, password, token: None } }
+    const fn with_password(mechanism: &'static str, respond: SaslRespondFn, user: &'a str, password: &'a str) -> Self {
+        Sasl { mechanism, respond, credentials: SaslCredentials { user, password, token: None } }
     }
 
     /// The mechanism's name, such as `PLAIN`.
@@ -63,16 +63,16 @@ impl<'a> Sasl<'a> {
         self.mechanism
     }
 
-    /// Writes the answer to the broker's challenge, which is empty in the first round.
+    /// Writes the answer to the broker's challenge, which is empty for the first message.
     pub(crate) fn respond(
         &self,
         exchange: &mut Exchange,
         challenge: &[u8],
         out: &mut Writer<'_>,
     ) -> Result<Step, AuthError> {
-        let step = (self.respond)(&self.credentials, exchange, challenge, out);
-        exchange.round = exchange.round.saturating_add(1);
-        step
+        let progress = (self.respond)(&self.credentials, exchange, challenge, out);
+        exchange.messages_sent = exchange.messages_sent.saturating_add(1);
+        progress
     }
 }
 
@@ -80,7 +80,7 @@ impl<'a> Sasl<'a> {
 #[cfg(feature = "alloc")]
 pub(crate) struct OwnedSasl {
     mechanism: &'static str,
-    respond: Respond,
+    respond: SaslRespondFn,
     user: String,
     password: String,
     token: Option<Box<dyn TokenSource + Send>>,
@@ -89,8 +89,12 @@ pub(crate) struct OwnedSasl {
 #[cfg(feature = "alloc")]
 impl OwnedSasl {
     /// Returns `None` if the token source cannot be cloned.
-    pub fn new(&Sasl { mechanism, respond, credentials }: &Sasl<'_>) -> Option<Self> {
-        let token = credentials.token.map_or(Some(None), |source| source.clone_boxed().map(Some))?;
+    pub fn new(sasl: &Sasl<'_>) -> Option<Self> {
+        let Sasl { mechanism, respond, credentials } = *sasl;
+        let token = match credentials.token {
+            Some(source) => Some(source.clone_boxed()?),
+            None => None,
+        };
         Some(OwnedSasl {
             mechanism,
             respond,
@@ -102,7 +106,7 @@ impl OwnedSasl {
 
     pub fn borrow(&self) -> Sasl<'_> {
         let token = self.token.as_deref().map(|source| source as &dyn TokenSource);
-        let credentials = Credentials { user: &self.user, password: &self.password, token };
+        let credentials = SaslCredentials { user: &self.user, password: &self.password, token };
         Sasl { mechanism: self.mechanism, respond: self.respond, credentials }
     }
 }

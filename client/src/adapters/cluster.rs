@@ -1,4 +1,4 @@
-//! Requests to leaders, coordinators and other brokers.
+//! The async client for single requests to leaders, coordinators and other brokers.
 
 use super::driver::drive;
 use super::network::Network;
@@ -30,7 +30,8 @@ impl<'m, N: Network> Cluster<'m, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        Ok(Cluster { machine: cluster::Cluster::new(config, memory, network.entropy())?, network, previous: None })
+        let machine = cluster::Cluster::new(config, memory, network.entropy())?;
+        Ok(Cluster { network, machine, previous: None })
     }
 
     /// Sends a request once, in the highest version that suits it, and returns the response. Check its error codes.
@@ -50,12 +51,18 @@ impl<'m, N: Network> Cluster<'m, N> {
         let found = drive(network, &mut Route::new(machine, target), deadline, |route| route.result()).await;
         let socket = SocketSlot::at(found.ok_or(machine.brokers.context.cause())??);
         let id = machine.brokers.links[socket].connection.start_call(request)?;
-        let ticket = *previous.insert(Ticket::new(socket, id));
+        let ticket = Ticket::new(socket, id);
+        *previous = Some(ticket);
         drive(network, machine, NEVER, |machine| machine.brokers.links[socket].connection.has_result(id).then_some(()))
             .await;
-        let (is_lost, cause) = (ticket.is_over(&machine.brokers.links), machine.brokers.context.cause());
+
+        let is_lost = ticket.is_over(&machine.brokers.links);
+        let cause = machine.brokers.context.cause();
         let connection = &mut machine.brokers.links[socket].connection;
-        if is_lost { Err(connection.error().unwrap_or(cause)) } else { connection.end_call::<R>(id) }
+        if is_lost {
+            return Err(connection.error().unwrap_or(cause));
+        }
+        connection.end_call::<R>(id)
     }
 
     /// Makes the next call look up its leader again, for example after `NOT_LEADER_OR_FOLLOWER`.

@@ -1,4 +1,4 @@
-//! Requests to one broker.
+//! The async client for single requests to one broker.
 
 use super::driver::drive;
 use super::network::Network;
@@ -25,18 +25,15 @@ impl<'m, N: Network> Connection<'m, N> {
     ///
     /// A setting is invalid, or the memory is too small.
     pub fn new(mut network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
-        Ok(Connection {
-            machine: connection::Connection::new(config, memory, network.entropy())?,
-            network,
-            previous: None,
-        })
+        let machine = connection::Connection::new(config, memory, network.entropy())?;
+        Ok(Connection { network, machine, previous: None })
     }
 
     /// Combines [`new`](Self::new) and [`ready`](Self::ready).
     ///
     /// # Errors
     ///
-    /// Those of both.
+    /// The errors of `new` and `ready`.
     pub async fn connect(network: N, config: &'m Config<'m>, memory: &'m mut [u8]) -> Result<Self, Error> {
         let mut connection = Self::new(network, config, memory)?;
         connection.ready().await?;
@@ -80,13 +77,15 @@ impl<'m, N: Network> Connection<'m, N> {
     /// The connection fails, no version suits the request, or a message does not fit into the memory.
     pub async fn call<R: Request>(&mut self, request: &R) -> Result<R::Response<'_>, Error> {
         self.ready().await?;
-        let id = *self.previous.insert(self.machine.start_call(request)?);
+        let id = self.machine.start_call(request)?;
+        self.previous = Some(id);
         drive(&mut self.network, &mut self.machine, NEVER, |machine| machine.has_result(id).then_some(())).await;
         self.machine.end_call::<R>(id)
     }
 
     /// Like [`call`](Self::call), for a response of any size. Read its events from the [`window`](Self::window), and
-    /// [`fill`](Self::fill) that when they ask for more. The next call skips the rest. Throttling is left to the broker.
+    /// [`fill`](Self::fill) the window when the events need more bytes. The next call skips the rest of the response.
+    /// Throttling is left to the broker.
     ///
     /// # Errors
     ///
@@ -96,7 +95,8 @@ impl<'m, N: Network> Connection<'m, N> {
         request: &R,
     ) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
         self.ready().await?;
-        let id = *self.previous.insert(self.machine.start_call(request)?);
+        let id = self.machine.start_call(request)?;
+        self.previous = Some(id);
         let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
         drive(&mut self.network, &mut self.machine, NEVER, check).await;
         let Status::Arriving { version, len } = self.machine.status(id) else { return Err(self.failure()) };
@@ -108,7 +108,7 @@ impl<'m, N: Network> Connection<'m, N> {
         self.machine.window()
     }
 
-    /// Waits until the window has more of that response, has all the rest, or is full. Canceling it loses nothing.
+    /// Waits until the window has more of the chunked response, has the whole rest of it, or is full. Canceling it loses nothing.
     ///
     /// # Errors
     ///
@@ -123,6 +123,7 @@ impl<'m, N: Network> Connection<'m, N> {
         if self.machine.is_open() { Ok(()) } else { Err(self.failure()) }
     }
 
+    /// Why the connection is not open.
     fn failure(&self) -> Error {
         self.machine.error().unwrap_or(NetworkError::Closed.into())
     }

@@ -1,4 +1,4 @@
-//! The async partition consumer.
+//! The async partition consumer. Each call drives the sans-IO consumer until a condition holds.
 
 use super::driver::drive;
 use super::network::Network;
@@ -17,8 +17,8 @@ pub struct Consumer<'m, N> {
     network: N,
 }
 
-/// What a call waits for.
-type Goal<'m> = fn(&mut consumer::Consumer<'m>) -> Option<Result<(), Error>>;
+/// What a call waits for. The function returns the call's result once there is one.
+type ConsumerWaitCondition<'m> = fn(&mut consumer::Consumer<'m>) -> Option<Result<(), Error>>;
 
 impl<'m, N: Network> Consumer<'m, N> {
     /// Creates a consumer without partitions, which connects on demand.
@@ -32,14 +32,15 @@ impl<'m, N: Network> Consumer<'m, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        Ok(Consumer { machine: consumer::Consumer::new(config, memory, network.entropy())?, network })
+        let machine = consumer::Consumer::new(config, memory, network.entropy())?;
+        Ok(Consumer { machine, network })
     }
 
-    /// Waits for the next record, through any outage. A canceled call takes none.
+    /// Waits for the next record, through any outage. A canceled call consumes no record.
     ///
     /// # Errors
     ///
-    /// Those of [`poll`](consumer::Consumer::poll).
+    /// The errors of [`poll`](consumer::Consumer::poll).
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
             self.wait(NEVER).await;
@@ -51,7 +52,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of `recv`.
+    /// The errors of `recv`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.machine.poll_ready().is_pending() {
             self.wait(millis(timeout)).await;
@@ -67,17 +68,17 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// There is no group, the broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.complete(commit_result).await
+        self.await_response(commit_result).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](consumer::Consumer::commit_offset): the next one to process.
     ///
     /// # Errors
     ///
-    /// Those of `commit`, the offset is negative, or the partition is not assigned.
+    /// The errors of `commit`, the offset is negative, or the partition is not assigned.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.complete(commit_result).await
+        self.await_response(commit_result).await
     }
 
     /// Looks up the committed offset and the end of each assigned partition. Canceling it loses nothing.
@@ -87,7 +88,8 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// A topic does not exist, a broker refuses, or it takes longer than twice `request_timeout_ms`.
     pub async fn offsets(&mut self) -> Result<impl Iterator<Item = PartitionStatus<'_>>, Error> {
         self.machine.query_offsets();
-        self.complete(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err))).await?;
+        self.await_response(|machine| machine.query_result().or_else(|| machine.context().take_error().map(Err)))
+            .await?;
         Ok(self.machine.partitions())
     }
 
@@ -95,7 +97,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.machine.assign(topic, partition, start)
     }
@@ -104,7 +106,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
         self.machine.assign_all(topic, start)
     }
@@ -113,7 +115,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         self.machine.unassign(topic, partition)
     }
@@ -127,7 +129,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         self.machine.pause(topic, partition)
     }
@@ -136,7 +138,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         self.machine.resume(topic, partition)
     }
@@ -166,15 +168,20 @@ impl<'m, N: Network> Consumer<'m, N> {
         self.run(timeout_ms, |machine| machine.poll_ready().is_ready().then_some(Ok(())))
     }
 
-    /// The time limit leaves room for one request that is lost.
-    async fn complete(&mut self, goal: Goal<'m>) -> Result<(), Error> {
+    /// Drives the consumer until a request has its result. The time limit allows for one lost request.
+    async fn await_response(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, goal).await.unwrap_or(Err(self.machine.context().cause()))
+        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().cause()))
     }
 
-    fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<Result<(), Error>>> {
+    /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
+    fn run(
+        &mut self,
+        timeout_ms: u64,
+        condition: ConsumerWaitCondition<'m>,
+    ) -> impl Future<Output = Option<Result<(), Error>>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        drive(&mut self.network, &mut self.machine, deadline, goal)
+        drive(&mut self.network, &mut self.machine, deadline, condition)
     }
 }
 
@@ -182,7 +189,9 @@ fn commit_result(machine: &mut consumer::Consumer<'_>) -> Option<Result<(), Erro
     machine.commit_result().or_else(|| take_commit_error(machine.context()).map(Err))
 }
 
-/// The error of a topic does not hold up a commit. It comes again with the next metadata.
+/// Removes the client's error, and returns it if it should end a commit.
+///
+/// A topic's Metadata error does not end a commit. The next Metadata response raises that error again.
 pub(super) fn take_commit_error(context: &mut Context<'_>) -> Option<Error> {
     context.take_error().filter(|error| !matches!(error, Error::Broker(ApiKey::METADATA, _)))
 }

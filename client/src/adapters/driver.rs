@@ -1,4 +1,7 @@
-//! The loop that runs any client on any network.
+//! The I/O loop that runs any sans-IO client on any network.
+//!
+//! Each step reads from the sockets, calls the client's `advance`, and then does the writes, closes and connects that the
+//! client asks for. Between two steps, the loop waits for the network or for the client's next timer.
 
 use super::network::Network;
 use crate::error::NetworkError;
@@ -8,17 +11,17 @@ use crate::time::NEVER;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
-pub(super) const MAX_PIECES: usize = SIZES.write_slices;
+pub(super) const MAX_WRITE_SLICES: usize = SIZES.write_slices;
 
-/// The number of rounds after the deadline in which work that needs no waiting continues.
-const EXTRA_ROUNDS: u8 = 16;
+/// The most steps after the deadline. They finish work that needs no waiting.
+const MAX_STEPS_AFTER_DEADLINE: u8 = 16;
 
 /// How long a call may start connects and await writes, even if its deadline is earlier.
 const MIN_CALL_MS: u64 = 10;
 
 /// Runs a sans-IO client until `check` returns a value, or until the uptime `deadline_ms`.
 ///
-/// `check` is called after each round of I/O. A deadline of 0 does the work that needs no waiting.
+/// `check` is called after each step of I/O. A deadline of 0 does the work that needs no waiting.
 /// The future is cancel-safe.
 ///
 /// No connect starts after the deadline, but a connect that the network awaits can outlast it. A deadline less than 10 ms away
@@ -32,40 +35,42 @@ pub async fn drive<'m, M: Machine<'m>, T>(
     drive_within(network, machine, deadline_ms, CallPhase::First, |_| NEVER, check).await
 }
 
-/// Whether the application's call has driven the client before. Only its first turn may connect after the deadline.
+/// Whether the application's current call has already driven the client.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum CallPhase {
+    /// The call drives the client for the first time, and may connect even if its deadline has passed.
     First,
+    /// The call has had its chance to connect, so the deadline applies strictly.
     Later,
 }
 
-/// Like [`drive`]. A connect or write that the network awaits fails at the uptime `limit`, if not earlier.
+/// Like [`drive`], but a connect or write that the network awaits fails at the uptime that `io_deadline` returns, at the latest.
 pub(super) async fn drive_within<'m, M: Machine<'m>, T>(
     network: &mut impl Network,
     machine: &mut M,
     deadline_ms: u64,
     phase: CallPhase,
-    limit: impl Fn(&M) -> u64 + Copy,
+    io_deadline: impl Fn(&M) -> u64 + Copy,
     mut check: impl FnMut(&mut M) -> Option<T>,
 ) -> Option<T> {
-    let mut cutoff = Cutoff::new(network.now().uptime_ms, deadline_ms, phase);
-    let mut extra_rounds = 0;
+    let mut cutoff = IoCutoff::new(network.now().uptime_ms, deadline_ms, phase);
+    let mut steps_after_deadline = 0;
     loop {
-        let round = round(network, machine, &mut cutoff, limit).await;
+        let step = run_step(network, machine, &mut cutoff, io_deadline).await;
         if let Some(value) = check(machine) {
             return Some(value);
         }
-        if round.has_overrun {
+        if step.has_overrun {
             return None;
         }
-        let is_busy = round.wake_at <= round.now || has_new_work(machine, &round);
-        if round.now >= deadline_ms {
-            extra_rounds += 1;
-            if !is_busy || extra_rounds > EXTRA_ROUNDS {
+        let is_busy = step.next_step_at <= step.now || has_untried_io(machine, &step);
+        if step.now >= deadline_ms {
+            steps_after_deadline += 1;
+            if !is_busy || steps_after_deadline > MAX_STEPS_AFTER_DEADLINE {
                 return None;
             }
         } else if !is_busy {
-            network.wait(round.wake_at.min(deadline_ms)).await;
+            network.wait(step.next_step_at.min(deadline_ms)).await;
         }
     }
 }
@@ -80,80 +85,92 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     }
 }
 
-/// When a call stops starting connects and awaiting writes.
-struct Cutoff {
+/// The time at which a call stops starting connects and awaiting writes.
+struct IoCutoff {
     at: u64,
     /// Whether the next connect may start after the cutoff. A slow device may use up a brief call before it reaches the connect.
-    owes_connect: bool,
+    allows_late_connect: bool,
 }
 
-impl Cutoff {
+impl IoCutoff {
     fn new(now: u64, deadline_ms: u64, phase: CallPhase) -> Self {
         let earliest = now.saturating_add(MIN_CALL_MS);
         let is_brief = phase == CallPhase::First && deadline_ms < earliest;
-        Cutoff { at: if is_brief { earliest } else { deadline_ms }, owes_connect: is_brief }
+        IoCutoff { at: if is_brief { earliest } else { deadline_ms }, allows_late_connect: is_brief }
     }
 
+    /// Returns whether a connect may start. Only the first one can be late.
     fn admit_connect(&mut self, now: u64) -> bool {
-        core::mem::take(&mut self.owes_connect) || now < self.at
+        let is_admitted = self.allows_late_connect || now < self.at;
+        self.allows_late_connect = false;
+        is_admitted
     }
 }
 
-struct Round {
+/// What one step has done, from which the loop decides whether to wait.
+struct StepReport {
+    /// The uptime that was passed to `advance`.
     now: u64,
-    /// When the next round is due: at once if any I/O succeeded.
-    wake_at: u64,
-    /// The number of reads and actions that were tried.
+    /// When the next step is due. It is 0 if any I/O has made progress.
+    next_step_at: u64,
+    /// The number of reads and writes that were tried.
     attempts: usize,
     /// Whether a write has waited past the cutoff. Further writes would wait too, so the call ends.
     has_overrun: bool,
 }
 
-async fn round<'m, M: Machine<'m>>(
+/// Reads from all sockets, advances the client, and then does what the client asks of each socket.
+async fn run_step<'m, M: Machine<'m>>(
     network: &mut impl Network,
     machine: &mut M,
-    cutoff: &mut Cutoff,
-    limit: impl Fn(&M) -> u64,
-) -> Round {
-    let (mut index, mut attempts, mut has_progressed) = (0, 0, false);
+    cutoff: &mut IoCutoff,
+    io_deadline: impl Fn(&M) -> u64,
+) -> StepReport {
+    let mut attempts = 0;
+    let mut has_progressed = false;
+    let mut index = 0;
     while let Some(mut socket) = machine.socket(index) {
         let input = socket.input();
         if !input.is_empty() {
             attempts += 1;
             let result = network.read(index, input).await;
-            has_progressed |= report(&mut socket, result, Socket::received);
+            has_progressed |= report_transfer(&mut socket, result, Socket::received);
         }
         index += 1;
     }
+
     let now = network.now();
-    let wake_at = machine.advance(now);
-    let limit = limit(machine);
+    let next_timer_at = machine.advance(now);
+    let io_deadline_ms = io_deadline(machine);
+
     let mut has_overrun = false;
-    let mut has_connects = false;
+    let mut has_queued_connects = false;
     index = 0;
     while let Some(mut socket) = machine.socket(index) {
         match socket.action() {
             Some(Action::Connect(_)) => {
                 socket.queue_connect();
-                has_connects = true;
+                has_queued_connects = true;
             }
             Some(Action::Write) => {
                 attempts += 1;
                 let started_at = network.now().uptime_ms;
-                let deadline_ms = socket.deadline_ms().min(limit);
-                let pauses = network.can_resume_writes() && cutoff.at < deadline_ms;
-                let mut pieces = [&[][..]; MAX_PIECES];
-                let count = pieces.iter_mut().zip(socket.output()).map(|(place, piece)| *place = piece).count();
-                let pieces = pieces.get(..count).unwrap_or_default();
-                let result = network.write(index, pieces, if pauses { cutoff.at } else { deadline_ms }).await;
+                let fails_at = socket.deadline_ms().min(io_deadline_ms);
+                // A write that can be resumed waits only until the cutoff. The next call continues it.
+                let pauses_at_cutoff = network.can_resume_writes() && cutoff.at < fails_at;
+                let deadline_ms = if pauses_at_cutoff { cutoff.at } else { fails_at };
+                let mut slices = [&[][..]; MAX_WRITE_SLICES];
+                let result = network.write(index, collect_slices(socket.output(), &mut slices), deadline_ms).await;
+
                 let ended_at = network.now().uptime_ms;
                 if network.has_keepalive() {
                     socket.extend_idle_time(ended_at);
                 }
-                let is_late = ended_at >= cutoff.at;
-                has_overrun |= is_late && ended_at.saturating_sub(started_at) >= MIN_CALL_MS;
-                if !(pauses && is_late && result == Err(NetworkError::TimedOut)) {
-                    has_progressed |= report(&mut socket, result, Socket::written);
+                let is_past_cutoff = ended_at >= cutoff.at;
+                has_overrun |= is_past_cutoff && ended_at.saturating_sub(started_at) >= MIN_CALL_MS;
+                let is_paused = pauses_at_cutoff && is_past_cutoff && result == Err(NetworkError::TimedOut);
+                if !is_paused {
+                    has_progressed |= report_transfer(&mut socket, result, Socket::written);
                 }
             }
             Some(Action::Close) => {
@@ -165,18 +182,33 @@ async fn round<'m, M: Machine<'m>>(
         }
         index += 1;
     }
-    if has_connects {
-        has_progressed |= connect_queued(network, machine, cutoff, limit).await;
+    if has_queued_connects {
+        has_progressed |= connect_queued(network, machine, cutoff, io_deadline_ms).await;
     }
-    Round { now: now.uptime_ms, wake_at: if has_progressed { 0 } else { wake_at }, attempts, has_overrun }
+
+    let next_step_at = if has_progressed { 0 } else { next_timer_at };
+    StepReport { now: now.uptime_ms, next_step_at, attempts, has_overrun }
 }
 
-/// Connects sockets until the cutoff. Returns whether there was an attempt.
+/// Fills `slices` with the start of a socket's output, and returns the filled part.
+fn collect_slices<'s, 'a>(
+    output: impl Iterator<Item = &'a [u8]>,
+    slices: &'s mut [&'a [u8]; MAX_WRITE_SLICES],
+) -> &'s [&'a [u8]] {
+    let mut count = 0;
+    for (slice, piece) in slices.iter_mut().zip(output) {
+        *slice = piece;
+        count += 1;
+    }
+    slices.get(..count).unwrap_or_default()
+}
+
+/// Starts the queued connects one by one, until the cutoff. Returns whether there was an attempt.
 async fn connect_queued<'m>(
     network: &mut impl Network,
     machine: &mut impl Machine<'m>,
-    cutoff: &mut Cutoff,
-    limit: u64,
+    cutoff: &mut IoCutoff,
+    io_deadline_ms: u64,
 ) -> bool {
     let mut has_tried = false;
     while let Some(index) = next_to_connect(machine) {
@@ -187,7 +219,7 @@ async fn connect_queued<'m>(
         let Some(mut socket) = machine.socket(index) else { break };
         let Some(Action::Connect(address)) = socket.action() else { break };
         socket.start_connect(now);
-        match network.connect(index, address, socket.deadline_ms().min(limit)).await {
+        match network.connect(index, address, socket.deadline_ms().min(io_deadline_ms)).await {
             Ok(()) => socket.connected(),
             Err(error) => socket.failed(error),
         }
@@ -211,22 +243,23 @@ fn next_to_connect<'m>(machine: &mut impl Machine<'m>) -> Option<usize> {
     next
 }
 
-/// Passes on the result of a read or write. Returns whether anything happened.
-fn report<'a, 'm>(
+/// Reports the result of a read or write to the socket. Returns whether bytes have moved or the socket has failed.
+fn report_transfer<'a, 'm>(
     socket: &mut Socket<'a, 'm>,
     result: Result<usize, NetworkError>,
-    moved: impl FnOnce(&mut Socket<'a, 'm>, usize),
+    on_success: impl FnOnce(&mut Socket<'a, 'm>, usize),
 ) -> bool {
     match result {
-        Ok(len) => moved(socket, len),
+        Ok(len) => on_success(socket, len),
         Err(error) => socket.failed(error),
     }
     result != Ok(0)
 }
 
-/// Whether there is I/O that the round has not tried, and that the network would therefore not wait for.
-fn has_new_work<'m>(machine: &mut impl Machine<'m>, round: &Round) -> bool {
-    let (mut index, mut wanted) = (0, 0);
+/// Whether the client wants I/O that the step has not tried. The network's `wait` would not end for such I/O.
+fn has_untried_io<'m>(machine: &mut impl Machine<'m>, step: &StepReport) -> bool {
+    let mut wanted = 0;
+    let mut index = 0;
     while let Some(mut socket) = machine.socket(index) {
         match socket.action() {
             Some(Action::Write) => wanted += 1,
@@ -236,5 +269,5 @@ fn has_new_work<'m>(machine: &mut impl Machine<'m>, round: &Round) -> bool {
         wanted += usize::from(!socket.input().is_empty());
         index += 1;
     }
-    wanted != round.attempts
+    wanted != step.attempts
 }

@@ -1,6 +1,6 @@
-//! The TCP sockets of embassy-net.
+//! A [`Connector`] for the TCP sockets of embassy-net.
 
-use super::embedded::{Choice, Connector};
+use super::embedded::{AddressChoice, Connector};
 use crate::address::Address;
 use crate::error::NetworkError;
 use core::cell::{Cell, RefCell, RefMut};
@@ -17,16 +17,16 @@ const RESET_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Plain TCP connections of embassy-net. A reference to it is the [`Connector`].
 ///
-/// embassy-net sends nothing for a socket that is dropped. So this keeps its sockets, and resets a connection when the
+/// embassy-net sends nothing for a socket that is dropped. So the connector keeps its sockets, and resets a connection when the
 /// stream is dropped. Call [`close`](Self::close) before the connector itself goes away.
 ///
 /// An IPv6 address fails with [`NetworkError::Resolve`] unless embassy-net has the feature `proto-ipv6`. If a host has
-/// several addresses, a failure leads to another. smoltcp keeps only one per family, unless it has a feature such as
-/// `dns-max-result-count-4`.
+/// several addresses, the attempt after a failure selects among them again. smoltcp keeps only one per family, unless it has
+/// a feature such as `dns-max-result-count-4`.
 pub struct EmbassyConnector<'d, const SOCKETS: usize = 1> {
     stack: Stack<'d>,
     sockets: [RefCell<TcpSocket<'d>>; SOCKETS],
-    choice: Cell<Choice>,
+    choice: Cell<AddressChoice>,
 }
 
 impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
@@ -34,8 +34,10 @@ impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
     #[must_use]
     pub fn new(stack: Stack<'d>, mut sockets: [TcpSocket<'d>; SOCKETS]) -> Self {
         // A request is written in several pieces.
-        sockets.iter_mut().for_each(|socket| socket.set_nagle_enabled(false));
-        EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(Choice::FIRST) }
+        for socket in &mut sockets {
+            socket.set_nagle_enabled(false);
+        }
+        EmbassyConnector { stack, sockets: sockets.map(RefCell::new), choice: Cell::new(AddressChoice::FIRST) }
     }
 
     /// Waits until the last resets have left, for at most a second per socket. Drop the client first.
@@ -45,20 +47,20 @@ impl<'d, const SOCKETS: usize> EmbassyConnector<'d, SOCKETS> {
         }
     }
 
-    async fn resolve(&self, host: &str, choice: Choice) -> Option<IpAddress> {
+    async fn resolve(&self, host: &str, choice: AddressChoice) -> Option<IpAddress> {
         // The features of another crate are not visible to `cfg`.
         let has_ipv6 = "::1".parse::<IpAddress>().is_ok();
         let kinds: &[_] = match (host.parse(), has_ipv6) {
             (Ok(IpAddr::V6(_)), false) => &[],
             (Ok(IpAddr::V6(_)), true) => &[Aaaa],
             (Ok(IpAddr::V4(_)), _) | (Err(_), false) => &[A],
-            (Err(_), true) if choice.swaps_families() => &[Aaaa, A],
+            (Err(_), true) if choice.should_swap_families() => &[Aaaa, A],
             (Err(_), true) => &[A, Aaaa],
         };
         for kind in kinds {
-            // It answers for an IP address without asking a server.
+            // `dns_query` answers for an IP address without asking a server.
             let addresses = self.stack.dns_query(host, *kind).await.unwrap_or_default();
-            if let Some(ip) = choice.among(&addresses) {
+            if let Some(ip) = choice.select(&addresses) {
                 return Some(*ip);
             }
         }
@@ -72,16 +74,18 @@ impl<'a, 'd, const SOCKETS: usize> Connector for &'a EmbassyConnector<'d, SOCKET
     async fn connect(&mut self, socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
         let socket = self.sockets.get(socket).and_then(|socket| socket.try_borrow_mut().ok());
         // The stream exists from the start, so that a canceled attempt is reset too.
-        let mut stream = EmbassyStream { socket: socket.ok_or(NetworkError::Other)?, unproven: None };
+        let mut stream = EmbassyStream { socket: socket.ok_or(NetworkError::Other)?, unconfirmed_choice: None };
         reset(&mut stream.socket).await; // connecting would discard a reset that has not left
-        let choice = self.choice.replace(self.choice.get().next());
+        // The next attempt selects another address, unless this peer answers.
+        let choice = self.choice.get();
+        self.choice.set(choice.next());
         let ip = self.resolve(address.host, choice).await.ok_or(NetworkError::Resolve)?;
         stream.socket.connect((ip, address.port)).await.map_err(|error| match error {
             ConnectError::ConnectionReset => NetworkError::Refused,
             ConnectError::TimedOut => NetworkError::TimedOut,
             ConnectError::InvalidState | ConnectError::NoRoute => NetworkError::Other,
         })?;
-        stream.unproven = Some((&self.choice, choice));
+        stream.unconfirmed_choice = Some((&self.choice, choice));
         Ok(stream)
     }
 }
@@ -97,8 +101,8 @@ impl<const SOCKETS: usize> fmt::Debug for EmbassyConnector<'_, SOCKETS> {
 /// It suits an [`unbuffered`](super::EmbeddedNetwork::unbuffered) network.
 pub struct EmbassyStream<'a, 'd> {
     socket: RefMut<'a, TcpSocket<'d>>,
-    /// The choice of its address, to which the connector returns once the peer has answered.
-    unproven: Option<(&'a Cell<Choice>, Choice)>,
+    /// The connector's current choice, and the choice that led to this peer. The peer's first bytes restore the latter.
+    unconfirmed_choice: Option<(&'a Cell<AddressChoice>, AddressChoice)>,
 }
 
 impl ErrorType for EmbassyStream<'_, '_> {
@@ -108,8 +112,10 @@ impl ErrorType for EmbassyStream<'_, '_> {
 impl Read for EmbassyStream<'_, '_> {
     async fn read(&mut self, buffer: &mut [u8]) -> Result<usize, tcp::Error> {
         let len = self.socket.read(buffer).await?;
-        if let Some((current, proven)) = self.unproven.take_if(|_| len > 0) {
-            current.set(proven);
+        if len > 0 {
+            if let Some((current, confirmed)) = self.unconfirmed_choice.take() {
+                current.set(confirmed);
+            }
         }
         Ok(len)
     }

@@ -1,9 +1,10 @@
-//! Streams of `embedded-io-async`.
+//! A [`Network`] for devices, made of a [`Clock`] and a [`Connector`] that opens streams of `embedded-io-async`.
 
 use super::network::{Blocking, Network};
 use crate::address::Address;
 use crate::error::NetworkError;
 use crate::time::Time;
+use core::fmt;
 use core::future::pending;
 use core::net::{IpAddr, SocketAddr};
 use embassy_futures::select::{Either, select, select_array};
@@ -43,7 +44,7 @@ pub struct NalConnector<'a, T, D> {
     tcp: &'a T,
     dns: D,
     has_ipv6: bool,
-    choice: Choice,
+    choice: AddressChoice,
 }
 
 impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
@@ -51,7 +52,7 @@ impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
     ///
     /// `dns` returns one address, so each attempt asks again. After a failure, some attempts ask for IPv4 first.
     pub const fn new(tcp: &'a T, dns: D) -> Self {
-        NalConnector { tcp, dns, has_ipv6: true, choice: Choice::FIRST }
+        NalConnector { tcp, dns, has_ipv6: true, choice: AddressChoice::FIRST }
     }
 
     /// Makes an IPv6 address fail with [`NetworkError::Resolve`], for a stack that would panic on it.
@@ -61,12 +62,13 @@ impl<'a, T: TcpConnect, D: Dns> NalConnector<'a, T, D> {
         self
     }
 
-    async fn resolve(&self, host: &str, choice: Choice) -> Option<IpAddr> {
+    async fn resolve(&self, host: &str, choice: AddressChoice) -> Option<IpAddr> {
         if let Ok(ip) = host.parse() {
             return Some(ip);
         }
         let kinds = [AddrType::IPv4, AddrType::Either];
-        for kind in kinds.into_iter().skip(usize::from(self.has_ipv6 && !choice.swaps_families())) {
+        let skips_ipv4_query = self.has_ipv6 && !choice.should_swap_families();
+        for kind in kinds.into_iter().skip(usize::from(skips_ipv4_query)) {
             if let Ok(ip) = self.dns.get_host_by_name(host, kind).await {
                 return Some(ip);
             }
@@ -80,7 +82,8 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
 
     async fn connect(&mut self, _socket: usize, address: Address<'_>) -> Result<Self::Stream, NetworkError> {
         let choice = self.choice;
-        self.choice = choice.next(); // a timeout drops this future
+        // The choice changes first and is restored on success, because a timeout drops this future.
+        self.choice = choice.next();
         let ip = self.resolve(address.host, choice).await;
         let ip = ip.filter(|ip| self.has_ipv6 || ip.is_ipv4()).ok_or(NetworkError::Resolve)?;
         let stream = T::connect(self.tcp, SocketAddr::new(ip, address.port)).await.map_err(classify)?;
@@ -89,27 +92,35 @@ impl<'a, T: TcpConnect, D: Dns> Connector for NalConnector<'a, T, D> {
     }
 }
 
-/// Selects one of a host's addresses. A connector keeps it while it works.
+/// Selects one of a host's IP addresses. A connector keeps its choice for as long as connecting succeeds.
 ///
-/// The sequence is pseudorandom. All hosts share it, so with a counter each could get the same address in every round.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Choice(u32);
+/// The sequence of choices is pseudorandom. All hosts share the sequence, so with a counter, each host could get the same
+/// address at every attempt.
+#[derive(Clone, Copy)]
+pub(super) struct AddressChoice(u32);
 
-impl Choice {
-    pub const FIRST: Self = Choice(0);
+impl AddressChoice {
+    pub const FIRST: Self = AddressChoice(0);
 
     pub fn next(self) -> Self {
-        Choice(oorandom::Rand32::new(self.0.into()).rand_u32())
+        AddressChoice(oorandom::Rand32::new(self.0.into()).rand_u32())
     }
 
     /// Whether to start with the address family that is otherwise the fallback.
-    pub fn swaps_families(self) -> bool {
+    pub fn should_swap_families(self) -> bool {
         self.0 % 2 == 1
     }
 
     #[cfg(feature = "embassy-net")]
-    pub fn among<T>(self, addresses: &[T]) -> Option<&T> {
+    pub fn select<T>(self, addresses: &[T]) -> Option<&T> {
         addresses.get((self.0 as usize / 2).checked_rem(addresses.len())?)
+    }
+}
+
+/// This is part of the `Debug` output of [`NalConnector`].
+impl fmt::Debug for AddressChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Choice").field(&self.0).finish()
     }
 }
 
@@ -122,25 +133,26 @@ const MAX_SLEEP_MS: u64 = 3_600_000;
 /// connect restarts the attempt. During a write it closes the connection, unless the network is
 /// [`unbuffered`](Self::unbuffered). The client recovers as from any other broken connection.
 pub struct EmbeddedNetwork<C: Connector, K, const SOCKETS: usize = 1> {
-    links: [Option<Link<C::Stream>>; SOCKETS],
+    sockets: [Option<EmbeddedSocket<C::Stream>>; SOCKETS],
     connector: C,
     clock: K,
     entropy: [u8; 32],
     is_unbuffered: bool,
 }
 
-struct Link<S> {
+/// A connected socket.
+struct EmbeddedSocket<S> {
     stream: S,
     /// `embedded-io-async` cannot wait without reading, so `wait` reads one byte ahead.
-    ahead: Option<Result<u8, NetworkError>>,
-    /// Whether a write has started and not succeeded.
-    is_torn: bool,
+    peeked: Option<Result<u8, NetworkError>>,
+    /// Whether a write has started and not succeeded. The stream is then in an unknown state, and cannot be used again.
+    has_unfinished_write: bool,
 }
 
 impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS> {
     /// Creates a network. Take `entropy` from a hardware generator: it must differ between devices and between boots.
     pub const fn new(connector: C, clock: K, entropy: [u8; 32]) -> Self {
-        EmbeddedNetwork { links: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered: false }
+        EmbeddedNetwork { sockets: [const { None }; SOCKETS], connector, clock, entropy, is_unbuffered: false }
     }
 
     /// Promises that `write` is cancel-safe and needs no `flush`, which is usual for plain TCP and not for TLS.
@@ -151,9 +163,11 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> EmbeddedNetwork<C, K, SOCKETS
         self
     }
 
-    /// Takes over a connected socket, unless it is in the middle of a read or write.
+    /// Removes a connected socket from the network and returns its stream, unless it is in the middle of a read or write.
     pub fn take_stream(&mut self, socket: usize) -> Option<C::Stream> {
-        self.links.get_mut(socket)?.take_if(|link| link.ahead.is_none() && !link.is_torn).map(|link| link.stream)
+        let entry =
+            self.sockets.get_mut(socket)?.take_if(|entry| entry.peeked.is_none() && !entry.has_unfinished_write)?;
+        Some(entry.stream)
     }
 }
 
@@ -167,22 +181,24 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
     fn entropy(&mut self) -> [u8; 32] {
         // Clients that use the network one after another must not repeat nonces and member IDs.
         let mut words: [u64; 4] = zerocopy::transmute!(self.entropy);
-        words.iter_mut().for_each(|word| *word = word.wrapping_add(1));
+        for word in &mut words {
+            *word = word.wrapping_add(1);
+        }
         core::mem::replace(&mut self.entropy, zerocopy::transmute!(words))
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let link = self.links.get_mut(socket).ok_or(NetworkError::Other)?;
-        *link = None;
+        let entry = self.sockets.get_mut(socket).ok_or(NetworkError::Other)?;
+        *entry = None;
         let stream =
-            in_time(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline_ms)).await)?;
-        *link = Some(Link { stream, ahead: None, is_torn: false });
+            or_timed_out(select(self.connector.connect(socket, address), self.clock.sleep_until(deadline_ms)).await)?;
+        *entry = Some(EmbeddedSocket { stream, peeked: None, has_unfinished_write: false });
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
-        let link = usable(&mut self.links, socket)?;
-        in_time(select(link.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
+        let entry = usable_socket(&mut self.sockets, socket)?;
+        or_timed_out(select(entry.write(pieces, self.is_unbuffered), self.clock.sleep_until(deadline_ms)).await)
     }
 
     fn can_resume_writes(&self) -> bool {
@@ -190,38 +206,40 @@ impl<C: Connector, K: Clock, const SOCKETS: usize> Network for EmbeddedNetwork<C
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        let link = usable(&mut self.links, socket)?;
+        let entry = usable_socket(&mut self.sockets, socket)?;
         let Some(first) = buffer.first_mut() else { return Ok(0) };
-        if let Some(byte) = link.ahead.take() {
+        if let Some(byte) = entry.peeked.take() {
             *first = byte?;
             return Ok(1);
         }
-        match select(link.stream.read(buffer), async {}).await {
-            Either::First(result) => moved(result),
+        // The second future is ready at once, so the read is polled only once.
+        match select(entry.stream.read(buffer), async {}).await {
+            Either::First(result) => transferred_len(result),
             Either::Second(()) => Ok(0),
         }
     }
 
     fn close(&mut self, socket: usize) {
-        if let Some(link) = self.links.get_mut(socket) {
-            *link = None;
+        if let Some(entry) = self.sockets.get_mut(socket) {
+            *entry = None;
         }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
         let deadline_ms = deadline_ms.min(self.clock.now().uptime_ms.saturating_add(MAX_SLEEP_MS));
-        select(select_array(self.links.each_mut().map(read_ahead)), self.clock.sleep_until(deadline_ms)).await;
+        select(select_array(self.sockets.each_mut().map(peek_byte)), self.clock.sleep_until(deadline_ms)).await;
     }
 }
 
 impl<C: Connector, K: Blocking, const SOCKETS: usize> Blocking for EmbeddedNetwork<C, K, SOCKETS> {}
 
-impl<S: Write> Link<S> {
+impl<S: Write> EmbeddedSocket<S> {
+    /// Writes a prefix of the pieces and flushes it. An unbuffered stream gets a single write, and no flush.
     async fn write(&mut self, pieces: &[&[u8]], is_unbuffered: bool) -> Result<usize, NetworkError> {
-        self.is_torn = !is_unbuffered;
+        self.has_unfinished_write = !is_unbuffered;
         let mut total = 0;
         for piece in pieces {
-            let len = moved(self.stream.write(piece).await)?;
+            let len = transferred_len(self.stream.write(piece).await)?;
             if is_unbuffered {
                 return Ok(len); // canceling a second write would lose this count
             }
@@ -231,29 +249,40 @@ impl<S: Write> Link<S> {
             }
         }
         self.stream.flush().await.map_err(classify)?;
-        self.is_torn = false;
+        self.has_unfinished_write = false;
         Ok(total)
     }
 }
 
-async fn read_ahead<S: Read>(link: &mut Option<Link<S>>) {
-    let Some(link @ Link { ahead: None, .. }) = link else { return pending().await };
+/// Waits for one byte or an error, and keeps it for the next read. Never ends if the socket is closed or already has one.
+async fn peek_byte<S: Read>(entry: &mut Option<EmbeddedSocket<S>>) {
+    let Some(entry @ EmbeddedSocket { peeked: None, .. }) = entry else { return pending().await };
     let mut byte = 0;
-    link.ahead = Some(moved(link.stream.read(core::slice::from_mut(&mut byte)).await).map(|_| byte));
+    let result = entry.stream.read(core::slice::from_mut(&mut byte)).await;
+    entry.peeked = Some(transferred_len(result).map(|_| byte));
 }
 
-fn usable<S>(links: &mut [Option<Link<S>>], socket: usize) -> Result<&mut Link<S>, NetworkError> {
-    links.get_mut(socket).and_then(Option::as_mut).filter(|link| !link.is_torn).ok_or(NetworkError::Other)
+fn usable_socket<S>(
+    sockets: &mut [Option<EmbeddedSocket<S>>],
+    socket: usize,
+) -> Result<&mut EmbeddedSocket<S>, NetworkError> {
+    sockets
+        .get_mut(socket)
+        .and_then(Option::as_mut)
+        .filter(|entry| !entry.has_unfinished_write)
+        .ok_or(NetworkError::Other)
 }
 
-fn in_time<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
+/// The result of a `select` between an operation and its timer.
+fn or_timed_out<T>(raced: Either<Result<T, NetworkError>, ()>) -> Result<T, NetworkError> {
     match raced {
         Either::First(result) => result,
         Either::Second(()) => Err(NetworkError::TimedOut),
     }
 }
 
-fn moved(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
+/// Converts the result of a read or write. A length of 0 means that the peer has closed the stream.
+fn transferred_len(result: Result<usize, impl embedded_io_async::Error>) -> Result<usize, NetworkError> {
     match result.map_err(classify)? {
         0 => Err(NetworkError::Closed),
         len => Ok(len),

@@ -1,4 +1,6 @@
 //! A file as the storage of an outbox.
+//!
+//! The file is filled with zeros when it is created, and never changes its size afterwards. An `flock` keeps other outboxes out.
 
 use super::network::Blocking;
 use crate::outbox::{Geometry, Medium, Storage};
@@ -9,7 +11,7 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::{format, vec};
 
-/// It takes the largest record that a broker takes by default.
+/// A sector holds the largest record that a broker accepts by default.
 const SECTOR_LEN: u32 = 2 << 20;
 
 /// The bytes of each write that fills a new file.
@@ -37,7 +39,7 @@ impl FileStorage {
     /// The bytes of a sector. The size of a file is a multiple of it.
     pub const SECTOR_LEN: u64 = SECTOR_LEN as u64;
 
-    /// The smallest size: four sectors, of which two take records.
+    /// The smallest size: four sectors, of which two hold records.
     pub const MIN_LEN: u64 = 4 * Self::SECTOR_LEN;
 
     /// Opens and locks a file. If it is missing or empty, this creates it with `len` bytes, rounded down to whole sectors.
@@ -49,30 +51,32 @@ impl FileStorage {
     ///
     /// # Errors
     ///
-    /// The file cannot be opened or created, another outbox has it ([`ErrorKind::WouldBlock`]), or its size is not that of an
-    /// outbox. Each error names the file.
+    /// The file cannot be opened or created, another outbox has locked it ([`ErrorKind::WouldBlock`]), or its size is not
+    /// that of an outbox. Each error names the file.
     pub fn open(path: impl AsRef<Path>, len: u64) -> io::Result<Self> {
         let path = path.as_ref();
-        let open = || {
-            let is_new = !path.try_exists()?;
-            let file = lock(path)?;
-            if is_unfinished(&file)? {
-                // The path may be a symbolic link.
-                let target = fs::canonicalize(path)?;
-                if let Err(error) = create(&file, &target, len) {
-                    let _ = if is_new { fs::remove_file(target) } else { file.set_len(0) };
-                    return Err(error);
-                }
+        Self::open_or_create(path, len)
+            .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+    }
+
+    fn open_or_create(path: &Path, new_len: u64) -> io::Result<Self> {
+        let is_new = !path.try_exists()?;
+        let file = open_locked(path)?;
+        if is_unfinished(&file)? {
+            // The path may be a symbolic link.
+            let target = fs::canonicalize(path)?;
+            if let Err(error) = fill_with_zeros(&file, &target, new_len) {
+                let _ = if is_new { fs::remove_file(target) } else { file.set_len(0) };
+                return Err(error);
             }
-            let len = file.metadata()?.len();
-            match u32::try_from(len / Self::SECTOR_LEN) {
-                Ok(sectors) if len >= Self::MIN_LEN && len % Self::SECTOR_LEN == 0 => {
-                    Ok(FileStorage { file, sectors, has_doubtful_cache: true, reads_ahead: true })
-                }
-                _ => Err(io::Error::new(ErrorKind::InvalidData, format!("a file of {len} bytes is not an outbox"))),
+        }
+        let len = file.metadata()?.len();
+        match u32::try_from(len / Self::SECTOR_LEN) {
+            Ok(sectors) if len >= Self::MIN_LEN && len % Self::SECTOR_LEN == 0 => {
+                Ok(FileStorage { file, sectors, has_doubtful_cache: true, reads_ahead: true })
             }
-        };
-        open().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
+            _ => Err(io::Error::new(ErrorKind::InvalidData, format!("a file of {len} bytes is not an outbox"))),
+        }
     }
 
     /// Whether the file has been created: it exists, is not empty, and no crash has interrupted its creation.
@@ -87,18 +91,20 @@ impl FileStorage {
         position(self.sectors, 0)
     }
 
-    fn note(&mut self, result: io::Result<()>) -> io::Result<()> {
+    /// Passes on the result of a write or sync. After a failure, the kernel's cache may differ from the disk.
+    fn track_failure(&mut self, result: io::Result<()>) -> io::Result<()> {
         self.has_doubtful_cache |= result.is_err();
         result
     }
 }
 
+/// The position in the file of an offset in a sector.
 fn position(sector: u32, offset: u32) -> u64 {
     u64::from(sector) * FileStorage::SECTOR_LEN + u64::from(offset)
 }
 
 fn is_deleted(file: &File) -> io::Result<bool> {
-    // Once its times have been asked for, Linux updates the inode at the next write, which slows a small sync by a third.
+    // Once a file's timestamps have been read, Linux updates the inode at the next write, which slows a small sync by a third.
     #[cfg(target_os = "linux")]
     if let Ok(found) = rustix::fs::statx(file, "", rustix::fs::AtFlags::EMPTY_PATH, rustix::fs::StatxFlags::NLINK) {
         return Ok(found.stx_nlink == 0);
@@ -106,8 +112,8 @@ fn is_deleted(file: &File) -> io::Result<bool> {
     Ok(file.metadata()?.nlink() == 0)
 }
 
-/// Opens or creates a file, and takes its lock.
-fn lock(path: &Path) -> io::Result<File> {
+/// Opens or creates a file, and locks it.
+fn open_locked(path: &Path) -> io::Result<File> {
     loop {
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)?;
         flock(&file, FlockOperation::NonBlockingLockExclusive).map_err(|error| match io::Error::from(error) {
@@ -116,12 +122,12 @@ fn lock(path: &Path) -> io::Result<File> {
             }
             error => error,
         })?;
-        let own = file.metadata()?;
-        if !own.is_file() {
+        let locked = file.metadata()?;
+        if !locked.is_file() {
             return Err(io::Error::new(ErrorKind::InvalidInput, "it is not a regular file"));
         }
         // The last owner of the lock may have replaced the file.
-        if fs::metadata(path).is_ok_and(|current| (current.dev(), current.ino()) == (own.dev(), own.ino())) {
+        if fs::metadata(path).is_ok_and(|current| (current.dev(), current.ino()) == (locked.dev(), locked.ino())) {
             return Ok(file);
         }
     }
@@ -129,7 +135,8 @@ fn lock(path: &Path) -> io::Result<File> {
 
 /// Whether a file of `len` bytes is empty, or has the extra byte that marks an unfinished creation.
 fn is_unfinished_len(len: u64) -> bool {
-    len == 0 || len > FileStorage::MIN_LEN && len % FileStorage::SECTOR_LEN == 1
+    let has_extra_byte = len > FileStorage::MIN_LEN && len % FileStorage::SECTOR_LEN == 1;
+    len == 0 || has_extra_byte
 }
 
 /// Whether a file is empty, or a crash has interrupted its creation.
@@ -151,8 +158,9 @@ fn is_unfinished(file: &File) -> io::Result<bool> {
     }
 }
 
-/// Fills a file with zeros. The file is one byte too long until they are durable, so a crash cannot leave an outbox with holes.
-fn create(file: &File, path: &Path, len: u64) -> io::Result<()> {
+/// Creates the file's contents. The file is one byte too long until the zeros are durable, so a
+/// crash cannot leave an outbox with holes.
+fn fill_with_zeros(file: &File, path: &Path, len: u64) -> io::Result<()> {
     if len < FileStorage::MIN_LEN {
         let message = format!("an outbox needs at least {} bytes, not {len}", FileStorage::MIN_LEN);
         return Err(io::Error::new(ErrorKind::InvalidInput, message));
@@ -178,7 +186,7 @@ impl Storage for FileStorage {
     }
 
     async fn read(&mut self, sector: u32, offset: u32, bytes: &mut [u8]) -> io::Result<()> {
-        // A sector's last header and the next one's first are neighbors, which the kernel would take for a stream.
+        // A sector's last header and the next one's first are neighbors, which the kernel would mistake for sequential reading.
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if self.reads_ahead != (bytes.len() > 4096) {
             self.reads_ahead = !self.reads_ahead;
@@ -195,7 +203,7 @@ impl Storage for FileStorage {
             let len = core::num::NonZeroU64::new(Self::SECTOR_LEN);
             let _ = rustix::fs::fadvise(&self.file, position(sector, 0), len, rustix::fs::Advice::WillNeed);
         }
-        self.note(self.file.write_all_at(bytes, position(sector, offset)))
+        self.track_failure(self.file.write_all_at(bytes, position(sector, offset)))
     }
 
     async fn erase(&mut self, _: u32) -> io::Result<()> {
@@ -203,7 +211,7 @@ impl Storage for FileStorage {
     }
 
     async fn sync(&mut self) -> io::Result<()> {
-        self.note(self.file.sync_data())?;
+        self.track_failure(self.file.sync_data())?;
         if is_deleted(&self.file)? {
             return Err(io::Error::new(ErrorKind::NotFound, "the outbox's file has been deleted"));
         }
@@ -236,11 +244,13 @@ mod tests {
     #[test]
     fn a_file_has_one_user_and_keeps_its_size_and_bytes_until_it_is_deleted() {
         let folder = folder("file");
-        let (path, mut bytes) = (folder.join("outbox"), [0; 4]);
+        let path = folder.join("outbox");
+        let mut bytes = [0; 4];
         // A crash during the creation of a larger file leaves this.
         File::create(&path).unwrap().set_len(2 * FileStorage::MIN_LEN + 1).unwrap();
         let mut storage = FileStorage::open(&path, FileStorage::MIN_LEN + 1).unwrap();
-        block_on(storage.write(3, 1, b"abc")).and_then(|()| block_on(storage.sync())).unwrap();
+        block_on(storage.write(3, 1, b"abc")).unwrap();
+        block_on(storage.sync()).unwrap();
         assert_eq!(FileStorage::open(&path, FileStorage::MIN_LEN).unwrap_err().kind(), ErrorKind::WouldBlock);
         drop(storage);
         let mut storage = FileStorage::open(&path, 1 << 30).unwrap();
@@ -254,7 +264,8 @@ mod tests {
     #[test]
     fn a_prepared_file_and_its_link_outlast_a_failed_and_a_successful_creation() {
         let folder = folder("prepared-file");
-        let (link, target) = (folder.join("link"), folder.join("target"));
+        let link = folder.join("link");
+        let target = folder.join("target");
         symlink("target", &link).unwrap();
         FileStorage::open(&link, 1).unwrap_err();
         assert!(link.is_symlink() && !target.exists());

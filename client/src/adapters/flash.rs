@@ -1,4 +1,6 @@
 //! NOR flash as the storage of an outbox, through `embedded-storage`.
+//!
+//! One macro generates [`Flash`] and [`BlockingFlash`], which differ only in whether they await their driver.
 
 use super::network::Blocking;
 use crate::error::{Error, Invalid};
@@ -45,8 +47,18 @@ struct Region {
     sector_len: u32,
 }
 
+/// The smallest read, write and erase of a flash driver, in bytes.
+#[derive(Clone, Copy)]
+struct FlashDriverSizes {
+    read_len: usize,
+    write_len: usize,
+    page_len: usize,
+}
+
 impl Region {
-    fn new(range: Range<u32>, capacity: usize, [read_len, write_len, page_len]: [usize; 3], min_len: u32) -> Self {
+    /// Divides a range into sectors of whole pages, each with at least `min_len` bytes and eight write units.
+    fn new(range: Range<u32>, capacity: usize, sizes: FlashDriverSizes, min_len: u32) -> Self {
+        let FlashDriverSizes { read_len, write_len, page_len } = sizes;
         let page_len = u32::try_from(page_len).unwrap_or(0);
         let min_len = min_len.max(unit_len(write_len).saturating_mul(8));
         let sector_len = min_len.checked_next_multiple_of(page_len).unwrap_or(0);
@@ -71,14 +83,15 @@ impl Region {
     }
 }
 
-/// The outbox's unit is the driver's smallest write, which the chip decides. The outbox refuses 0.
+/// Converts a driver's smallest write, which is the outbox's unit. An absurd length becomes 0, which the outbox refuses.
 #[allow(clippy::cast_possible_truncation, reason = "it is checked")]
 const fn unit_len(write_len: usize) -> u32 {
     if write_len as u64 > u32::MAX as u64 { 0 } else { write_len as u32 }
 }
 
+/// A buffer for one read. Some drivers need it to be aligned to a word.
 #[repr(align(4))]
-struct Aligned([u8; PIECE_LEN]);
+struct AlignedPiece([u8; PIECE_LEN]);
 
 macro_rules! flash {
     ($(#[$doc:meta])* $name:ident, $traits:ident $(, $await:ident)?) => {
@@ -101,7 +114,9 @@ macro_rules! flash {
 
             /// Like [`new`](Self::new), with sectors of at least `min_len` bytes for larger records. It cannot change later.
             pub fn with_sector_len(flash: F, range: Range<u32>, min_len: u32) -> Self {
-                let region = Region::new(range, flash.capacity(), [F::READ_SIZE, F::WRITE_SIZE, F::ERASE_SIZE], min_len);
+                let sizes =
+                    FlashDriverSizes { read_len: F::READ_SIZE, write_len: F::WRITE_SIZE, page_len: F::ERASE_SIZE };
+                let region = Region::new(range, flash.capacity(), sizes, min_len);
                 $name { flash, region }
             }
 
@@ -120,12 +135,14 @@ macro_rules! flash {
                 &mut self,
                 address: u32,
                 len: usize,
-                piece: &'p mut Aligned,
+                piece: &'p mut AlignedPiece,
             ) -> Result<&'p [u8], FlashError<F::Error>> {
+                // The read size is a power of two, so the mask rounds to whole words.
                 let mask = const { unit_len(F::READ_SIZE).saturating_sub(1) };
                 let start = (address & mask) as usize;
                 let end = PIECE_LEN.min(start + len);
-                let words = piece.0.get_mut(..(end + mask as usize) & !(mask as usize)).unwrap_or_default();
+                let aligned_end = (end + mask as usize) & !(mask as usize);
+                let words = piece.0.get_mut(..aligned_end).unwrap_or_default();
                 self.flash.read(address & !mask, words)$(.$await)?.map_err(FlashError::Driver)?;
                 Ok(piece.0.get(start..end).unwrap_or_default())
             }
@@ -143,10 +160,13 @@ macro_rules! flash {
 
             async fn read(&mut self, sector: u32, offset: u32, mut bytes: &mut [u8]) -> Result<(), Self::Error> {
                 let mut address = self.region.address(sector, offset);
-                if F::READ_SIZE <= F::WRITE_SIZE || (address as usize | bytes.len()) & (F::READ_SIZE - 1) == 0 {
+                // The outbox reads whole write units, so only a larger read size can leave a read unaligned.
+                let is_aligned =
+                    F::READ_SIZE <= F::WRITE_SIZE || (address as usize | bytes.len()) & (F::READ_SIZE - 1) == 0;
+                if is_aligned {
                     return self.flash.read(address, bytes)$(.$await)?.map_err(FlashError::Driver);
                 }
-                let mut piece = Aligned([0; PIECE_LEN]);
+                let mut piece = AlignedPiece([0; PIECE_LEN]);
                 while !bytes.is_empty() {
                     let read = self.read_piece(address, bytes.len(), &mut piece).await?;
                     crate::bytes::copy(bytes, read);
@@ -159,7 +179,8 @@ macro_rules! flash {
             async fn write(&mut self, sector: u32, offset: u32, mut bytes: &[u8]) -> Result<(), Self::Error> {
                 let mut address = self.region.address(sector, offset);
                 self.flash.write(address, bytes)$(.$await)?.map_err(FlashError::Driver)?;
-                let mut piece = Aligned([0; PIECE_LEN]);
+                let mut piece = AlignedPiece([0; PIECE_LEN]);
+                // A piece that differs is read once more, because the read may have been wrong.
                 let mut is_second_read = false;
                 while !bytes.is_empty() {
                     let read = self.read_piece(address, bytes.len(), &mut piece).await?;
@@ -177,7 +198,8 @@ macro_rules! flash {
             }
 
             async fn erase(&mut self, sector: u32) -> Result<(), Self::Error> {
-                let (from, to) = (self.region.address(sector, 0), self.region.address(sector + 1, 0));
+                let from = self.region.address(sector, 0);
+                let to = self.region.address(sector + 1, 0);
                 self.flash.erase(from, to)$(.$await)?.map_err(FlashError::Driver)
             }
 
@@ -210,46 +232,60 @@ mod tests {
     use crate::outbox::Contents;
     use blocking::{ErrorType, NorFlashErrorKind};
 
-    /// Its byte at `WORN` stays erased. The second field makes its next read wrong.
-    struct Chip<const READ: usize = 1, const WRITE: usize = 8>([u8; 8192], bool);
+    /// A flash whose byte at `WORN` stays erased.
+    struct FakeNorFlash<const READ: usize = 1, const WRITE: usize = 8> {
+        cells: [u8; 8192],
+        corrupts_next_read: bool,
+    }
+
+    impl<const READ: usize, const WRITE: usize> FakeNorFlash<READ, WRITE> {
+        fn filled_with(byte: u8) -> Self {
+            FakeNorFlash { cells: [byte; 8192], corrupts_next_read: false }
+        }
+    }
 
     const WORN: usize = 5000;
 
-    impl<const READ: usize, const WRITE: usize> ErrorType for Chip<READ, WRITE> {
+    impl<const READ: usize, const WRITE: usize> ErrorType for FakeNorFlash<READ, WRITE> {
         type Error = NorFlashErrorKind;
     }
 
     macro_rules! driver {
         ($traits:ident $(, $async:ident)?) => {
-            impl<const READ: usize, const WRITE: usize> $traits::ReadNorFlash for Chip<READ, WRITE> {
+            impl<const READ: usize, const WRITE: usize> $traits::ReadNorFlash for FakeNorFlash<READ, WRITE> {
                 const READ_SIZE: usize = READ;
 
                 $($async)? fn read(&mut self, at: u32, bytes: &mut [u8]) -> Result<(), Self::Error> {
                     blocking::check_read(self, at, bytes.len())?;
-                    bytes.copy_from_slice(&self.0[at as usize..][..bytes.len()]);
-                    bytes[0] ^= u8::from(core::mem::take(&mut self.1));
+                    bytes.copy_from_slice(&self.cells[at as usize..][..bytes.len()]);
+                    if self.corrupts_next_read {
+                        self.corrupts_next_read = false;
+                        bytes[0] ^= 1;
+                    }
                     Ok(())
                 }
 
                 fn capacity(&self) -> usize {
-                    self.0.len()
+                    self.cells.len()
                 }
             }
 
-            impl<const READ: usize, const WRITE: usize> $traits::NorFlash for Chip<READ, WRITE> {
+            impl<const READ: usize, const WRITE: usize> $traits::NorFlash for FakeNorFlash<READ, WRITE> {
                 const WRITE_SIZE: usize = WRITE;
                 const ERASE_SIZE: usize = 512;
 
                 $($async)? fn erase(&mut self, from: u32, to: u32) -> Result<(), Self::Error> {
                     blocking::check_erase(self, from, to)?;
-                    self.0[from as usize..to as usize].fill(0xff);
+                    self.cells[from as usize..to as usize].fill(0xff);
                     Ok(())
                 }
 
                 $($async)? fn write(&mut self, at: u32, bytes: &[u8]) -> Result<(), Self::Error> {
                     blocking::check_write(self, at, bytes.len())?;
-                    self.0[at as usize..].iter_mut().zip(bytes).for_each(|(cell, byte)| *cell &= byte);
-                    self.0[WORN] = 0xff;
+                    for (cell, byte) in self.cells[at as usize..].iter_mut().zip(bytes) {
+                        *cell &= byte;
+                    }
+                    self.cells[WORN] = 0xff;
                     Ok(())
                 }
             }
@@ -271,24 +307,25 @@ mod tests {
 
     #[test]
     fn both_kinds_of_driver_stay_in_their_sector_and_notice_a_worn_cell() {
-        let mut first = Flash::new(Chip::<1, 8>([0; 8192], false), 2048..6144);
-        let mut second = BlockingFlash::new(Chip::<1, 8>([0; 8192], false), 2048..6144);
+        let mut first = Flash::new(FakeNorFlash::<1, 8>::filled_with(0), 2048..6144);
+        let mut second = BlockingFlash::new(FakeNorFlash::<1, 8>::filled_with(0), 2048..6144);
         block_on(write_twice(&mut first));
         block_on(write_twice(&mut second));
-        assert_eq!(first.flash.0, second.flash.0);
-        assert!((0..8192).all(|at| (first.flash.0[at] != 0) == (4096..5120).contains(&at)));
+        assert_eq!(first.flash.cells, second.flash.cells);
+        assert!((0..8192).all(|at| (first.flash.cells[at] != 0) == (4096..5120).contains(&at)));
     }
 
     #[test]
     fn one_wrong_read_does_not_fail_a_write() {
-        let mut flash = Flash::new(Chip::<1, 8>([0xff; 8192], true), 0..4096);
+        let mut flash = Flash::new(FakeNorFlash::<1, 8>::filled_with(0xff), 0..4096);
+        flash.flash.corrupts_next_read = true;
         assert_eq!(block_on(flash.write(0, 0, &[7; 80])), Ok(()));
     }
 
     #[test]
     fn the_read_size_of_a_driver_shows_neither_in_the_geometry_nor_in_the_bytes() {
-        let mut words = Flash::new(Chip::<4, 1>([0xff; 8192], false), 0..4096);
-        assert_eq!(words.geometry(), Flash::new(Chip::<1, 1>([0xff; 8192], false), 0..4096).geometry());
+        let mut words = Flash::new(FakeNorFlash::<4, 1>::filled_with(0xff), 0..4096);
+        assert_eq!(words.geometry(), Flash::new(FakeNorFlash::<1, 1>::filled_with(0xff), 0..4096).geometry());
         let written: [u8; 101] = core::array::from_fn(|index| u8::try_from(index).unwrap());
         block_on(words.write(3, 923, &written)).unwrap();
         for start in 0..written.len() {
@@ -300,17 +337,18 @@ mod tests {
         }
     }
 
-    fn sectors(range: Range<u32>, sizes: [usize; 3]) -> Result<(u32, u32), Invalid> {
+    fn sectors(range: Range<u32>, read_len: usize, write_len: usize, page_len: usize) -> Result<(u32, u32), Invalid> {
+        let sizes = FlashDriverSizes { read_len, write_len, page_len };
         let Region { sectors, sector_len, .. } = Region::new(range, 1 << 20, sizes, MIN_SECTOR_LEN);
         Ok((sectors?, sector_len))
     }
 
     #[test]
     fn pages_are_grouped_into_sectors() {
-        assert_eq!(sectors(4096..65_536, [1, 4, 4096]), Ok((15, 4096)));
-        assert_eq!(sectors(128..8320, [4, 1, 128]), Ok((8, 1024)));
-        assert_eq!(sectors(0..16_384, [1, 256, 256]), Ok((8, 2048)));
-        assert_eq!(sectors(0..16_384, [64, 4, 4096]), Err(Invalid::FlashReadSize));
+        assert_eq!(sectors(4096..65_536, 1, 4, 4096), Ok((15, 4096)));
+        assert_eq!(sectors(128..8320, 4, 1, 128), Ok((8, 1024)));
+        assert_eq!(sectors(0..16_384, 1, 256, 256), Ok((8, 2048)));
+        assert_eq!(sectors(0..16_384, 64, 4, 4096), Err(Invalid::FlashReadSize));
     }
 
     #[test]
@@ -321,12 +359,13 @@ mod tests {
             (4096..9216, Invalid::FlashCapacity),
             (0..3072, Invalid::FlashTooShort),
         ] {
-            let flash = || BlockingFlash::new(Chip::<1, 8>([0xff; 8192], false), range.clone());
+            let flash = || BlockingFlash::new(FakeNorFlash::<1, 8>::filled_with(0xff), range.clone());
             assert_eq!(flash().checked().err(), Some(mistake.into()));
             let unchecked = block_on(Contents::open(flash(), &mut [0; 1028])).err();
             assert_eq!(unchecked, Some(Error::from(Invalid::Geometry).into()));
         }
-        let with_sectors_of = |len| Flash::with_sector_len(Chip::<1, 8>([0xff; 8192], false), 0..4096, len).checked();
+        let with_sectors_of =
+            |len| Flash::with_sector_len(FakeNorFlash::<1, 8>::filled_with(0xff), 0..4096, len).checked();
         assert_eq!(with_sectors_of(512).err(), Some(Invalid::Geometry.into()));
         assert!(with_sectors_of(1024).is_ok());
     }

@@ -1,4 +1,4 @@
-//! The async group consumer.
+//! The async group consumer. Each call drives the sans-IO consumer until a condition holds.
 
 use super::consumer::take_commit_error;
 use super::driver::drive;
@@ -10,8 +10,12 @@ use core::task::Poll;
 use core::time::Duration;
 use kafka_view::compression::Decompressor;
 
-/// While buffered records are handed over, the consumer gets a round this often, for its heartbeats and commits.
-const ROUND_MS: u64 = 10;
+/// While the application receives buffered records, the consumer runs a step this often, for its heartbeats and commits.
+const MAX_STEP_INTERVAL_MS: u64 = 10;
+
+/// A call waits for this many times `request_timeout_ms`. The longer limit allows for one lost request.
+const JOIN_TIMEOUT_FACTOR: u64 = 1;
+const COMMIT_TIMEOUT_FACTOR: u64 = 2;
 
 /// An async member of a consumer group.
 ///
@@ -27,8 +31,8 @@ pub struct GroupConsumer<'m, N> {
     pub(crate) network: N,
 }
 
-/// What a call waits for.
-type Goal<'m> = fn(&mut group::GroupConsumer<'m>) -> Option<Result<(), Error>>;
+/// What a call waits for. The function returns the call's result once there is one.
+type GroupWaitCondition<'m> = fn(&mut group::GroupConsumer<'m>) -> Option<Result<(), Error>>;
 
 impl<'m, N: Network> GroupConsumer<'m, N> {
     /// Creates a member, which joins its group during the first call.
@@ -42,14 +46,15 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, B>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        Ok(GroupConsumer { machine: group::GroupConsumer::new(config, memory, network.entropy())?, network })
+        let machine = group::GroupConsumer::new(config, memory, network.entropy())?;
+        Ok(GroupConsumer { machine, network })
     }
 
     /// Creates a member, and waits until it has joined its group.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
+    /// The errors of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
     pub async fn connect<const S: usize, const P: usize, const T: usize, const B: usize>(
         network: N,
         config: &'m GroupConfig<'m>,
@@ -67,18 +72,18 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The login fails, the broker lacks KIP-848 or refuses the member, or it takes longer than
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        self.complete(1, |machine| match machine.member_epoch() {
+        self.await_response(JOIN_TIMEOUT_FACTOR, |machine| match machine.member_epoch() {
             0 => machine.context().take_error().map(Err),
             _ => Some(Ok(())),
         })
         .await
     }
 
-    /// Finishes the previous record, and waits for the next, through any outage or rebalance. A canceled call takes none.
+    /// Finishes the previous record, and waits for the next, through any outage or rebalance. A canceled call consumes no record.
     ///
     /// # Errors
     ///
-    /// Those of [`poll`](group::GroupConsumer::poll).
+    /// The errors of [`poll`](group::GroupConsumer::poll).
     pub async fn recv(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         if !self.has_record() {
             self.wait_for_record(NEVER).await;
@@ -90,7 +95,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of `recv`.
+    /// The errors of `recv`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Fetched<'_>>, ConsumeError> {
         if self.has_record() || self.wait_for_record(millis(timeout)).await.is_some() {
             return self.machine.take_record().map(Some);
@@ -98,11 +103,11 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         Ok(None)
     }
 
-    /// Like [`recv`](Self::recv), but also returns the changes of the member's partitions, which `recv` passes over.
+    /// Like [`recv`](Self::recv), but also returns the changes of the member's partitions, which `recv` skips.
     ///
     /// # Errors
     ///
-    /// Those of `recv`.
+    /// The errors of `recv`.
     pub async fn recv_event(&mut self) -> Result<Event<'_>, ConsumeError> {
         if !self.has_event() {
             self.wait_for_event(NEVER).await;
@@ -114,7 +119,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of `recv`.
+    /// The errors of `recv`.
     pub async fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.has_event() || self.wait_for_event(millis(timeout)).await.is_some() {
             return self.machine.take().map(Some);
@@ -125,7 +130,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// Commits the returned records, including the latest, of the partitions that the member still owns. After a cancellation
     /// or a timeout, the commit continues during later calls.
     ///
-    /// It does not report partitions that went before the latest `recv`. [`recv_event`](Self::recv_event) shows those.
+    /// It does not report partitions that the member lost before the latest `recv`. [`recv_event`](Self::recv_event) does.
     ///
     /// # Errors
     ///
@@ -133,23 +138,24 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// closed, or it takes longer than twice `request_timeout_ms`.
     pub async fn commit(&mut self) -> Result<(), Error> {
         self.machine.commit()?;
-        self.complete(2, commit_result).await
+        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
+    /// Like [`commit`](Self::commit), but does not count the latest record as finished.
     #[cfg(feature = "alloc")]
     pub(crate) async fn commit_finished(&mut self) -> Result<(), Error> {
         self.machine.commit_finished()?;
-        self.complete(2, commit_result).await
+        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
     /// Like [`commit`](Self::commit), for [one offset](group::GroupConsumer::commit_offset): the next one to process.
     ///
     /// # Errors
     ///
-    /// Those of `commit`, the offset is negative, or the member does not own the partition.
+    /// The errors of `commit`, the offset is negative, or the member does not own the partition.
     pub async fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.machine.commit_offset(topic, partition, offset)?;
-        self.complete(2, commit_result).await
+        self.await_response(COMMIT_TIMEOUT_FACTOR, commit_result).await
     }
 
     /// Sends heartbeats and commits for a time, and asks for no records. The latest record stays unfinished, and a revoked
@@ -173,14 +179,14 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The commit has failed, or it takes longer than twice `request_timeout_ms`.
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
-        self.complete(2, |machine| machine.is_closed().then(|| machine.commit_result().unwrap_or(Ok(())))).await
+        self.await_response(COMMIT_TIMEOUT_FACTOR, close_result).await
     }
 
     /// Continues a partition at another position. See [`group::GroupConsumer::seek`].
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn seek(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.machine.seek(topic, partition, start)
     }
@@ -189,7 +195,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         self.machine.pause(topic, partition)
     }
@@ -198,7 +204,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     ///
     /// # Errors
     ///
-    /// Those of that method.
+    /// The errors of that method.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
         self.machine.resume(topic, partition)
     }
@@ -223,43 +229,53 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         &self.network
     }
 
-    /// Whether a record or an error can be taken without a round.
+    /// Whether a record or an error can be returned without running a step first.
     pub(crate) fn has_record(&mut self) -> bool {
-        self.machine.poll_record_ready().is_ready() && self.is_up_to_date()
+        self.machine.poll_record_ready().is_ready() && self.has_stepped_recently()
     }
 
-    /// Whether an event or an error can be taken without a round.
+    /// Whether an event or an error can be returned without running a step first.
     pub(crate) fn has_event(&mut self) -> bool {
-        self.machine.poll_ready().is_ready() && self.is_up_to_date()
+        self.machine.poll_ready().is_ready() && self.has_stepped_recently()
     }
 
-    /// Any job may have been a long one, so every record costs a look at the clock.
-    fn is_up_to_date(&mut self) -> bool {
-        self.network.now().uptime() < self.machine.context().now() + ROUND_MS
+    /// This reads the clock for every record, because the application may have spent a long time on the previous one.
+    fn has_stepped_recently(&mut self) -> bool {
+        self.network.now().uptime() < self.machine.context().now() + MAX_STEP_INTERVAL_MS
     }
 
     pub(crate) fn wait_for_record(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.run(timeout_ms, |machine| reached(machine.poll_record_ready()))
+        self.run(timeout_ms, |machine| ok_if_ready(machine.poll_record_ready()))
     }
 
     pub(crate) fn wait_for_event(&mut self, timeout_ms: u64) -> impl Future<Output = Option<Result<(), Error>>> {
-        self.run(timeout_ms, |machine| reached(machine.poll_ready()))
+        self.run(timeout_ms, |machine| ok_if_ready(machine.poll_ready()))
     }
 
-    /// Waits for at most as long as that many `requests` may take.
-    async fn complete(&mut self, requests: u64, goal: Goal<'m>) -> Result<(), Error> {
-        let timeout_ms = requests * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, goal).await.unwrap_or(Err(self.machine.context().cause()))
+    /// Drives the consumer until the condition holds, for at most `timeout_factor` times `request_timeout_ms`.
+    async fn await_response(&mut self, timeout_factor: u64, condition: GroupWaitCondition<'m>) -> Result<(), Error> {
+        let timeout_ms = timeout_factor * u64::from(self.machine.context().config().request_timeout_ms);
+        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().cause()))
     }
 
-    fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<Result<(), Error>>> {
+    /// Drives the consumer until the condition holds. The future returns `None` after the timeout.
+    fn run(
+        &mut self,
+        timeout_ms: u64,
+        condition: GroupWaitCondition<'m>,
+    ) -> impl Future<Output = Option<Result<(), Error>>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        drive(&mut self.network, &mut self.machine, deadline, goal)
+        drive(&mut self.network, &mut self.machine, deadline, condition)
     }
 }
 
-fn reached(poll: Poll<()>) -> Option<Result<(), Error>> {
+fn ok_if_ready(poll: Poll<()>) -> Option<Result<(), Error>> {
     poll.is_ready().then_some(Ok(()))
+}
+
+/// The result of the last commit, once the member has left its group.
+fn close_result(machine: &mut group::GroupConsumer<'_>) -> Option<Result<(), Error>> {
+    machine.is_closed().then(|| machine.commit_result().unwrap_or(Ok(())))
 }
 
 fn commit_result(machine: &mut group::GroupConsumer<'_>) -> Option<Result<(), Error>> {

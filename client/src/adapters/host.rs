@@ -1,8 +1,8 @@
-//! What the networks of hosts share: clocks, entropy, TLS, errors, and the order of addresses.
+//! What `StdNetwork` and `TokioNetwork` share: clocks, entropy, TLS, errors, and the order in which to try IP addresses.
 
-use super::driver::MAX_PIECES;
+use super::driver::MAX_WRITE_SLICES;
 #[cfg(feature = "rustls")]
-pub(super) use super::tls_session::Session;
+pub(super) use super::tls_session::TlsSession;
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
@@ -16,21 +16,22 @@ use std::vec::Vec;
 const MAX_WAIT_MS: u64 = 3_600_000;
 
 /// A connection that ends sooner may have led to a broken or a wrong broker.
-const PROVEN_MS: u64 = 60_000;
+const MIN_HEALTHY_CONNECTION_MS: u64 = 60_000;
 
 /// The networks of hosts have as many sockets as any client uses.
 pub(super) const SOCKETS: usize = u16::MAX as usize;
 
 const MAX_SUSPECTS: usize = 64;
 
-pub(super) struct Host {
+/// The parts of a host's network that do not depend on its kind of socket.
+pub(super) struct HostServices {
     pub clock: HostClock,
     #[cfg(feature = "rustls")]
     pub tls: Option<super::tls::Tls>,
     entropy: [u8; 32],
     pub last_error: Option<io::Error>,
-    pub suspects: Suspects,
-    /// The recent warnings, with their uptimes.
+    pub suspects: SuspectAddresses,
+    /// The text and uptime of each recent warning.
     #[cfg(feature = "log")]
     warnings: Vec<(String, u64)>,
 }
@@ -41,15 +42,15 @@ pub(crate) struct HostClock {
     start: Instant,
     latest: Time,
     /// The millisecond of the wall clock in which `latest` was read.
-    valid: core::ops::Range<SystemTime>,
+    valid_during: core::ops::Range<SystemTime>,
 }
 
 /// Without rustls, no connection has a TLS session.
 #[cfg(not(feature = "rustls"))]
-pub(super) enum Session {}
+pub(super) enum TlsSession {}
 
 #[cfg(not(feature = "rustls"))]
-impl Session {
+impl TlsSession {
     pub fn read(&mut self, _: &mut impl io::Read, _: &mut [u8]) -> io::Result<usize> {
         match *self {}
     }
@@ -63,23 +64,35 @@ impl Session {
 ///
 /// An address can accept connections and still be useless, so trying the others only after a refusal is not enough.
 #[derive(Clone, Default)]
-pub(super) struct Suspects(Vec<SocketAddr>);
+pub(super) struct SuspectAddresses(Vec<SocketAddr>);
 
-/// How a connection has fared.
+/// What decides whether a connection's IP address becomes a suspect when the connection ends.
 #[derive(Default)]
-pub(super) struct Trial {
-    /// Its IP address, once it is connected.
+pub(super) struct ConnectionHistory {
+    /// The peer's IP address, once the socket is connected.
     pub address: Option<SocketAddr>,
     pub started_at: u64,
     pub has_received: bool,
 }
 
-impl Suspects {
+impl SuspectAddresses {
     /// The order in which to try a host's addresses: the resolver's, but with the suspects last.
     pub fn sort(&self, addresses: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
         let mut addresses = Vec::from_iter(addresses);
         addresses.sort_by_key(|address| self.0.iter().position(|suspect| suspect == address));
         addresses
+    }
+
+    /// Makes an address the latest suspect, and forgets the oldest if there are too many.
+    fn insert(&mut self, address: SocketAddr) {
+        self.remove(address);
+        self.0.push(address);
+        let excess = self.0.len().saturating_sub(MAX_SUSPECTS);
+        self.0.drain(..excess);
+    }
+
+    fn remove(&mut self, address: SocketAddr) {
+        self.0.retain(|suspect| *suspect != address);
     }
 }
 
@@ -87,7 +100,7 @@ impl HostClock {
     /// Reads the wall clock, and the monotonic one only once per millisecond.
     pub fn now(&mut self) -> Time {
         let wall = SystemTime::now();
-        if !self.valid.contains(&wall) {
+        if !self.valid_during.contains(&wall) {
             self.read_clocks(wall);
         }
         self.latest
@@ -95,8 +108,8 @@ impl HostClock {
 
     fn read_clocks(&mut self, wall: SystemTime) {
         let unix = wall.duration_since(SystemTime::UNIX_EPOCH).ok();
-        let rest = 1_000_000 - unix.map_or(0, |unix| unix.subsec_nanos() % 1_000_000);
-        self.valid = wall..wall.checked_add(Duration::from_nanos(rest.into())).unwrap_or(wall);
+        let nanos_left = 1_000_000 - unix.map_or(0, |unix| unix.subsec_nanos() % 1_000_000);
+        self.valid_during = wall..wall.checked_add(Duration::from_nanos(nanos_left.into())).unwrap_or(wall);
         let uptime_ms = self.start.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
         self.latest = Time::new(uptime_ms, unix.and_then(|unix| unix.as_millis().try_into().ok()));
     }
@@ -104,23 +117,24 @@ impl HostClock {
     /// How long to wait for a deadline.
     pub fn time_until(&mut self, deadline_ms: u64) -> Duration {
         self.read_clocks(SystemTime::now());
-        self.valid.end = self.valid.start; // the wait has to show, even if the wall clock is stopped
+        // The next `now` must see the time that the wait took, even if the wall clock is stopped.
+        self.valid_during.end = self.valid_during.start;
         Duration::from_millis(deadline_ms.saturating_sub(self.latest.uptime_ms).min(MAX_WAIT_MS))
     }
 }
 
-impl Host {
+impl HostServices {
     pub fn new() -> io::Result<Self> {
         let mut entropy = [0; 32];
         getrandom::getrandom(&mut entropy).map_err(|error| io::Error::other(std::format!("no entropy: {error}")))?;
-        let valid = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
-        Ok(Host {
-            clock: HostClock { start: Instant::now(), latest: Time::new(0, None), valid },
+        let valid_during = SystemTime::UNIX_EPOCH..SystemTime::UNIX_EPOCH;
+        Ok(HostServices {
+            clock: HostClock { start: Instant::now(), latest: Time::new(0, None), valid_during },
             #[cfg(feature = "rustls")]
             tls: None,
             entropy,
             last_error: None,
-            suspects: Suspects::default(),
+            suspects: SuspectAddresses::default(),
             #[cfg(feature = "log")]
             warnings: Vec::new(),
         })
@@ -128,10 +142,10 @@ impl Host {
 
     /// The TLS session for a new connection to `name`, if the network uses TLS.
     #[cfg_attr(not(feature = "rustls"), expect(unused_variables))]
-    pub fn session(&self, name: &str) -> io::Result<Option<Session>> {
+    pub fn start_tls(&self, name: &str) -> io::Result<Option<TlsSession>> {
         #[cfg(feature = "rustls")]
         if let Some(tls) = &self.tls {
-            return tls.connect(name).map(|connection| Some(Session::new(connection)));
+            return tls.connect(name).map(|connection| Some(TlsSession::new(connection)));
         }
         Ok(None)
     }
@@ -145,40 +159,43 @@ impl Host {
         entropy
     }
 
-    /// Judges the address of a connection that has ended.
-    pub fn closed(&mut self, trial: &Trial) {
-        let Some(address) = trial.address else { return };
-        let is_proven = trial.has_received && self.clock.now().uptime_ms >= trial.started_at + PROVEN_MS;
-        let suspects = &mut self.suspects.0;
-        suspects.retain(|suspect| *suspect != address);
-        suspects.extend((!is_proven).then_some(address));
-        suspects.drain(..suspects.len().saturating_sub(MAX_SUSPECTS));
+    /// Updates the suspects after a connection has ended.
+    pub fn on_closed(&mut self, history: &ConnectionHistory) {
+        let Some(address) = history.address else { return };
+        let was_healthy =
+            history.has_received && self.clock.now().uptime_ms >= history.started_at + MIN_HEALTHY_CONNECTION_MS;
+        if was_healthy {
+            self.suspects.remove(address);
+        } else {
+            self.suspects.insert(address);
+        }
     }
 
-    /// Classifies an error, and keeps it with the peer's address.
-    pub fn failure(&mut self, peer: &str, error: io::Error) -> NetworkError {
-        let (kind, error) = (error.kind(), PeerError { peer: peer.into(), source: error });
-        // The client's own warning has only the kind.
+    /// Keeps an error with the peer's address for `last_error`, and returns its class.
+    pub fn record_error(&mut self, peer: &str, error: io::Error) -> NetworkError {
+        let kind = error.kind();
+        let error = PeerError { peer: peer.into(), source: error };
+        // The client's own warning names only the class, which says little for these three.
         #[cfg(feature = "log")]
         if matches!(classify(kind), NetworkError::Resolve | NetworkError::Tls | NetworkError::Other) {
             let text = std::format!("{error}");
-            let level = if self.take_warning(&text) { log::Level::Warn } else { log::Level::Debug };
+            let level = if self.admit_warning(&text) { log::Level::Warn } else { log::Level::Debug };
             log::log!(level, "{:?}", kafka_view::Str::from(text.as_str()));
         }
         self.last_error = Some(io::Error::new(kind, error));
         classify(kind)
     }
 
-    /// Returns whether to warn with this text. The same warning then pauses.
+    /// Returns whether to log this text as a warning. The same text is then refused for a while.
     #[cfg(feature = "log")]
-    fn take_warning(&mut self, text: &str) -> bool {
+    fn admit_warning(&mut self, text: &str) -> bool {
         let now = self.clock.now().uptime_ms;
         self.warnings.retain(|(_, at)| now < at + crate::trace::QUIET_MS);
-        let is_news = self.warnings.iter().all(|(known, _)| known != text);
-        if is_news {
+        let is_new = self.warnings.iter().all(|(known, _)| known != text);
+        if is_new {
             self.warnings.push((text.into(), now));
         }
-        is_news
+        is_new
     }
 }
 
@@ -215,22 +232,22 @@ impl core::error::Error for PeerError {
     }
 }
 
-/// Marks an error of the resolver, which has no kind of its own.
-pub(super) fn unresolved(error: io::Error) -> io::Error {
+/// Wraps a DNS error, which has no kind of its own, so that it is classified as [`NetworkError::Resolve`].
+pub(super) fn resolver_error(error: io::Error) -> io::Error {
     io::Error::new(ErrorKind::NotFound, error)
 }
 
 /// Turns a read or write of 0 bytes into an error.
-pub(super) fn nonzero(len: usize) -> io::Result<usize> {
+pub(super) fn fail_if_zero(len: usize) -> io::Result<usize> {
     if len == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(len) }
 }
 
-pub(super) fn io_slices<'a>(pieces: &[&'a [u8]]) -> heapless::Vec<IoSlice<'a>, MAX_PIECES> {
-    pieces.iter().take(MAX_PIECES).map(|piece| IoSlice::new(piece)).collect()
+pub(super) fn io_slices<'a>(pieces: &[&'a [u8]]) -> heapless::Vec<IoSlice<'a>, MAX_WRITE_SLICES> {
+    pieces.iter().take(MAX_WRITE_SLICES).map(|piece| IoSlice::new(piece)).collect()
 }
 
 /// Stores a socket's state in a table that grows on demand.
-pub(super) fn put<T>(sockets: &mut Vec<Option<T>>, socket: usize, state: T) {
+pub(super) fn insert_socket<T>(sockets: &mut Vec<Option<T>>, socket: usize, state: T) {
     sockets.resize_with(sockets.len().max(socket + 1), || None);
     if let Some(place) = sockets.get_mut(socket) {
         *place = Some(state);
@@ -242,8 +259,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_details_of_a_failure_are_news_once() {
-        let mut host = Host::new().unwrap();
-        assert_eq!(["a", "b", "a", "b"].map(|text| host.take_warning(text)), [true, true, false, false]);
+    fn the_details_of_a_failure_are_a_warning_only_once() {
+        let mut host = HostServices::new().unwrap();
+        assert_eq!(["a", "b", "a", "b"].map(|text| host.admit_warning(text)), [true, true, false, false]);
     }
 }

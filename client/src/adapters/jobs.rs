@@ -1,4 +1,7 @@
 //! Runs the records of a share group as concurrent tokio tasks.
+//!
+//! One loop receives records, spawns a job for each, renews the acquisition locks of the running jobs, and acknowledges each
+//! record when its job ends.
 
 use super::network::Network;
 use super::share::ShareConsumer;
@@ -12,30 +15,35 @@ use std::time::Instant;
 use std::vec::Vec;
 use tokio::task::{Id, JoinSet};
 
-/// The brokers' default, until one has named its own.
+/// Kafka's default lock duration. It applies until a broker has reported the actual one.
 const DEFAULT_LOCK_MS: u32 = 30_000;
 
 /// A job's first renewal comes after this fraction of a lock, because a prefetched record may have only a sixteenth left.
-const FIRST_RENEWAL: u32 = 32;
+const FIRST_RENEWAL_DIVISOR: u32 = 32;
 const RENEWALS_PER_LOCK: u32 = 3;
 
+/// The jobs that have been spawned, and whose records are not acknowledged yet.
 #[derive(Default)]
-struct Jobs {
+struct RunningJobs {
     tasks: JoinSet<AcknowledgeType>,
-    running: Vec<Job>,
+    running: Vec<RunningJob>,
 }
 
-struct Job {
+/// Links a task to the record that it processes.
+struct RunningJob {
     task: Id,
     receipt: Receipt,
-    /// `None` once its lock cannot be renewed. The job goes on, and its acknowledgement may fail.
+    /// `None` once the record's lock cannot be renewed. The job goes on, and its acknowledgement may fail.
     renew_at: Option<Instant>,
 }
 
-enum Event {
-    Finished(Receipt, AcknowledgeType),
-    Ending(Result<(), ConsumeError>),
-    Other,
+/// What has ended one wait of [`ShareConsumer::serve`].
+enum ServeEvent {
+    JobFinished(Receipt, AcknowledgeType),
+    /// The application has asked to stop, or the consumer has failed.
+    Stop(Result<(), ConsumeError>),
+    /// A job was spawned, or a renewal is due.
+    Continue,
 }
 
 impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
@@ -50,8 +58,8 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
     ///
     /// # Errors
     ///
-    /// `limit` is 0. Those of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) come after the running jobs have
-    /// finished.
+    /// `limit` is 0. The errors of [`recv`](Self::recv) and [`acknowledge`](Self::acknowledge) are returned after the
+    /// running jobs have finished.
     pub async fn serve<F: Future<Output = AcknowledgeType> + Send + 'static>(
         &mut self,
         limit: usize,
@@ -64,54 +72,73 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         if self.machine.is_closing() {
             return Err(Error::from(Invalid::Closed).into());
         }
-        let (mut stop, mut jobs, mut end) = (pin!(stop), Jobs::default(), None);
+        let mut stop = pin!(stop);
+        let mut jobs = RunningJobs::default();
+        // Once this is set, no job starts, and the call returns it when the last job has finished.
+        let mut final_result = None;
         loop {
-            if let Some(result) = end.take_if(|_| jobs.running.is_empty()) {
-                return result;
-            }
-            self.renew_due(&mut jobs.running).await;
-            let (pause, has_room) = (jobs.until_renewal(), end.is_none() && jobs.running.len() < limit);
-            let next = async {
-                if !has_room {
-                    return Ok(self.run_for(pause).await.map(|()| None)?);
+            if let Some(result) = final_result {
+                if jobs.running.is_empty() {
+                    return result;
                 }
-                Ok(self.recv_timeout(pause).await?.map(|record| (record.receipt, start(record))))
+            }
+            self.renew_due_locks(&mut jobs.running).await;
+
+            let timeout = jobs.time_until_renewal();
+            let is_stopping = final_result.is_some();
+            let can_start_job = !is_stopping && jobs.running.len() < limit;
+            let next_job = async {
+                if !can_start_job {
+                    self.run_for(timeout).await?;
+                    return Ok(None);
+                }
+                let record = self.recv_timeout(timeout).await?;
+                Ok(record.map(|record| (record.receipt, start(record))))
             };
             let interruption = |context: &mut Context<'_>| match jobs.poll_finished(context) {
-                Poll::Pending if end.is_none() => stop.as_mut().poll(context).map(|_| Event::Ending(Ok(()))),
+                Poll::Pending if !is_stopping => stop.as_mut().poll(context).map(|_| ServeEvent::Stop(Ok(()))),
                 finished => finished,
             };
-            let event = match unless(interruption, next).await {
+            let event = match run_unless_interrupted(interruption, next_job).await {
                 Ok(Ok(Some((receipt, job)))) => {
-                    let renew_at = Some(Instant::now() + self.lock() / FIRST_RENEWAL);
-                    jobs.running.push(Job { task: jobs.tasks.spawn(job).id(), receipt, renew_at });
-                    Event::Other
+                    let renew_at = Some(Instant::now() + self.lock_duration() / FIRST_RENEWAL_DIVISOR);
+                    let task = jobs.tasks.spawn(job).id();
+                    jobs.running.push(RunningJob { task, receipt, renew_at });
+                    ServeEvent::Continue
                 }
-                Ok(Ok(None)) => Event::Other,
-                Ok(Err(error)) => Event::Ending(Err(error)),
+                Ok(Ok(None)) => ServeEvent::Continue,
+                Ok(Err(error)) => ServeEvent::Stop(Err(error)),
                 Err(event) => event,
             };
-            let ending = match event {
-                Event::Finished(receipt, kind) => self.acknowledge(receipt, kind).await.err().map(|it| Err(it.into())),
-                Event::Ending(result) => Some(result),
-                Event::Other => None,
+
+            let result = match event {
+                ServeEvent::JobFinished(receipt, kind) => match self.acknowledge(receipt, kind).await {
+                    Ok(()) => continue,
+                    Err(error) => Err(error.into()),
+                },
+                ServeEvent::Stop(result) => result,
+                ServeEvent::Continue => continue,
             };
-            end = end.filter(Result::is_err).or(ending).or(end);
+            // The first error is the one to return.
+            if !matches!(final_result, Some(Err(_))) {
+                final_result = Some(result);
+            }
         }
     }
 
-    /// Renews the locks that are due in one round trip.
-    async fn renew_due(&mut self, running: &mut [Job]) {
+    /// Renews all locks that are due, in one round trip if possible.
+    async fn renew_due_locks(&mut self, running: &mut [RunningJob]) {
         let now = Instant::now();
         let due = Vec::from_iter(running.iter_mut().filter(|job| job.renew_at.is_some_and(|at| at <= now)));
         if due.is_empty() {
             return;
         }
-        let together = self.renew_all(Vec::from_iter(due.iter().map(|job| job.receipt))).await;
+        let receipts = Vec::from_iter(due.iter().map(|job| job.receipt));
+        let are_all_renewed = self.renew_all(receipts).await.is_ok();
         for job in due {
-            // One lost lock fails the renewals of its whole partition.
-            let result = if together.is_ok() { together } else { self.renew(job.receipt).await };
-            job.renew_at = result.ok().map(|()| now + self.lock() / RENEWALS_PER_LOCK);
+            // One lost lock fails the renewals of its whole partition, so each is then repeated alone.
+            let result = if are_all_renewed { Ok(()) } else { self.renew(job.receipt).await };
+            job.renew_at = result.ok().map(|()| now + self.lock_duration() / RENEWALS_PER_LOCK);
             match result {
                 Ok(()) | Err(Error::Unsupported(_)) => {}
                 Err(error) => warn!("the lock of a running job cannot be renewed: {}", error),
@@ -119,28 +146,34 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'_, N, H> {
         }
     }
 
-    fn lock(&self) -> Duration {
+    fn lock_duration(&self) -> Duration {
         Duration::from_millis(self.machine().lock_timeout_ms().unwrap_or(DEFAULT_LOCK_MS).into())
     }
 }
 
-impl Jobs {
-    /// Rounded up, because the consumer counts whole milliseconds.
-    fn until_renewal(&self) -> Duration {
-        let first = self.running.iter().filter_map(|job| job.renew_at).min();
-        first.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()) + Duration::from_millis(1))
+impl RunningJobs {
+    /// The time until the next renewal. It is rounded up, because the consumer counts whole milliseconds.
+    fn time_until_renewal(&self) -> Duration {
+        match self.running.iter().filter_map(|job| job.renew_at).min() {
+            Some(renew_at) => renew_at.saturating_duration_since(Instant::now()) + Duration::from_millis(1),
+            None => Duration::MAX,
+        }
     }
 
-    fn poll_finished(&mut self, context: &mut Context<'_>) -> Poll<Event> {
+    /// Removes a job that has finished. If the job has panicked, its record is to be released.
+    fn poll_finished(&mut self, context: &mut Context<'_>) -> Poll<ServeEvent> {
         let Poll::Ready(Some(result)) = self.tasks.poll_join_next_with_id(context) else { return Poll::Pending };
         let (task, kind) = result.unwrap_or_else(|error| (error.id(), AcknowledgeType::RELEASE));
-        let index = self.running.iter().position(|job| job.task == task);
-        Poll::Ready(index.map_or(Event::Other, |index| Event::Finished(self.running.swap_remove(index).receipt, kind)))
+        let Some(index) = self.running.iter().position(|job| job.task == task) else {
+            return Poll::Ready(ServeEvent::Continue);
+        };
+        let job = self.running.swap_remove(index);
+        Poll::Ready(ServeEvent::JobFinished(job.receipt, kind))
     }
 }
 
-/// Runs `future`, unless the `interruption` is ready first.
-async fn unless<T, E>(
+/// Runs `future`. If `interruption` is ready first, this drops the future, and returns the interruption's value as `Err`.
+async fn run_unless_interrupted<T, E>(
     mut interruption: impl FnMut(&mut Context<'_>) -> Poll<E>,
     future: impl Future<Output = T>,
 ) -> Result<T, E> {

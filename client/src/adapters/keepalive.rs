@@ -1,9 +1,9 @@
-//! TCP keepalive, which keeps a NAT from dropping an idle connection, and finds out if it has.
+//! TCP keepalive, which keeps a NAT from dropping an idle connection, and detects a connection that was dropped.
 
 use socket2::SockRef;
 use std::io;
 
-/// Whether the system lets a socket choose its keepalive times. Its own start after hours.
+/// Whether the system lets a socket choose its keepalive times. With the system's default times, the first probe comes after hours.
 pub(super) const IS_SUPPORTED: bool =
     cfg!(any(target_os = "android", target_os = "freebsd", target_os = "linux", target_os = "macos", windows));
 
@@ -21,7 +21,7 @@ pub fn enable_keepalive(stream: &tokio::net::TcpStream) -> io::Result<()> {
     enable(&stream.into())
 }
 
-/// A dead connection is trusted for no longer than the default `max_idle_ms` allows without keepalive.
+/// Turns on keepalive. Its times add up to the default `max_idle_ms`, so a dead connection lasts no longer than without it.
 #[cfg(any(target_os = "android", target_os = "freebsd", target_os = "linux", target_os = "macos", windows))]
 pub(super) fn enable(socket: &SockRef<'_>) -> io::Result<()> {
     use core::time::Duration;

@@ -1,4 +1,4 @@
-//! What a client needs from its platform.
+//! The [`Network`] trait, through which a client gets sockets, clocks and entropy from its platform.
 
 use crate::address::Address;
 use crate::error::NetworkError;
@@ -12,7 +12,7 @@ use crate::time::Time;
 pub trait Network {
     /// The number of sockets. A client with `Memory::on_heap` uses up to 128 of them, if it needs that many brokers.
     ///
-    /// The default stands for an unknown number. A client then keeps to the `SOCKETS` in the type of its `Memory`.
+    /// The default stands for an unknown number. A client then uses at most the `SOCKETS` in the type of its `Memory`.
     const SOCKETS: usize = usize::MAX;
 
     /// Reads the clocks.
@@ -44,7 +44,7 @@ pub trait Network {
         false
     }
 
-    /// Whether its connections send TCP keepalive probes, and so fail within three minutes if a NAT has dropped them.
+    /// Whether the network's connections send TCP keepalive probes, and so fail within three minutes if a NAT has dropped them.
     ///
     /// Idle connections then stay open for [`Config::max_idle_with_keepalive_ms`](crate::Config::max_idle_with_keepalive_ms).
     fn has_keepalive(&self) -> bool {
@@ -67,8 +67,8 @@ pub trait Network {
 
 /// Marks a [`Network`] that needs no executor, as the [`blocking`](crate::blocking) clients require.
 ///
-/// Its futures block, or poll the hardware each time that they are polled. An `EmbeddedNetwork` has the mark if its `Clock`
-/// has it.
+/// Its futures block, or poll the hardware each time that they are polled. An `EmbeddedNetwork` is `Blocking` if its `Clock`
+/// is.
 ///
 /// ```compile_fail,E0277
 /// use kafka_view_client::{Config, adapters::TokioNetwork, blocking::Connection};
@@ -80,7 +80,7 @@ pub trait Blocking {}
 
 impl<N: Blocking> Blocking for &mut N {}
 
-/// Lends a network to a client, so that it outlives a failed `connect`. The sockets stay open when the client is dropped.
+/// Lends a network to a client, so that the network outlives a failed `connect`. The sockets stay open when the client is dropped.
 impl<N: Network> Network for &mut N {
     const SOCKETS: usize = N::SOCKETS;
 

@@ -1,11 +1,11 @@
-//! The async outbox.
+//! The async outbox. Its calls alternate between work on the storage and I/O on the network, until a condition holds.
 
 use super::driver::{CallPhase, drive_within};
 use super::network::Network;
 use crate::error::Error;
 use crate::outbox::{self, Handler, Obstacle, OutboxConfig, OutboxError, Status, Storage, StoredRecord};
 use crate::producer::{Memory, Record};
-use crate::time::{NEVER, millis};
+use crate::time::{NEVER, Time, millis};
 use core::fmt;
 use core::time::Duration;
 
@@ -23,12 +23,14 @@ pub struct Outbox<'m, S: Storage, N, H = ()> {
 
 /// What a call waits for.
 #[derive(Clone, Copy, PartialEq)]
-enum Goal {
-    /// Any work on the storage, which may make room.
-    Work,
+enum OutboxWaitCondition {
+    /// The outbox has done any work on the storage, which may have made room for a record.
+    StorageWork,
+    /// All records are forwarded.
     Empty,
-    /// The end of the open round, or the deadline.
+    /// The open round has ended, or the outbox is paused.
     Settled,
+    /// Only the deadline ends the call.
     Deadline,
 }
 
@@ -45,14 +47,15 @@ impl<'m, S: Storage, N: Network> Outbox<'m, S, N> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, K, P, T, B, Q>,
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
-        Ok(Outbox { machine: outbox::Outbox::new(storage, config, memory, network.entropy())?, network })
+        let machine = outbox::Outbox::new(storage, config, memory, network.entropy())?;
+        Ok(Outbox { machine, network })
     }
 
     /// Creates an outbox, and reads its storage. A blank one becomes an empty outbox.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new) and [`sync`](Self::sync). To [`format`](Self::format) a storage that is refused, call
+    /// The errors of [`new`](Self::new) and [`sync`](Self::sync). To [`format`](Self::format) a storage that is refused, call
     /// these two instead.
     pub async fn open<const K: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         storage: S,
@@ -65,7 +68,7 @@ impl<'m, S: Storage, N: Network> Outbox<'m, S, N> {
         Ok(outbox)
     }
 
-    /// Passes each record that the cluster will never take to `handler`, with the reason. The record then leaves the outbox.
+    /// Passes each record that the cluster will never accept to `handler`, with the reason. The record then leaves the outbox.
     pub fn on_refusal<H: FnMut(&StoredRecord<'_>, Error)>(self, handler: H) -> Outbox<'m, S, N, H> {
         self.with_handler(handler)
     }
@@ -81,7 +84,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     ///
     /// # Errors
     ///
-    /// Those of `send_record`.
+    /// The errors of `send_record`.
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), OutboxError<S::Error>> {
         let mut record = Record::new(topic, value);
         record.key = key;
@@ -103,7 +106,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
                 Err(OutboxError::Full) => {}
                 result => return result,
             }
-            self.run(Goal::Work, NEVER, &mut held_since).await?;
+            self.run(OutboxWaitCondition::StorageWork, NEVER, &mut held_since).await?;
         }
     }
 
@@ -139,33 +142,37 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     /// the [`status`](Self::status).
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
-        self.run(Goal::Deadline, deadline, &mut { NEVER }).await
+        let mut held_since = NEVER;
+        self.run(OutboxWaitCondition::Deadline, deadline, &mut held_since).await
     }
 
     /// Confirms the accepted records, and forwards until none waits. It waits through any outage.
     ///
     /// # Errors
     ///
-    /// Those of [`sync`](Self::sync) and [`run_for`](Self::run_for). Also, the records are [held](OutboxError::Held) for
+    /// The errors of [`sync`](Self::sync) and [`run_for`](Self::run_for). Also, the records are [held](OutboxError::Held) for
     /// something that needs an operator, or some have been [refused](OutboxError::Refused) since the last `flush`.
     pub async fn flush(&mut self) -> Result<(), OutboxError<S::Error>> {
         self.sync().await?;
         self.machine.flush();
-        self.run(Goal::Empty, NEVER, &mut { NEVER }).await?;
+        let mut held_since = NEVER;
+        self.run(OutboxWaitCondition::Empty, NEVER, &mut held_since).await?;
         self.machine.take_refused().map_or(Ok(()), Err)
     }
 
-    /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether it has.
+    /// Forwards until the open round has ended, for at most `limit`, and starts no other. Returns whether the round has ended.
     ///
     /// Call it before a planned shutdown. The next start then has nothing to send again, and so no possible duplicates.
     /// A paused outbox returns at once.
     ///
     /// # Errors
     ///
-    /// Those of [`run_for`](Self::run_for).
+    /// The errors of [`run_for`](Self::run_for).
     pub async fn settle(&mut self, limit: Duration) -> Result<bool, OutboxError<S::Error>> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(limit));
-        self.run(Goal::Settled, deadline, &mut { NEVER }).await.map(|()| self.machine.is_settled())
+        let mut held_since = NEVER;
+        self.run(OutboxWaitCondition::Settled, deadline, &mut held_since).await?;
+        Ok(self.machine.is_settled())
     }
 
     /// The backlog, the counters, and what keeps the records from moving.
@@ -192,7 +199,7 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         &self.machine
     }
 
-    /// The same, for the rarer calls that change it.
+    /// The outbox without its network, for the rarer calls that change it.
     pub fn machine_mut(&mut self) -> &mut outbox::Outbox<'m, S, H> {
         &mut self.machine
     }
@@ -211,10 +218,18 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
         &self.network
     }
 
-    /// `held_since` is the uptime from which the caller has seen an obstacle that needs an operator.
-    async fn run(&mut self, goal: Goal, deadline: u64, held_since: &mut u64) -> Result<(), OutboxError<S::Error>> {
-        self.machine.set_settling(goal == Goal::Settled);
-        let watches_holds = matches!(goal, Goal::Work | Goal::Empty);
+    /// Forwards records until the condition holds, or until the deadline.
+    ///
+    /// `held_since` is the uptime since which the application's call has seen an obstacle that needs an operator, or `NEVER`.
+    async fn run(
+        &mut self,
+        condition: OutboxWaitCondition,
+        deadline: u64,
+        held_since: &mut u64,
+    ) -> Result<(), OutboxError<S::Error>> {
+        self.machine.set_settling(condition == OutboxWaitCondition::Settled);
+        // These calls have no deadline, so they would otherwise wait for the operator forever.
+        let fails_when_held = matches!(condition, OutboxWaitCondition::StorageWork | OutboxWaitCondition::Empty);
         let mut phase = CallPhase::First;
         loop {
             let now = self.network.now();
@@ -222,34 +237,29 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
             if is_due {
                 self.machine.work(now).await?;
             }
-            let is_reached = match goal {
-                Goal::Work => is_due,
-                Goal::Empty => self.machine.is_empty(),
-                Goal::Settled => self.machine.is_settled() || self.machine.obstacle() == Some(Obstacle::Paused),
-                Goal::Deadline => false,
+            let is_reached = match condition {
+                OutboxWaitCondition::StorageWork => is_due,
+                OutboxWaitCondition::Empty => self.machine.is_empty(),
+                OutboxWaitCondition::Settled => {
+                    self.machine.is_settled() || self.machine.obstacle() == Some(Obstacle::Paused)
+                }
+                OutboxWaitCondition::Deadline => false,
             };
             if is_reached {
                 return Ok(());
             }
-            let hold = hold(&self.machine).filter(|_| watches_holds);
-            // A wrong password takes turns with the outage of a dead bootstrap address.
-            match self.machine.obstacle() {
-                None => *held_since = NEVER,
-                Some(_) if hold.is_some() => *held_since = now.uptime().min(*held_since),
-                Some(_) => {}
-            }
-            let gives_up_at = hold.map_or(NEVER, |(_, patience_ms)| *held_since + u64::from(patience_ms));
-            if let Some((obstacle, _)) = hold.filter(|_| now.uptime() >= gives_up_at) {
-                return Err(OutboxError::Held(obstacle));
-            }
+
+            let gives_up_at = if fails_when_held { check_obstacle(&self.machine, held_since, now)? } else { NEVER };
+            let is_held = gives_up_at != NEVER;
+
             let check = move |machine: &mut outbox::Outbox<'m, S, H>| {
-                let has_changed = watches_holds && self::hold(machine).is_some() != hold.is_some();
+                let has_changed = fails_when_held && operator_obstacle(machine).is_some() != is_held;
                 (has_changed || machine.was_due()).then_some(())
             };
             drive_within(&mut self.network, &mut self.machine, deadline.min(gives_up_at), phase, |_| NEVER, check)
                 .await;
             phase = CallPhase::Later;
-            // The time is that before the work, so each call ends with a turn of both.
+            // `now` was read before the storage work, so both the storage and the network get one turn after the deadline.
             if now.uptime_ms >= deadline {
                 return Ok(());
             }
@@ -257,18 +267,45 @@ impl<'m, S: Storage, N: Network, H: Handler> Outbox<'m, S, N, H> {
     }
 }
 
-/// An obstacle that needs an operator, and how long a call waits for it to pass.
-fn hold(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) -> Option<(Obstacle, u32)> {
+/// Fails if an obstacle that needs an operator has outlasted its grace period. Otherwise returns when it will have, or `NEVER`.
+fn check_obstacle<S: Storage>(
+    outbox: &outbox::Outbox<'_, S, impl Handler>,
+    held_since: &mut u64,
+    now: Time,
+) -> Result<u64, OutboxError<S::Error>> {
+    let Some(OperatorObstacle { obstacle, grace_period_ms }) = operator_obstacle(outbox) else {
+        // An outage does not restart the timer, because a wrong password can alternate with a dead bootstrap address.
+        if outbox.obstacle().is_none() {
+            *held_since = NEVER;
+        }
+        return Ok(NEVER);
+    };
+    *held_since = now.uptime().min(*held_since);
+    let gives_up_at = *held_since + u64::from(grace_period_ms);
+    if now.uptime() >= gives_up_at { Err(OutboxError::Held(obstacle)) } else { Ok(gives_up_at) }
+}
+
+/// An obstacle that will probably last until an operator acts.
+struct OperatorObstacle {
+    obstacle: Obstacle,
+    /// How long a call waits for the obstacle to pass before it fails with [`OutboxError::Held`].
+    grace_period_ms: u32,
+}
+
+/// Returns the outbox's obstacle, unless that is only an outage.
+fn operator_obstacle(outbox: &outbox::Outbox<'_, impl Storage, impl Handler>) -> Option<OperatorObstacle> {
     let config = outbox.config();
-    match outbox.obstacle()? {
-        Obstacle::Outage(_) => None,
+    let obstacle = outbox.obstacle()?;
+    let grace_period_ms = match obstacle {
+        Obstacle::Outage(_) => return None,
         // The application cannot resume the outbox during its own call.
-        Obstacle::Paused => Some((Obstacle::Paused, 0)),
-        // A missing topic may be on its way.
-        obstacle @ Obstacle::Fault(error) if error.is_retriable() => Some((obstacle, config.request_timeout_ms)),
-        // It may have been repaired since the last attempt.
-        obstacle => Some((obstacle, config.max_backoff_ms.saturating_mul(2))),
-    }
+        Obstacle::Paused => 0,
+        // A missing topic may be about to be created.
+        Obstacle::Fault(error) if error.is_retriable() => config.request_timeout_ms,
+        // The cause may have been repaired since the last attempt.
+        _ => config.max_backoff_ms.saturating_mul(2),
+    };
+    Some(OperatorObstacle { obstacle, grace_period_ms })
 }
 
 impl<S: Storage, N, H> fmt::Debug for Outbox<'_, S, N, H> {

@@ -1,4 +1,4 @@
-//! The async producer.
+//! The async producer. Each call drives the sans-IO producer until a condition holds, and reports the outcomes that arrive.
 
 use super::driver::{CallPhase, drive_within};
 use super::network::Network;
@@ -9,8 +9,9 @@ use core::fmt;
 use core::time::Duration;
 use kafka_view::records::RecordBatch;
 
-/// How often a waiting record is offered again. It may also get memory because its leader has become reachable.
-pub(crate) const RETRY_MS: u64 = 1000;
+/// How often a record that waits for memory is offered again, even if no batch has left. The record may also get memory
+/// because its leader has become reachable.
+pub(crate) const SEND_RETRY_MS: u64 = 1000;
 
 /// An async producer.
 ///
@@ -22,10 +23,11 @@ pub(crate) const RETRY_MS: u64 = 1000;
 pub struct Producer<'m, N, H = fn(&mut Delivery<'_, '_>)> {
     machine: producer::Producer<'m>,
     network: N,
-    outcomes: Outcomes<H>,
+    reporter: DeliveryReporter<H>,
 }
 
-struct Outcomes<H> {
+/// Passes outcomes to the application's handler, and counts the records that were not stored.
+struct DeliveryReporter<H> {
     handler: Option<H>,
     /// The failures that no call has returned yet.
     undelivered: Option<ProduceError>,
@@ -33,11 +35,14 @@ struct Outcomes<H> {
 
 /// What a call waits for.
 #[derive(Clone, Copy)]
-enum Goal {
+enum ProducerWaitCondition {
+    /// A broker has answered a Metadata request.
     Metadata,
-    /// A change that may make room for a record.
+    /// A batch has left its queue, which may have made room for a record.
     Room,
+    /// Every record has its outcome.
     Empty,
+    /// Only the deadline ends the call.
     Deadline,
 }
 
@@ -54,14 +59,14 @@ impl<'m, N: Network> Producer<'m, N> {
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
         let machine = producer::Producer::new(config, memory, network.entropy())?;
-        Ok(Producer { machine, network, outcomes: Outcomes { handler: None, undelivered: None } })
+        Ok(Producer { machine, network, reporter: DeliveryReporter { handler: None, undelivered: None } })
     }
 
     /// Creates a producer, and waits until a broker has answered it.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
+    /// The errors of [`new`](Self::new) and [`ready`](Self::ready). To try again with the same memory, call these two instead.
     pub async fn connect<const S: usize, const P: usize, const T: usize, const B: usize, const Q: usize>(
         network: N,
         config: &'m ProducerConfig<'m>,
@@ -74,8 +79,8 @@ impl<'m, N: Network> Producer<'m, N> {
 
     /// Passes every outcome to `handler`. After that, only [`flush`](Self::flush) reports undelivered records.
     pub fn on_delivery<H: FnMut(&mut Delivery<'_, '_>)>(self, handler: H) -> Producer<'m, N, H> {
-        let outcomes = Outcomes { handler: Some(handler), undelivered: self.outcomes.undelivered };
-        Producer { machine: self.machine, network: self.network, outcomes }
+        let reporter = DeliveryReporter { handler: Some(handler), undelivered: self.reporter.undelivered };
+        Producer { machine: self.machine, network: self.network, reporter }
     }
 }
 
@@ -89,7 +94,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         self.machine.brokers().refresh();
         let deadline =
             self.network.now().uptime() + u64::from(self.machine.brokers().context.config().request_timeout_ms);
-        match self.run(Goal::Metadata, deadline).await {
+        match self.run(ProducerWaitCondition::Metadata, deadline).await {
             Err(ProduceError::Client(error)) => Err(error),
             _ if self.machine.brokers().is_refreshing() => Err(self.machine.brokers().context.cause()),
             _ => Ok(()),
@@ -100,11 +105,11 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// Those of `send_record`.
+    /// The errors of `send_record`.
     pub async fn send(&mut self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<(), ProduceError> {
         let mut record = Record::new(topic, value);
         record.key = key;
-        self.accept(|machine, now| machine.send(&record, now)).await
+        self.send_when_possible(|machine, now| machine.send(&record, now)).await
     }
 
     /// Does the I/O that is due, waits while the memory is full, and queues a record. A later call sends it.
@@ -116,7 +121,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// The record is invalid or can never fit, earlier records were not delivered, or the client has an error that
     /// retrying is unlikely to fix. The producer stays usable.
     pub async fn send_record(&mut self, record: &Record<'_>) -> Result<(), ProduceError> {
-        self.accept(|machine, now| machine.send(record, now)).await
+        self.send_when_possible(|machine, now| machine.send(record, now)).await
     }
 
     /// Queues records that are at hand, and reads the clock once per batch instead of once per record.
@@ -125,11 +130,12 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// Those of [`send_record`](Self::send_record).
+    /// The errors of [`send_record`](Self::send_record).
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            if self.machine.is_due(now) || self.machine.send(&record, now).is_err() {
+            let is_queued = !self.machine.is_due(now) && self.machine.send(&record, now).is_ok();
+            if !is_queued {
                 self.send_record(&record).await?;
                 now = self.network.now();
             }
@@ -141,7 +147,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// Those of `send_record`.
+    /// The errors of `send_record`.
     pub async fn send_batch(
         &mut self,
         topic: &str,
@@ -149,7 +155,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         batch: RecordBatch<'_>,
         id: u32,
     ) -> Result<(), ProduceError> {
-        self.accept(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
+        self.send_when_possible(|machine, now| machine.send_batch(topic, partition, batch, id, now)).await
     }
 
     /// Waits until every accepted record has its outcome, which takes at most the delivery timeout. Canceling it loses
@@ -160,7 +166,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// Records were not delivered, or the client has an error that retrying is unlikely to fix.
     pub async fn flush(&mut self) -> Result<(), ProduceError> {
         self.machine.flush();
-        self.run(Goal::Empty, NEVER).await
+        self.run(ProducerWaitCondition::Empty, NEVER).await
     }
 
     /// Sends and receives for a time. Canceling it loses nothing, so `run_for(Duration::MAX)` can wait in a `select!`.
@@ -170,7 +176,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// It ends early with the errors of [`flush`](Self::flush).
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), ProduceError> {
         let deadline = self.network.now().uptime_ms.saturating_add(millis(duration));
-        self.run(Goal::Deadline, deadline).await
+        self.run(ProducerWaitCondition::Deadline, deadline).await
     }
 
     /// Queues a record without any I/O, for a program that must not wait for memory.
@@ -192,62 +198,77 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         &self.network
     }
 
-    /// All waiting comes before the record is accepted. That makes cancellation unambiguous.
-    async fn accept(
+    /// Does the I/O that is due, and calls `send` until the memory has room.
+    ///
+    /// All waiting comes before the record is accepted, so a canceled call has never queued its record.
+    async fn send_when_possible(
         &mut self,
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
     ) -> Result<(), ProduceError> {
         let mut now = self.network.now();
-        let mut wait = self.machine.is_due(now).then_some((Goal::Deadline, 0));
+        let mut wait = self.machine.is_due(now).then_some((ProducerWaitCondition::Deadline, 0));
         loop {
-            if let Some((goal, deadline)) = wait {
-                self.run(goal, deadline).await?;
+            if let Some((condition, deadline)) = wait {
+                self.run(condition, deadline).await?;
                 now = self.network.now();
             }
             match send(&mut self.machine, now) {
-                Err(Error::Full) => wait = Some((Goal::Room, now.uptime() + RETRY_MS)),
+                Err(Error::Full) => wait = Some((ProducerWaitCondition::Room, now.uptime() + SEND_RETRY_MS)),
                 result => return Ok(result?),
             }
         }
     }
 
-    async fn run(&mut self, goal: Goal, deadline: u64) -> Result<(), ProduceError> {
-        let Producer { machine, network, outcomes } = self;
+    /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
+    async fn run(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
+        let Producer { machine, network, reporter } = self;
         let dequeued = machine.dequeued();
-        let is_flush = matches!(goal, Goal::Empty);
+        let is_flush = matches!(condition, ProducerWaitCondition::Empty);
         machine.set_awaited(false);
         let check = move |machine: &mut producer::Producer<'m>| {
             machine.set_awaited(is_flush);
-            outcomes.collect(machine);
-            let (is_reached, reports) = match goal {
-                Goal::Metadata => (!machine.brokers().is_refreshing(), false),
-                Goal::Room => (machine.dequeued() != dequeued, outcomes.handler.is_none()),
-                Goal::Empty => (machine.is_empty(), machine.is_empty()),
-                Goal::Deadline => (false, outcomes.handler.is_none()),
+            reporter.drain_deliveries(machine);
+            let is_reached = match condition {
+                ProducerWaitCondition::Metadata => !machine.brokers().is_refreshing(),
+                ProducerWaitCondition::Room => machine.dequeued() != dequeued,
+                ProducerWaitCondition::Empty => machine.is_empty(),
+                ProducerWaitCondition::Deadline => false,
             };
-            let error =
-                outcomes.undelivered.take_if(|_| reports).or_else(|| machine.take_error().map(ProduceError::Client));
-            error.map(Err).or(is_reached.then_some(Ok(())))
+            let reports_undelivered = match condition {
+                ProducerWaitCondition::Metadata => false,
+                ProducerWaitCondition::Empty => is_reached,
+                ProducerWaitCondition::Room | ProducerWaitCondition::Deadline => reporter.handler.is_none(),
+            };
+            if reports_undelivered {
+                if let Some(error) = reporter.undelivered.take() {
+                    return Some(Err(error));
+                }
+            }
+            if let Some(error) = machine.take_error() {
+                return Some(Err(ProduceError::Client(error)));
+            }
+            is_reached.then_some(Ok(()))
         };
-        // Other calls let a slow connect finish, because later records need it.
-        let limit = move |machine: &producer::Producer<'m>| if is_flush { machine.expires_at() } else { NEVER };
-        drive_within(network, machine, deadline, CallPhase::First, limit, check).await.unwrap_or(Ok(()))
+        // A flush ends at the delivery timeout. Other calls let a slow connect finish, because later records need it.
+        let io_deadline = move |machine: &producer::Producer<'m>| if is_flush { machine.expires_at() } else { NEVER };
+        drive_within(network, machine, deadline, CallPhase::First, io_deadline, check).await.unwrap_or(Ok(()))
     }
 }
 
-impl<H: FnMut(&mut Delivery<'_, '_>)> Outcomes<H> {
-    fn collect(&mut self, machine: &mut producer::Producer<'_>) {
+impl<H: FnMut(&mut Delivery<'_, '_>)> DeliveryReporter<H> {
+    /// Passes each finished batch to the handler, and counts its records if they are neither stored nor sent again.
+    fn drain_deliveries(&mut self, machine: &mut producer::Producer<'_>) {
         while let Some(mut delivery) = machine.delivery() {
             if let Some(handler) = &mut self.handler {
                 handler(&mut delivery);
             }
-            let (outcome @ (Outcome::Refused(cause) | Outcome::Unknown(cause)), false) =
-                (delivery.outcome(), delivery.is_sent_again())
-            else {
+            let outcome = delivery.outcome();
+            let (Outcome::Refused(cause) | Outcome::Unknown(cause)) = outcome else { continue };
+            if delivery.is_sent_again() {
                 continue;
-            };
-            let none = ProduceError::Undelivered { refused: 0, unknown: 0, cause };
-            if let ProduceError::Undelivered { refused, unknown, .. } = self.undelivered.get_or_insert(none) {
+            }
+            let totals = self.undelivered.get_or_insert(ProduceError::Undelivered { refused: 0, unknown: 0, cause });
+            if let ProduceError::Undelivered { refused, unknown, .. } = totals {
                 let count = if matches!(outcome, Outcome::Refused(_)) { refused } else { unknown };
                 *count = count.saturating_add(delivery.count());
             }

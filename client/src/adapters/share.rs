@@ -1,4 +1,5 @@
-//! The async share consumer.
+//! The async share consumer. Each call drives the sans-IO consumer until a condition holds, and reports the results of
+//! acknowledgements as they arrive.
 
 use super::driver::{CallPhase, drive, drive_within};
 use super::network::Network;
@@ -20,25 +21,26 @@ pub struct ShareConsumer<'m, N, H = fn(&Acknowledged<'_>)> {
     pub(crate) machine: share::ShareConsumer<'m>,
     pub(crate) network: N,
     handler: H,
-    failures: Failures,
+    failures: AcknowledgeFailures,
 }
 
-/// The first failed acknowledgements since the last flush.
+/// The first errors of acknowledgements since the last flush.
 #[derive(Default)]
-struct Failures {
-    /// It is kept apart, because `renew` returns its own result.
+struct AcknowledgeFailures {
+    /// The error of a renewal is kept apart, because `renew` returns its own result.
     renewal: Option<Error>,
     other: Option<Error>,
 }
 
-impl Failures {
+impl AcknowledgeFailures {
+    /// Clears both errors, and returns one of them.
     fn take(&mut self) -> Option<Error> {
         self.other.take().or(self.renewal.take())
     }
 }
 
 /// What a call waits for.
-type Goal<'m> = fn(&mut share::ShareConsumer<'m>) -> bool;
+type ShareWaitCondition<'m> = fn(&mut share::ShareConsumer<'m>) -> bool;
 
 impl<'m, N: Network> ShareConsumer<'m, N> {
     /// Creates a member, which joins its group during the first call.
@@ -53,7 +55,7 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
     ) -> Result<Self, Error> {
         memory.offer_sockets(N::SOCKETS)?;
         let machine = share::ShareConsumer::new(config, memory, network.entropy())?;
-        Ok(ShareConsumer { machine, network, handler: |_| (), failures: Failures::default() })
+        Ok(ShareConsumer { machine, network, handler: |_| (), failures: AcknowledgeFailures::default() })
     }
 
     /// Passes the result of every acknowledgement to `handler`.
@@ -63,22 +65,22 @@ impl<'m, N: Network> ShareConsumer<'m, N> {
 }
 
 impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
-    /// Waits for the next record, through any outage. A canceled call takes none.
+    /// Waits for the next record, through any outage. A canceled call consumes no record.
     ///
     /// # Errors
     ///
-    /// Those of [`poll`](share::ShareConsumer::poll), or the consumer is closed.
+    /// The errors of [`poll`](share::ShareConsumer::poll), or the consumer is closed.
     pub async fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        if self.wait(NEVER).await { self.machine.take() } else { Err(Error::from(Invalid::Closed).into()) }
+        if self.wait_for_record(NEVER).await { self.machine.take() } else { Err(Error::from(Invalid::Closed).into()) }
     }
 
     /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
     ///
     /// # Errors
     ///
-    /// Those of `poll`.
+    /// The errors of `poll`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        if self.wait(millis(timeout)).await { self.machine.take().map(Some) } else { Ok(None) }
+        if self.wait_for_record(millis(timeout)).await { self.machine.take().map(Some) } else { Ok(None) }
     }
 
     /// Streams a record that is [too large](share::Unreadable::TooLarge) into `sink`, as [`PieceReader`] describes.
@@ -93,7 +95,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         let ShareConsumer { machine, network, handler, failures } = self;
         let mut reader = PieceReader::new(machine, receipt, sink);
         drive(network, &mut reader, NEVER, |reader| {
-            take_results(reader.consumer(), handler, failures);
+            drain_acknowledge_results(reader.consumer(), handler, failures);
             reader.result().map(drop)
         })
         .await;
@@ -125,15 +127,16 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.renew_all([receipt]).await
     }
 
-    /// Fails if any of the locks is not renewed.
+    /// Renews several locks together. Fails if any of them is not renewed.
     pub(super) async fn renew_all(&mut self, receipts: impl IntoIterator<Item = Receipt>) -> Result<(), Error> {
         // A broker fails all acknowledgements of a partition together, so renewals travel alone.
-        self.await_results().await;
+        self.await_acknowledge_results().await;
+        // The error of an earlier renewal is kept for `flush`, so that it cannot be mistaken for the result of this one.
         self.failures.other = self.failures.take();
         for receipt in receipts {
             self.acknowledge(receipt, AcknowledgeType::RENEW).await?;
         }
-        self.await_results().await;
+        self.await_acknowledge_results().await;
         self.failures.renewal.take().map_or(Ok(()), Err)
     }
 
@@ -148,7 +151,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     pub async fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
         loop {
             match self.machine.acknowledge(receipt, kind) {
-                Err(Error::Full) => self.await_results().await,
+                Err(Error::Full) => self.await_acknowledge_results().await,
                 result => return result,
             };
         }
@@ -160,7 +163,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// An acknowledgement has failed since the last flush, so its records may be delivered again.
     pub async fn flush(&mut self) -> Result<(), Error> {
-        self.await_results().await;
+        self.await_acknowledge_results().await;
         self.failures.take().map_or(Ok(()), Err)
     }
 
@@ -179,7 +182,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// # Errors
     ///
-    /// Those of [`flush`](Self::flush), or it takes longer than twice `request_timeout_ms`.
+    /// The errors of [`flush`](Self::flush), or it takes longer than twice `request_timeout_ms`.
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
@@ -187,7 +190,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         self.failures.take().map_or(Ok(()), Err)
     }
 
-    /// Takes the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
+    /// Hands over the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.machine.unreadable()
     }
@@ -207,47 +210,54 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
         &self.network
     }
 
-    /// Whether there is something to take, and no round is due first.
+    /// Whether a record or an error can be returned without running a step first.
     pub(crate) fn is_ready(&mut self) -> bool {
-        !self.needs_round() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
+        !self.is_step_due() && !self.machine.is_closing() && self.machine.poll_ready().is_ready()
     }
 
-    /// The consumer measures its pace in rounds, so it gets some whenever the clock has moved.
-    fn needs_round(&mut self) -> bool {
+    /// The consumer measures the time of jobs in its steps, so a step is due whenever the clock has moved.
+    fn is_step_due(&mut self) -> bool {
         self.network.now().uptime() > self.machine.context().now()
     }
 
-    /// Returns whether there is something to take.
-    async fn wait(&mut self, timeout_ms: u64) -> bool {
+    /// Returns whether a record or an error is ready.
+    async fn wait_for_record(&mut self, timeout_ms: u64) -> bool {
         if self.machine.is_closing() {
             return false;
         }
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
         let mut phase = CallPhase::First;
-        if self.needs_round() {
+        if self.is_step_due() {
             self.machine.set_wants_records(true);
             self.run(0, |_| false).await;
             phase = CallPhase::Later;
         }
-        let is_ready: Goal<'m> = |machine| machine.poll_ready().is_ready();
+        let is_ready: ShareWaitCondition<'m> = |machine| machine.poll_ready().is_ready();
         is_ready(&mut self.machine) || self.run_until(deadline, phase, is_ready).await.is_some()
     }
 
-    fn await_results(&mut self) -> impl Future<Output = Option<()>> {
+    /// Sends the queued acknowledgements, and waits until each has its result.
+    fn await_acknowledge_results(&mut self) -> impl Future<Output = Option<()>> {
         self.machine.flush();
         self.run(NEVER, |machine| machine.is_flushed())
     }
 
-    fn run(&mut self, timeout_ms: u64, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
+    fn run(&mut self, timeout_ms: u64, condition: ShareWaitCondition<'m>) -> impl Future<Output = Option<()>> {
         let deadline = self.network.now().uptime_ms.saturating_add(timeout_ms);
-        self.run_until(deadline, CallPhase::First, goal)
+        self.run_until(deadline, CallPhase::First, condition)
     }
 
-    fn run_until(&mut self, deadline: u64, phase: CallPhase, goal: Goal<'m>) -> impl Future<Output = Option<()>> {
+    /// Drives the consumer until the condition holds. The future returns `None` after the deadline.
+    fn run_until(
+        &mut self,
+        deadline: u64,
+        phase: CallPhase,
+        condition: ShareWaitCondition<'m>,
+    ) -> impl Future<Output = Option<()>> {
         let ShareConsumer { machine, network, handler, failures } = self;
         let check = move |machine: &mut share::ShareConsumer<'m>| {
-            take_results(machine, handler, failures);
-            goal(machine).then_some(())
+            drain_acknowledge_results(machine, handler, failures);
+            condition(machine).then_some(())
         };
         drive_within(network, machine, deadline, phase, |_| NEVER, check)
     }
@@ -259,10 +269,11 @@ impl<N, H> fmt::Debug for ShareConsumer<'_, N, H> {
     }
 }
 
-fn take_results(
+/// Passes the results of acknowledgements to the handler, and keeps the first errors.
+fn drain_acknowledge_results(
     machine: &mut share::ShareConsumer<'_>,
     handler: &mut impl FnMut(&Acknowledged<'_>),
-    failures: &mut Failures,
+    failures: &mut AcknowledgeFailures,
 ) {
     while let Some(acknowledged) = machine.acknowledged() {
         let failure =

@@ -1,6 +1,11 @@
-//! Non-blocking `std` sockets, served by the calling thread.
+//! A [`Network`] of non-blocking sockets, which the calling thread polls with mio.
+//!
+//! A connect is only started. Later reads and writes complete it, or move on to the host's next IP address. Only `wait` blocks,
+//! apart from DNS lookups.
 
-use super::host::{Host, Session, Trial, io_slices, nonzero, put, unresolved};
+use super::host::{
+    ConnectionHistory, HostServices, TlsSession, fail_if_zero, insert_socket, io_slices, resolver_error,
+};
 use super::keepalive;
 use super::network::{Blocking, Network};
 #[cfg(feature = "rustls")]
@@ -18,35 +23,38 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::string::{String, ToString};
 use std::vec::{IntoIter, Vec};
 
-type Wrap<S> = Box<dyn FnMut(&str, StdStream) -> io::Result<S> + Send>;
+/// Turns a connected socket into the network's stream, given the broker's host name.
+type StreamWrapper<S> = Box<dyn FnMut(&str, StdStream) -> io::Result<S> + Send>;
 
 /// The network of the [`blocking`](crate::blocking) clients on a host. It starts no threads.
 ///
 /// A slow broker does not delay the others. A slow DNS lookup does, because `std` has only a blocking resolver.
 pub struct StdNetwork<S = StdStream> {
-    host: Host,
+    host: HostServices,
     poll: Poll,
     events: Events,
-    wrap: Wrap<S>,
-    /// Whether a drained stream has nothing to read until its socket has an event. A wrapped one might.
+    wrap: StreamWrapper<S>,
+    /// Whether a drained stream has nothing to read until its socket has an event. A wrapped stream may buffer bytes.
     trusts_events: bool,
     /// The number of times that events were collected.
     polls: u64,
     /// Whether a read has collected events that `wait` would otherwise miss.
     has_events: bool,
-    links: Vec<Option<Link<S>>>,
+    sockets: Vec<Option<StdSocket<S>>>,
 }
 
-/// Whether a socket may have something to read. A round asks every socket, and most have nothing.
+/// Whether a socket may have something to read. A step reads from every socket, and most have nothing.
 #[derive(Clone, Copy, PartialEq)]
-enum Input {
-    Possible,
-    /// It had nothing when it was last asked, after this number of polls.
+enum ReadReadiness {
+    MaybeReadable,
+    /// The socket had nothing at its latest read, when the network's `polls` had this value.
     Drained(u64),
 }
 
-struct Link<S> {
-    name: String,
+/// A socket that is connecting or connected.
+struct StdSocket<S> {
+    host_name: String,
+    /// The broker's host and port, for error messages.
     peer: String,
     /// The socket, until it is connected and becomes the stream.
     attempt: Option<TcpStream>,
@@ -56,9 +64,9 @@ struct Link<S> {
     next_address_at: u64,
     ms_per_address: u64,
     needs_flush: bool,
-    input: Input,
-    session: Option<Session>,
-    trial: Trial,
+    readiness: ReadReadiness,
+    session: Option<TlsSession>,
+    history: ConnectionHistory,
 }
 
 impl StdNetwork {
@@ -82,14 +90,14 @@ impl<S: Read + Write> StdNetwork<S> {
     /// The system has no entropy or file descriptors.
     pub fn with_streams(wrap: impl FnMut(&str, StdStream) -> io::Result<S> + Send + 'static) -> io::Result<Self> {
         Ok(StdNetwork {
-            host: Host::new()?,
+            host: HostServices::new()?,
             poll: Poll::new()?,
             events: Events::with_capacity(256),
             wrap: Box::new(wrap),
             trusts_events: false,
             polls: 0,
             has_events: false,
-            links: Vec::new(),
+            sockets: Vec::new(),
         })
     }
 
@@ -108,24 +116,25 @@ impl<S: Read + Write> StdNetwork<S> {
         self.host.last_error.as_ref()
     }
 
-    /// Takes over a connected socket, which is non-blocking. One that `with_tls` encrypts cannot be taken.
+    /// Removes a connected socket from the network, and returns its stream, which is non-blocking. Returns `None` if
+    /// `with_tls` encrypts the socket.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        self.links.get_mut(socket)?.take_if(|link| link.session.is_none())?.stream
+        self.sockets.get_mut(socket)?.take_if(|entry| entry.session.is_none())?.stream
     }
 
     /// Starts to connect to one of the IP addresses that `address` has `resolved` to.
-    fn start(
+    fn start_connect(
         &mut self,
         socket: usize,
         address: Address<'_>,
         resolved: IntoIter<SocketAddr>,
         deadline_ms: u64,
-    ) -> io::Result<Link<S>> {
+    ) -> io::Result<StdSocket<S>> {
         let mut addresses = self.host.suspects.sort(resolved).into_iter();
         let now = self.host.clock.now().uptime_ms;
         let ms_per_address = deadline_ms.saturating_sub(now) / addresses.len().max(1) as u64;
-        Ok(Link {
-            name: address.host.into(),
+        Ok(StdSocket {
+            host_name: address.host.into(),
             peer: address.to_string(),
             attempt: Some(connect_next(&self.poll, socket, &mut addresses, ErrorKind::NotFound.into())?),
             stream: None,
@@ -133,9 +142,9 @@ impl<S: Read + Write> StdNetwork<S> {
             next_address_at: now + ms_per_address,
             ms_per_address,
             needs_flush: false,
-            input: Input::Possible,
-            session: self.host.session(address.host)?,
-            trial: Trial { started_at: now, ..Trial::default() },
+            readiness: ReadReadiness::MaybeReadable,
+            session: self.host.start_tls(address.host)?,
+            history: ConnectionHistory { started_at: now, ..ConnectionHistory::default() },
         })
     }
 
@@ -145,64 +154,65 @@ impl<S: Read + Write> StdNetwork<S> {
         let _ = self.poll.poll(&mut self.events, Some(timeout));
         self.polls += 1;
         for event in &self.events {
-            if let Some(Some(link)) = self.links.get_mut(event.token().0) {
-                link.input = Input::Possible;
+            if let Some(Some(entry)) = self.sockets.get_mut(event.token().0) {
+                entry.readiness = ReadReadiness::MaybeReadable;
             }
         }
         !self.events.is_empty()
     }
 
-    fn input(&mut self, socket: usize) -> Option<&mut Input> {
-        self.links.get_mut(socket)?.as_mut().filter(|link| link.stream.is_some()).map(|link| &mut link.input)
+    /// The state of a connected socket.
+    fn readiness(&mut self, socket: usize) -> Option<&mut ReadReadiness> {
+        self.sockets.get_mut(socket)?.as_mut().filter(|entry| entry.stream.is_some()).map(|entry| &mut entry.readiness)
     }
 
-    /// Whether a read would find nothing. One poll answers that for all sockets of a round.
+    /// Whether a read would find nothing. One poll answers that for all sockets of a step.
     fn is_drained(&mut self, socket: usize) -> bool {
-        if self.input(socket).copied() == Some(Input::Drained(self.polls)) {
+        // If there was no poll since the socket was drained, its state is out of date.
+        if self.readiness(socket).copied() == Some(ReadReadiness::Drained(self.polls)) {
             self.has_events |= self.collect_events(Duration::ZERO);
         }
-        self.input(socket).is_some_and(|input| *input != Input::Possible)
+        self.readiness(socket).is_some_and(|readiness| *readiness != ReadReadiness::MaybeReadable)
     }
 
     /// Reads or writes, if the socket is connected and ready.
     fn transfer(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(&mut S, Option<&mut Session>, &mut bool, &mut Trial) -> io::Result<usize>,
+        mut transfer: impl FnMut(&mut S, Option<&mut TlsSession>, &mut bool, &mut ConnectionHistory) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
-        let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
+        let entry = self.sockets.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         loop {
-            let result = match &mut link.stream {
-                Some(stream) => {
-                    transfer(stream, link.session.as_mut(), &mut link.needs_flush, &mut link.trial).map(Some)
-                }
+            let result = match &mut entry.stream {
+                Some(stream) => transfer(stream, entry.session.as_mut(), &mut entry.needs_flush, &mut entry.history),
                 None => {
-                    link.establish(&self.poll, socket, &mut self.wrap, self.host.clock.now().uptime_ms).map(|()| None)
+                    match entry.advance_connect(&self.poll, socket, &mut self.wrap, self.host.clock.now().uptime_ms) {
+                        Ok(()) => continue,
+                        Err(error) => Err(error),
+                    }
                 }
             };
             match result {
-                Ok(Some(len)) => return Ok(len),
+                Ok(len) => return Ok(len),
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(0),
-                Err(error) if error.kind() != ErrorKind::Interrupted => {
-                    return Err(self.host.failure(&link.peer, error));
-                }
-                _ => {}
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(self.host.record_error(&entry.peer, error)),
             }
         }
     }
 }
 
-impl<S> Link<S> {
+impl<S> StdSocket<S> {
     /// Creates the stream, moves on to the next address, or fails with `WouldBlock`.
-    fn establish(&mut self, poll: &Poll, socket: usize, wrap: &mut Wrap<S>, now: u64) -> io::Result<()> {
+    fn advance_connect(&mut self, poll: &Poll, socket: usize, wrap: &mut StreamWrapper<S>, now: u64) -> io::Result<()> {
         let tcp = self.attempt.take().ok_or(ErrorKind::NotConnected)?;
         let error = match tcp.take_error()? {
             Some(error) => error,
             None if tcp.peer_addr().is_ok() => {
-                self.trial.address = tcp.peer_addr().ok();
+                self.history.address = tcp.peer_addr().ok();
                 tcp.set_nodelay(true)?;
                 keepalive::enable(&(&tcp).into())?;
-                self.stream = Some(wrap(&self.name, StdStream(tcp))?);
+                self.stream = Some(wrap(&self.host_name, StdStream(tcp))?);
                 return Ok(());
             }
             None if self.deadline_ms().is_some_and(|deadline_ms| now >= deadline_ms) => ErrorKind::TimedOut.into(),
@@ -216,6 +226,7 @@ impl<S> Link<S> {
         Ok(())
     }
 
+    /// When to give up the current IP address, if the socket is connecting and there is another.
     fn deadline_ms(&self) -> Option<u64> {
         (self.stream.is_none() && self.other_addresses.len() > 0).then_some(self.next_address_at)
     }
@@ -233,17 +244,17 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        let resolved = (address.host, address.port).to_socket_addrs().map_err(unresolved);
-        let link = resolved.and_then(|resolved| self.start(socket, address, resolved, deadline_ms));
-        let link = link.map_err(|error| self.host.failure(&address.to_string(), error))?;
-        put(&mut self.links, socket, link);
+        let resolved = (address.host, address.port).to_socket_addrs().map_err(resolver_error);
+        let entry = resolved.and_then(|resolved| self.start_connect(socket, address, resolved, deadline_ms));
+        let entry = entry.map_err(|error| self.host.record_error(&address.to_string(), error))?;
+        insert_socket(&mut self.sockets, socket, entry);
         Ok(())
     }
 
     async fn write(&mut self, socket: usize, pieces: &[&[u8]], _deadline_ms: u64) -> Result<usize, NetworkError> {
         self.transfer(socket, |stream, session, needs_flush, _| {
-            flush(stream, needs_flush)?;
-            let len = nonzero(match session {
+            flush_if_needed(stream, needs_flush)?;
+            let len = fail_if_zero(match session {
                 Some(session) => session.write(stream, &io_slices(pieces))?,
                 None => stream.write_vectored(&io_slices(pieces))?,
             })?;
@@ -257,30 +268,39 @@ impl<S: Read + Write> Network for StdNetwork<S> {
     }
 
     async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        let read = |stream: &mut S, session: Option<&mut Session>, needs_flush: &mut bool, trial: &mut Trial| {
-            let len = match (flush(stream, needs_flush), session) {
-                (Err(error), _) if error.kind() != ErrorKind::WouldBlock => return Err(error),
-                (_, Some(session)) => session.read(stream, buffer)?,
-                (_, None) => stream.read(buffer)?,
-            };
-            nonzero(len).inspect(|_| trial.has_received = true)
+        let read = |stream: &mut S,
+                    session: Option<&mut TlsSession>,
+                    needs_flush: &mut bool,
+                    history: &mut ConnectionHistory| {
+            match flush_if_needed(stream, needs_flush) {
+                Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+                _ => {}
+            }
+            let len = fail_if_zero(match session {
+                Some(session) => session.read(stream, buffer)?,
+                None => stream.read(buffer)?,
+            })?;
+            history.has_received = true;
+            Ok(len)
         };
         let len = if self.is_drained(socket) { 0 } else { self.transfer(socket, read)? };
-        let (is_drained, polls) = (len == 0 && self.trusts_events, self.polls);
-        if let Some(input) = self.input(socket).filter(|_| is_drained) {
-            *input = Input::Drained(polls);
+        if len == 0 && self.trusts_events {
+            let polls = self.polls;
+            if let Some(readiness) = self.readiness(socket) {
+                *readiness = ReadReadiness::Drained(polls);
+            }
         }
         Ok(len)
     }
 
     fn close(&mut self, socket: usize) {
-        if let Some(link) = self.links.get_mut(socket).and_then(Option::take) {
-            self.host.closed(&link.trial);
+        if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
+            self.host.on_closed(&entry.history);
         }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
-        let deadline_ms = self.links.iter().flatten().filter_map(Link::deadline_ms).fold(deadline_ms, u64::min);
+        let deadline_ms = self.sockets.iter().flatten().filter_map(StdSocket::deadline_ms).fold(deadline_ms, u64::min);
         let timeout = self.host.clock.time_until(deadline_ms);
         let has_events = core::mem::take(&mut self.has_events);
         self.collect_events(if has_events { Duration::ZERO } else { timeout });
@@ -335,10 +355,8 @@ fn connect_next(
     for address in addresses {
         match TcpStream::connect(address) {
             Ok(mut tcp) => {
-                return poll
-                    .registry()
-                    .register(&mut tcp, Token(socket), Interest::READABLE | Interest::WRITABLE)
-                    .map(|()| tcp);
+                poll.registry().register(&mut tcp, Token(socket), Interest::READABLE | Interest::WRITABLE)?;
+                return Ok(tcp);
             }
             Err(next) => error = next,
         }
@@ -346,7 +364,8 @@ fn connect_next(
     Err(error)
 }
 
-fn flush(stream: &mut impl Write, needs_flush: &mut bool) -> io::Result<()> {
+/// Repeats a flush that has failed or would have blocked.
+fn flush_if_needed(stream: &mut impl Write, needs_flush: &mut bool) -> io::Result<()> {
     if *needs_flush {
         stream.flush()?;
         *needs_flush = false;
@@ -366,10 +385,11 @@ mod tests {
         let resolved = Vec::from_iter(listeners.iter().map(|listener| listener.local_addr().unwrap()));
         let mut network = StdNetwork::new().unwrap();
         for expected in [0, 1, 2, 0] {
-            let link = network.start(0, Address::default(), resolved.clone().into_iter(), u64::MAX >> 2).unwrap();
-            put(&mut network.links, 0, link);
+            let entry =
+                network.start_connect(0, Address::default(), resolved.clone().into_iter(), u64::MAX >> 2).unwrap();
+            insert_socket(&mut network.sockets, 0, entry);
             while block_on(network.write(0, &[b"?"], u64::MAX)).unwrap() == 0 {}
-            let stream = network.links[0].as_ref().unwrap().stream.as_ref().unwrap();
+            let stream = network.sockets[0].as_ref().unwrap().stream.as_ref().unwrap();
             assert_eq!(stream.0.peer_addr().unwrap(), resolved[expected]);
             network.close(0);
         }
@@ -378,7 +398,8 @@ mod tests {
     #[test]
     #[cfg(target_os = "linux")]
     fn connections_have_keepalive() {
-        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), StdNetwork::new().unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut network = StdNetwork::new().unwrap();
         let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
         block_on(network.connect(0, address, u64::MAX >> 2)).unwrap();
         while block_on(network.write(0, &[b"?"], u64::MAX)).unwrap() == 0 {}
@@ -387,35 +408,38 @@ mod tests {
     }
 
     #[test]
-    fn quiet_sockets_cost_one_poll_per_round_and_miss_nothing() {
-        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), StdNetwork::new().unwrap());
+    fn quiet_sockets_cost_one_poll_per_step_and_miss_nothing() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut network = StdNetwork::new().unwrap();
         let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
         let mut peers = Vec::from_iter((0..300).map(|socket| {
             block_on(network.connect(socket, address, u64::MAX >> 2)).unwrap();
             listener.accept().unwrap().0
         }));
-        let round = |network: &mut StdNetwork| {
+        let read_all = |network: &mut StdNetwork| {
             Vec::from_iter((0..300).filter(|socket| block_on(network.read(*socket, &mut [0])).unwrap() > 0))
         };
-        (0..4).for_each(|_| assert_eq!(round(&mut network), []));
+        for _ in 0..4 {
+            assert_eq!(read_all(&mut network), []);
+        }
         let polls = network.polls;
-        assert_eq!(round(&mut network), []);
+        assert_eq!(read_all(&mut network), []);
         assert_eq!(network.polls, polls + 1);
-        assert!((0..300).all(|socket| network.input(socket).copied() == Some(Input::Drained(polls + 1))));
+        assert!((0..300).all(|socket| network.readiness(socket).copied() == Some(ReadReadiness::Drained(polls + 1))));
 
         // A busy client never waits.
         peers[299].write_all(b"ab").unwrap();
-        let read = Vec::from_iter(core::iter::repeat_with(|| round(&mut network)).flatten().take(2));
+        let read = Vec::from_iter(core::iter::repeat_with(|| read_all(&mut network)).flatten().take(2));
         assert_eq!(read, [299, 299]);
 
-        // The poll for one socket takes the event of another, which the round has passed.
-        assert_eq!(round(&mut network), []);
+        // The poll for one socket takes the event of another, which the step has already read.
+        assert_eq!(read_all(&mut network), []);
         block_on(network.wait(0));
         peers[0].write_all(b"c").unwrap();
         while network.is_drained(0) {
             block_on(network.read(1, &mut [0])).unwrap();
         }
         block_on(network.wait(u64::MAX));
-        assert_eq!(round(&mut network), [0]);
+        assert_eq!(read_all(&mut network), [0]);
     }
 }

@@ -1,4 +1,4 @@
-//! The settings for TLS with rustls.
+//! The settings for TLS with rustls, and the parsing of certificates and keys in PEM format.
 
 use core::fmt;
 use rustls::crypto::{CryptoProvider, ring};
@@ -40,9 +40,9 @@ impl Tls {
         roots.add_parsable_certificates(found.certs);
         if roots.is_empty() {
             let cause = found.errors.first().map(|error| format!(" ({error})")).unwrap_or_default();
-            return Err(invalid(format!("the system has no CA certificates{cause}; install ca-certificates")));
+            return Err(tls_error(format!("the system has no CA certificates{cause}; install ca-certificates")));
         }
-        Self::trusting(roots)
+        Self::from_roots(roots)
     }
 
     /// Trusts only the CAs in a PEM file, or in the PEM files of a directory.
@@ -53,14 +53,14 @@ impl Tls {
     pub fn from_ca_file(path: impl AsRef<Path>) -> io::Result<Self> {
         let path = path.as_ref();
         if !path.is_dir() {
-            return Self::from_ca_pem(&read(path)?).map_err(|error| naming(path, &error));
+            return Self::from_ca_pem(&read_file(path)?).map_err(|error| with_path(path, &error));
         }
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_certs_from_paths(None, Some(path)).certs);
         if roots.is_empty() {
-            Err(naming(path, &invalid("no PEM file has a certificate")))
+            Err(with_path(path, &tls_error("no PEM file has a certificate")))
         } else {
-            Self::trusting(roots)
+            Self::from_roots(roots)
         }
     }
 
@@ -71,44 +71,47 @@ impl Tls {
     /// It has no valid certificates.
     pub fn from_ca_pem(pem: &[u8]) -> io::Result<Self> {
         let mut roots = RootCertStore::empty();
-        for certificate in certificates(pem)? {
-            roots.add(certificate).map_err(|_| invalid("a certificate is damaged"))?;
+        for certificate in parse_certificates(pem)? {
+            roots.add(certificate).map_err(|_| tls_error("a certificate is damaged"))?;
         }
-        Self::trusting(roots)
+        Self::from_roots(roots)
     }
 
     /// Adds a client certificate (mTLS) from PEM files, which can be the same file.
     ///
     /// # Errors
     ///
-    /// A file cannot be read, or those of [`with_identity_pem`](Self::with_identity_pem).
+    /// A file cannot be read, or [`with_identity_pem`](Self::with_identity_pem) fails.
     pub fn with_identity_files(self, certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> io::Result<Self> {
-        let (certificate, key) = (certificate.as_ref(), key.as_ref());
-        let chain = certificates(&read(certificate)?).map_err(|error| naming(certificate, &error))?;
-        self.with_identity(chain, &read(key)?).map_err(|error| naming(key, &error))
+        let certificate = certificate.as_ref();
+        let key = key.as_ref();
+        let chain = parse_certificates(&read_file(certificate)?).map_err(|error| with_path(certificate, &error))?;
+        self.with_identity(chain, &read_file(key)?).map_err(|error| with_path(key, &error))
     }
 
     /// Adds a client certificate (mTLS), followed by its intermediate CAs, and its key.
     ///
     /// # Errors
     ///
-    /// One is missing or damaged, the key is encrypted, or they do not belong together.
+    /// The certificate or the key is missing or damaged, the key is encrypted, or the two do not belong together.
     pub fn with_identity_pem(self, certificate: &[u8], key: &[u8]) -> io::Result<Self> {
-        self.with_identity(certificates(certificate)?, key)
+        self.with_identity(parse_certificates(certificate)?, key)
     }
 
     fn with_identity(mut self, chain: Vec<CertificateDer<'static>>, key: &[u8]) -> io::Result<Self> {
-        let identity = CertifiedKey::from_der(chain, private_key(key)?, self.0.crypto_provider());
+        let identity = CertifiedKey::from_der(chain, parse_private_key(key)?, self.0.crypto_provider());
         let identity = identity.map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => invalid("the key does not belong to the first certificate"),
-            rustls::Error::InvalidCertificate(_) => invalid("the key's certificate is damaged, or is not X.509 v3"),
-            _ => invalid("the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519"),
+            rustls::Error::InconsistentKeys(_) => tls_error("the key does not belong to the first certificate"),
+            rustls::Error::InvalidCertificate(_) => tls_error("the key's certificate is damaged, or is not X.509 v3"),
+            _ => {
+                tls_error("the key is damaged, or is not RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519")
+            }
         })?;
         Arc::make_mut(&mut self.0).client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(identity));
         Ok(self)
     }
 
-    fn trusting(roots: RootCertStore) -> io::Result<Self> {
+    fn from_roots(roots: RootCertStore) -> io::Result<Self> {
         #[allow(deprecated, reason = "ring has no post-quantum key exchange, and Kafka needs none")]
         let provider = CryptoProvider::get_default().cloned().unwrap_or_else(|| ring::default_provider().into());
         let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
@@ -120,8 +123,8 @@ impl Tls {
 
     /// Starts a handshake with the broker of this name or IP address.
     pub(super) fn connect(&self, name: &str) -> io::Result<ClientConnection> {
-        let name = ServerName::try_from(String::from(name)).map_err(invalid)?;
-        ClientConnection::new(Arc::clone(&self.0), name).map_err(invalid)
+        let name = ServerName::try_from(String::from(name)).map_err(tls_error)?;
+        ClientConnection::new(Arc::clone(&self.0), name).map_err(tls_error)
     }
 }
 
@@ -133,44 +136,52 @@ impl fmt::Debug for Tls {
     }
 }
 
-fn certificates(pem: &[u8]) -> io::Result<Vec<CertificateDer<'static>>> {
-    match Result::<Vec<_>, _>::from_iter(CertificateDer::pem_slice_iter(tidy(pem).as_bytes())) {
+fn parse_certificates(pem: &[u8]) -> io::Result<Vec<CertificateDer<'static>>> {
+    match Result::<Vec<_>, _>::from_iter(CertificateDer::pem_slice_iter(normalize_pem(pem).as_bytes())) {
         Ok(found) if !found.is_empty() => Ok(found),
-        Ok(_) => Err(invalid("no certificate in PEM format; convert JKS, PKCS #12 and DER with keytool or openssl")),
-        Err(_) => Err(invalid("a PEM section is damaged or cut off")),
+        Ok(_) => Err(tls_error("no certificate in PEM format; convert JKS, PKCS #12 and DER with keytool or openssl")),
+        Err(_) => Err(tls_error("a PEM section is damaged or cut off")),
     }
 }
 
-fn private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
-    let text = tidy(pem);
+fn parse_private_key(pem: &[u8]) -> io::Result<PrivateKeyDer<'static>> {
+    let text = normalize_pem(pem);
     if text.contains("BEGIN ENCRYPTED") || text.contains("4,ENCRYPTED") {
-        return Err(invalid("the key is encrypted; decrypt it with `openssl pkey`"));
+        return Err(tls_error("the key is encrypted; decrypt it with `openssl pkey`"));
     }
     // The reader's error may quote the key.
-    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| invalid("no complete private key in PEM format"))
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| tls_error("no complete private key in PEM format"))
 }
 
-/// Gives each boundary a line of its own. Editors add byte order marks, YAML indents, and a properties file joins lines.
-fn tidy(pem: &[u8]) -> String {
+/// Puts each `BEGIN` and `END` boundary on a line of its own, and removes other whitespace.
+///
+/// Editors add byte order marks, YAML indents, and a properties file joins lines.
+fn normalize_pem(pem: &[u8]) -> String {
     let text = String::from_utf8_lossy(pem);
-    let parts = text.split("-----").map(|part| match part.starts_with("BEGIN ") || part.starts_with("END ") {
-        true => format!("\n-----{part}-----\n"),
-        false => part.split_whitespace().collect(),
-    });
-    parts.collect()
+    let mut normalized = String::new();
+    for part in text.split("-----") {
+        if part.starts_with("BEGIN ") || part.starts_with("END ") {
+            normalized += &format!("\n-----{part}-----\n");
+        } else {
+            normalized.extend(part.split_whitespace());
+        }
+    }
+    normalized
 }
 
-pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
-    fs::read(path).map_err(|error| naming(path, &error))
+/// Reads a file. An error names the file.
+pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    fs::read(path).map_err(|error| with_path(path, &error))
 }
 
-fn naming(path: &Path, error: &io::Error) -> io::Error {
+/// Adds the path to an error's message, unless the path is really PEM text, which may contain a key.
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
     let name = path.to_string_lossy();
     let name = if name.contains("-----BEGIN") { "PEM text in place of a path" } else { &name };
     io::Error::new(error.kind(), format!("{name}: {error}"))
 }
 
-/// The kind of error that a client sees as [`NetworkError::Tls`](crate::NetworkError::Tls).
-pub(super) fn invalid(error: impl Into<std::boxed::Box<dyn core::error::Error + Send + Sync>>) -> io::Error {
+/// Creates an error that a client sees as [`NetworkError::Tls`](crate::NetworkError::Tls).
+pub(super) fn tls_error(error: impl Into<std::boxed::Box<dyn core::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, error)
 }

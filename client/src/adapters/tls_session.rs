@@ -1,23 +1,25 @@
 //! One TLS connection over a non-blocking stream.
 
-use super::tls::invalid;
+use super::tls::tls_error;
 use rustls::ClientConnection;
 use std::boxed::Box;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
 
-/// Both directions advance the handshake. Unlike `rustls::Stream`, it reads while a write is blocked.
-pub(super) struct Session(Box<ClientConnection>);
+/// Encrypts and decrypts the bytes of one stream. Both reads and writes advance the handshake.
+///
+/// Unlike `rustls::Stream`, it can read while a write is blocked.
+pub(super) struct TlsSession(Box<ClientConnection>);
 
-impl Session {
+impl TlsSession {
     pub fn new(connection: ClientConnection) -> Self {
-        Session(connection.into())
+        TlsSession(connection.into())
     }
 
-    /// Reads as many records as have arrived and fit, and continues an unfinished write.
+    /// Reads as many TLS records as have arrived and fit, and continues an unfinished write.
     pub fn read(&mut self, stream: &mut (impl Read + Write), buffer: &mut [u8]) -> io::Result<usize> {
         let mut len = 0;
         while let Some(room @ [_, ..]) = buffer.get_mut(len..) {
-            match self.read_some(stream, room) {
+            match self.read_plaintext(stream, room) {
                 Ok(count @ 1..) => len += count,
                 end if len == 0 => return end,
                 _ => break, // the next read finds the end or the error again
@@ -28,40 +30,44 @@ impl Session {
 
     /// Accepts plaintext once the handshake is complete, and everything earlier has been written.
     pub fn write(&mut self, stream: &mut (impl Read + Write), pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        self.send(stream)?;
+        self.send_records(stream)?;
         while self.0.is_handshaking() {
-            self.receive(stream)?;
-            self.send(stream)?;
+            self.receive_records(stream)?;
+            self.send_records(stream)?;
         }
         let len = self.0.writer().write_vectored(pieces)?;
-        self.try_send(stream).map(|()| len)
+        self.send_without_blocking(stream)?;
+        Ok(len)
     }
 
-    fn read_some(&mut self, stream: &mut (impl Read + Write), buffer: &mut [u8]) -> io::Result<usize> {
+    /// Returns decrypted bytes, and reads from the stream until there are some.
+    fn read_plaintext(&mut self, stream: &mut (impl Read + Write), buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             // If the broker has hung up, its alert says more than the failed write.
-            let sent = self.try_send(stream);
+            let sent = self.send_without_blocking(stream);
             match self.0.reader().read(buffer) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 result => return result,
             }
-            match self.receive(stream) {
+            match self.receive_records(stream) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return sent.and(Err(error)),
                 result => result?,
             }
         }
     }
 
-    fn receive(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
+    /// Reads from the stream once, and decrypts the complete TLS records.
+    fn receive_records(&mut self, stream: &mut (impl Read + Write)) -> io::Result<()> {
         let len = self.0.read_tls(stream);
         if let Err(error) = self.0.process_new_packets() {
-            let _ = self.send(stream); // the alert, for the broker's log
-            return Err(invalid(error));
+            let _ = self.send_records(stream); // the alert, for the broker's log
+            return Err(tls_error(error));
         }
         if len? == 0 { Err(ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
     }
 
-    fn send(&mut self, stream: &mut impl Write) -> io::Result<()> {
+    /// Writes all queued TLS records to the stream, or fails with `WouldBlock`.
+    fn send_records(&mut self, stream: &mut impl Write) -> io::Result<()> {
         while self.0.wants_write() {
             if self.0.write_tls(stream)? == 0 {
                 return Err(ErrorKind::BrokenPipe.into());
@@ -70,7 +76,11 @@ impl Session {
         stream.flush()
     }
 
-    fn try_send(&mut self, stream: &mut impl Write) -> io::Result<()> {
-        self.send(stream).or_else(|error| if error.kind() == ErrorKind::WouldBlock { Ok(()) } else { Err(error) })
+    /// Writes as many of the queued TLS records as the stream accepts.
+    fn send_without_blocking(&mut self, stream: &mut impl Write) -> io::Result<()> {
+        match self.send_records(stream) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(()),
+            result => result,
+        }
     }
 }

@@ -1,6 +1,12 @@
-//! Tokio streams, served by the calling task.
+//! A [`Network`] of tokio streams, which the calling task polls itself.
+//!
+//! A read or write polls its stream once, and returns 0 if the stream is not ready. The stream then wakes the task when it is,
+//! and any wake-up ends `wait`. A connect is only started; later reads and writes poll it.
 
-use super::host::{Host, HostClock, Session, Suspects, Trial, io_slices, nonzero, put, unresolved};
+use super::host::{
+    ConnectionHistory, HostClock, HostServices, SuspectAddresses, TlsSession, fail_if_zero, insert_socket, io_slices,
+    resolver_error,
+};
 use super::keepalive::{self, enable_keepalive};
 use super::network::Network;
 #[cfg(feature = "rustls")]
@@ -22,18 +28,21 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 
+/// How often a busy client yields.
+///
 /// Tokio learns which sockets are ready, and renews a task's budget for I/O, only while the task is suspended.
 const YIELD_INTERVAL_MS: u64 = 2;
 
-/// It returns a stream, and its IP address if the network chose that.
-type Attempt<S> = Pin<Box<dyn Future<Output = io::Result<(S, Option<SocketAddr>)>> + Send>>;
-type Connect<S> = Box<dyn FnMut(Address<'_>, Duration, &Suspects) -> Attempt<S> + Send>;
+/// A connection attempt. It returns the stream, and the peer's IP address if the network has chosen the address itself.
+type ConnectFuture<S> = Pin<Box<dyn Future<Output = io::Result<(S, Option<SocketAddr>)>> + Send>>;
+/// Starts a connection attempt, given the broker's address, a time limit, and the IP addresses to try last.
+type BoxedConnector<S> = Box<dyn FnMut(Address<'_>, Duration, &SuspectAddresses) -> ConnectFuture<S> + Send>;
 
 /// The network of the async clients on tokio. It spawns no tasks, and a slow broker does not delay the others.
 pub struct TokioNetwork<S = TcpStream> {
-    host: Host,
-    connect: Connect<S>,
-    links: Vec<Option<Link<S>>>,
+    host: HostServices,
+    connect: BoxedConnector<S>,
+    sockets: Vec<Option<TokioSocket<S>>>,
     /// The uptime at which a task that has not waited yields. It is `None` from the start of a yield until work resumes.
     yield_at: Option<u64>,
     /// Whether a yield may have used up the wake-up that `wait` needs.
@@ -41,15 +50,17 @@ pub struct TokioNetwork<S = TcpStream> {
     has_keepalive: bool,
 }
 
-struct Link<S> {
+/// A socket that is connecting or connected.
+struct TokioSocket<S> {
+    /// The broker's host and port, for error messages.
     peer: String,
-    state: State<S>,
-    session: Option<Session>,
-    trial: Trial,
+    state: TokioSocketState<S>,
+    session: Option<TlsSession>,
+    history: ConnectionHistory,
 }
 
-enum State<S> {
-    Connecting(Attempt<S>),
+enum TokioSocketState<S> {
+    Connecting(ConnectFuture<S>),
     Connected(S),
 }
 
@@ -60,11 +71,13 @@ impl TokioNetwork {
     ///
     /// The system has no entropy.
     pub fn new() -> io::Result<Self> {
-        let network = Self::with_boxed(Box::new(|address, limit, suspects| {
-            let (target, suspects) = ((String::from(address.host), address.port), suspects.clone());
-            Box::pin(
-                async move { connect_tcp(suspects.sort(lookup_host(target).await.map_err(unresolved)?), limit).await },
-            )
+        let network = Self::with_boxed_connector(Box::new(|address, limit, suspects| {
+            let target = (String::from(address.host), address.port);
+            let suspects = suspects.clone();
+            Box::pin(async move {
+                let resolved = lookup_host(target).await.map_err(resolver_error)?;
+                connect_tcp(suspects.sort(resolved), limit).await
+            })
         }))?;
         Ok(TokioNetwork { has_keepalive: keepalive::IS_SUPPORTED, ..network })
     }
@@ -81,7 +94,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     where
         F: Future<Output = io::Result<S>> + Send + 'static,
     {
-        Self::with_boxed(Box::new(move |address, _, _| {
+        Self::with_boxed_connector(Box::new(move |address, _, _| {
             let attempt = connect(address.host.into(), address.port);
             Box::pin(async { Ok((attempt.await?, None)) })
         }))
@@ -100,11 +113,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         Self::with_connector(move |_, _| core::future::ready(stream.take().ok_or(ErrorKind::NotConnected.into())))
     }
 
-    fn with_boxed(connect: Connect<S>) -> io::Result<Self> {
+    fn with_boxed_connector(connect: BoxedConnector<S>) -> io::Result<Self> {
         Ok(TokioNetwork {
-            host: Host::new()?,
+            host: HostServices::new()?,
             connect,
-            links: Vec::new(),
+            sockets: Vec::new(),
             yield_at: Some(0),
             has_yielded: false,
             has_keepalive: false,
@@ -126,11 +139,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
         self.host.last_error.as_ref()
     }
 
-    /// Takes over a connected socket. One that `with_tls` encrypts cannot be taken.
+    /// Removes a connected socket from the network, and returns its stream. Returns `None` if `with_tls` encrypts the socket.
     pub fn take_stream(&mut self, socket: usize) -> Option<S> {
-        match self.links.get_mut(socket)?.take_if(|link| link.session.is_none())?.state {
-            State::Connected(stream) => Some(stream),
-            State::Connecting(_) => None,
+        match self.sockets.get_mut(socket)?.take_if(|entry| entry.session.is_none())?.state {
+            TokioSocketState::Connected(stream) => Some(stream),
+            TokioSocketState::Connecting(_) => None,
         }
     }
 
@@ -144,10 +157,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
 
     /// Lets other tasks and branches run, if the client has not waited for a while.
     ///
-    /// A `select!` drops the call here if another branch is ready. The next call then works first, however late it comes.
+    /// A `select!` drops the call here if another branch is ready. The next call then does its I/O without yielding first,
+    /// however late it comes.
     async fn yield_if_due(&mut self) {
         let now = self.now().uptime_ms;
-        if self.yield_at.take_if(|yield_at| now >= *yield_at).is_some() {
+        if self.yield_at.is_some_and(|yield_at| now >= yield_at) {
+            self.yield_at = None;
             self.has_yielded = true;
             tokio::task::yield_now().await;
         }
@@ -160,17 +175,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
     async fn transfer(
         &mut self,
         socket: usize,
-        mut transfer: impl FnMut(&mut Polled<'_, '_, S>, Option<&mut Session>) -> io::Result<usize>,
+        mut transfer: impl FnMut(&mut NonBlockingStream<'_, '_, S>, Option<&mut TlsSession>) -> io::Result<usize>,
     ) -> Result<usize, NetworkError> {
-        let link = self.links.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
+        let entry = self.sockets.get_mut(socket).and_then(Option::as_mut).ok_or(NetworkError::Closed)?;
         let mut poll = |context: &mut Context<'_>| loop {
-            match &mut link.state {
-                State::Connecting(attempt) => {
+            match &mut entry.state {
+                TokioSocketState::Connecting(attempt) => {
                     let (stream, address) = ready!(attempt.as_mut().poll(context))?;
-                    (link.state, link.trial.address) = (State::Connected(stream), address);
+                    entry.state = TokioSocketState::Connected(stream);
+                    entry.history.address = address;
                 }
-                State::Connected(stream) => {
-                    return match transfer(&mut Polled { stream, context }, link.session.as_mut()) {
+                TokioSocketState::Connected(stream) => {
+                    return match transfer(&mut NonBlockingStream { stream, context }, entry.session.as_mut()) {
                         Err(error) if error.kind() == ErrorKind::WouldBlock => Poll::Pending,
                         result => Poll::Ready(result),
                     };
@@ -178,8 +194,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TokioNetwork<S> {
             }
         };
         let Poll::Ready(result) = poll_fn(|context| Poll::Ready(poll(context))).await else { return Ok(0) };
-        let result = result.and_then(nonzero).map_err(|error| self.host.failure(&link.peer, error));
-        result.inspect_err(|_| self.close(socket))
+        let result = result.and_then(fail_if_zero).map_err(|error| self.host.record_error(&entry.peer, error));
+        if result.is_err() {
+            self.close(socket);
+        }
+        result
     }
 }
 
@@ -196,10 +215,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
 
     async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
         let peer = address.to_string();
-        let session = self.host.session(address.host).map_err(|error| self.host.failure(&peer, error))?;
+        let session = self.host.start_tls(address.host).map_err(|error| self.host.record_error(&peer, error))?;
         let attempt = (self.connect)(address, self.host.clock.time_until(deadline_ms), &self.host.suspects);
-        let trial = Trial { started_at: self.now().uptime_ms, ..Trial::default() };
-        put(&mut self.links, socket, Link { peer, state: State::Connecting(attempt), session, trial });
+        let history = ConnectionHistory { started_at: self.now().uptime_ms, ..ConnectionHistory::default() };
+        insert_socket(
+            &mut self.sockets,
+            socket,
+            TokioSocket { peer, state: TokioSocketState::Connecting(attempt), session, history },
+        );
         Ok(())
     }
 
@@ -209,7 +232,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
                 Some(session) => session.write(stream, &io_slices(pieces))?,
                 None => stream.write_vectored(&io_slices(pieces))?,
             };
-            stream.flush().map(|()| len)
+            stream.flush()?;
+            Ok(len)
         })
         .await
     }
@@ -229,26 +253,29 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Network for TokioNetwork<S> {
                 }
             })
             .await?;
-        if let Some(Some(link)) = self.links.get_mut(socket) {
-            link.trial.has_received |= len > 0;
+        if let Some(Some(entry)) = self.sockets.get_mut(socket) {
+            entry.history.has_received |= len > 0;
         }
         Ok(len)
     }
 
     fn close(&mut self, socket: usize) {
-        if let Some(link) = self.links.get_mut(socket).and_then(Option::take) {
-            self.host.closed(&link.trial);
+        if let Some(entry) = self.sockets.get_mut(socket).and_then(Option::take) {
+            self.host.on_closed(&entry.history);
         }
     }
 
     async fn wait(&mut self, deadline_ms: u64) {
         let mut timer = pin!(sleep(self.host.clock.time_until(deadline_ms)));
+        // The first poll starts the timer. Any later poll follows a wake-up, by the timer or by a stream.
         let mut was_woken = core::mem::take(&mut self.has_yielded);
-        poll_fn(
-            |context| {
-                if core::mem::replace(&mut was_woken, true) { Poll::Ready(()) } else { timer.as_mut().poll(context) }
-            },
-        )
+        poll_fn(|context| {
+            if was_woken {
+                return Poll::Ready(());
+            }
+            was_woken = true;
+            timer.as_mut().poll(context)
+        })
         .await;
         self.postpone_yield();
     }
@@ -260,20 +287,21 @@ impl<S> fmt::Debug for TokioNetwork<S> {
     }
 }
 
-/// A stream as a non-blocking one of `std`. After `WouldBlock`, it wakes the task.
-struct Polled<'a, 'c, S> {
+/// Gives a tokio stream the `Read` and `Write` of `std`. After `WouldBlock`, the stream wakes the task once it is ready.
+struct NonBlockingStream<'a, 'c, S> {
     stream: &'a mut S,
     context: &'a mut Context<'c>,
 }
 
-impl<S: AsyncRead + Unpin> Read for Polled<'_, '_, S> {
+impl<S: AsyncRead + Unpin> Read for NonBlockingStream<'_, '_, S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
-        or_would_block(Pin::new(&mut *self.stream).poll_read(self.context, &mut buffer)).map(|()| buffer.filled().len())
+        or_would_block(Pin::new(&mut *self.stream).poll_read(self.context, &mut buffer))?;
+        Ok(buffer.filled().len())
     }
 }
 
-impl<S: AsyncWrite + Unpin> Write for Polled<'_, '_, S> {
+impl<S: AsyncWrite + Unpin> Write for NonBlockingStream<'_, '_, S> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.write_vectored(&[IoSlice::new(bytes)])
     }
@@ -323,7 +351,8 @@ mod tests {
     #[tokio::test]
     #[cfg(target_os = "linux")]
     async fn only_its_own_connections_have_keepalive() {
-        let (listener, mut network) = (TcpListener::bind("127.0.0.1:0").unwrap(), TokioNetwork::new().unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut network = TokioNetwork::new().unwrap();
         let address = Address { host: "127.0.0.1", port: listener.local_addr().unwrap().port() };
         network.connect(0, address, u64::MAX).await.unwrap();
         while network.write(0, &[b"?"], u64::MAX).await.unwrap() == 0 {
@@ -338,16 +367,16 @@ mod tests {
     fn an_address_that_accepts_connections_in_vain_goes_last() {
         let listeners = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let resolved = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
-        let connect: Connect<_> =
+        let connect: BoxedConnector<_> =
             Box::new(move |_, limit, suspects| Box::pin(connect_tcp(suspects.sort(resolved.into_iter()), limit)));
-        let mut network = TokioNetwork::with_boxed(connect).unwrap();
+        let mut network = TokioNetwork::with_boxed_connector(connect).unwrap();
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             for expected in [0, 1, 2, 0] {
                 network.connect(0, Address::default(), u64::MAX).await.unwrap();
                 while network.write(0, &[b"?"], u64::MAX).await.unwrap() == 0 {
                     network.wait(u64::MAX).await;
                 }
-                assert_eq!(network.links[0].as_ref().unwrap().trial.address, Some(resolved[expected]));
+                assert_eq!(network.sockets[0].as_ref().unwrap().history.address, Some(resolved[expected]));
                 network.close(0);
             }
         });

@@ -1,4 +1,4 @@
-//! Requests to leaders, coordinators and other brokers.
+//! The blocking client for single requests to leaders, coordinators and other brokers.
 
 use crate::adapters::{self, Blocking, Network, block_on};
 use crate::cluster::{self, Memory, Target};

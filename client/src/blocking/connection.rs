@@ -1,4 +1,4 @@
-//! Requests to one broker.
+//! The blocking client for single requests to one broker.
 
 use crate::adapters::{self, Blocking, Network, block_on};
 use crate::config::Config;
@@ -41,12 +41,12 @@ impl<'m, N: Network + Blocking> Connection<'m, N> {
         block_on(self.0.call_chunked(request))
     }
 
-    /// The received bytes of that response.
+    /// The received bytes of the response to [`call_chunked`](Self::call_chunked).
     pub fn window(&mut self) -> &mut Window<'m> {
         self.0.window()
     }
 
-    /// Waits for more of it. See [`adapters::Connection::fill`].
+    /// Waits for more of the chunked response. See [`adapters::Connection::fill`].
     pub fn fill(&mut self) -> Result<(), Error> {
         block_on(self.0.fill())
     }

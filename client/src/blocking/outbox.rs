@@ -106,7 +106,7 @@ impl<'m, S: Storage + Blocking, N: Network + Blocking, H: Handler> Outbox<'m, S,
         self.0.machine()
     }
 
-    /// The same, for the rarer calls that change it. [`block_on`] runs those that are async.
+    /// The outbox without its network, for the rarer calls that change it. [`block_on`] runs the async ones.
     pub fn machine_mut(&mut self) -> &mut outbox::Outbox<'m, S, H> {
         self.0.machine_mut()
     }

@@ -32,7 +32,7 @@ impl<'m, N: Network + Blocking> ShareConsumer<'m, N> {
 impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// Waits for the next record. See [`adapters::ShareConsumer::recv`].
     pub fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        // Moving a future costs about as much as a record.
+        // A buffered record is returned without creating a future, which would cost about as much as decoding the record.
         if self.0.is_ready() { self.0.machine.take() } else { block_on(self.0.recv()) }
     }
 
@@ -89,7 +89,7 @@ impl<'m, N: Network + Blocking, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N
         block_on(self.0.close())
     }
 
-    /// Takes the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
+    /// Hands over the receipt for unreadable records. See [`share::ShareConsumer::unreadable`].
     pub fn unreadable(&mut self) -> Option<Receipt> {
         self.0.unreadable()
     }

@@ -1,6 +1,6 @@
 //! Decides when a pipeline flushes its producer, and commits its consumer.
 //!
-//! The consumer's commits are manual. Each follows a flush, and no record is taken until it has ended.
+//! The consumer's commits are manual. Each commit follows a flush, and the pipeline returns no input until the commit has ended.
 
 use crate::adapters::{GroupConsumer, Network, Producer};
 use crate::error::Error;
@@ -42,27 +42,28 @@ impl From<ProduceError> for PipelineError {
     }
 }
 
+/// Flushes and commits at an interval, and before the consumer gives up a partition.
 pub(super) struct CommitSchedule {
     interval_ms: u64,
     /// The consumer's uptime at which the next commit is due.
     due_at: u64,
-    /// Why outputs are missing for good.
-    loss: Option<ProduceError>,
+    /// The error for outputs that were not delivered. Once it is set, nothing more is committed.
+    undelivered: Option<ProduceError>,
 }
 
 impl CommitSchedule {
     pub fn new(interval_ms: u32) -> Self {
-        CommitSchedule { interval_ms: interval_ms.into(), due_at: 0, loss: None }
+        CommitSchedule { interval_ms: interval_ms.into(), due_at: 0, undelivered: None }
     }
 
-    /// Whether an input or an error can be taken, with nothing to do before.
+    /// Whether an input or an error can be returned without a commit, a step or a rebalance first.
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         // After a revocation, a poll would give the partition up.
         !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_change()
     }
 
-    /// Waits until an input or an error can be taken. Returns `false` after the timeout, or that of a commit.
-    pub async fn wait<N: Network>(
+    /// Waits until an input or an error is ready, and commits when that is due. Returns `false` if the wait or a commit times out.
+    pub async fn wait_for_input<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
         producer: &mut Producer<'_, N>,
@@ -83,9 +84,10 @@ impl CommitSchedule {
             if consumer.wait_for_event(0).await.is_none() {
                 let now = consumer.machine.context().now();
                 let deadline = *deadline.get_or_insert(now.saturating_add(timeout_ms));
-                // The producer rests while the consumer waits. The next Fetch is already on its way.
+                // The producer does no I/O while the consumer waits, so it is flushed first. The next Fetch is already in flight.
                 self.flush(producer).await?;
-                if consumer.wait_for_event(deadline.min(self.due_at).saturating_sub(now)).await.is_none() {
+                let wait_ms = deadline.min(self.due_at).saturating_sub(now);
+                if consumer.wait_for_event(wait_ms).await.is_none() {
                     if consumer.machine.context().now() >= deadline {
                         return Ok(false);
                     }
@@ -95,13 +97,14 @@ impl CommitSchedule {
             if !consumer.machine.has_change() {
                 return Ok(true);
             }
+            // A revoked partition is committed before the next poll gives it up.
             if let Ok(Event::Revoked { .. }) = consumer.machine.take() {
                 self.due_at = 0;
             }
         }
     }
 
-    /// Commits all inputs that were taken, once their outputs are stored.
+    /// Commits all inputs that the application has received, once their outputs are stored.
     pub async fn commit<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
@@ -124,9 +127,12 @@ impl CommitSchedule {
             consumer.machine.refresh_commits();
             self.commit_finished(consumer, producer).await
         };
-        result.and(consumer.close().await.map_err(|error| ConsumeError::from(error).into()))
+        let closed = consumer.close().await;
+        result?;
+        closed.map_err(|error| ConsumeError::from(error).into())
     }
 
+    /// Flushes the outputs, commits the finished inputs, and schedules the next commit.
     async fn commit_finished<N: Network>(
         &mut self,
         consumer: &mut GroupConsumer<'_, N>,
@@ -146,15 +152,15 @@ impl CommitSchedule {
     }
 
     fn is_due(&self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
-        self.loss.is_some() || consumer.machine.context().now() >= self.due_at
+        self.undelivered.is_some() || consumer.machine.context().now() >= self.due_at
     }
 
     async fn flush(&mut self, producer: &mut Producer<'_, impl Network>) -> Result<(), PipelineError> {
-        let result = match self.loss {
-            Some(loss) => Err(loss),
+        let result = match self.undelivered {
+            Some(error) => Err(error),
             None => producer.flush().await,
         };
-        self.loss = result.err().filter(|error| matches!(error, ProduceError::Undelivered { .. }));
+        self.undelivered = result.err().filter(|error| matches!(error, ProduceError::Undelivered { .. }));
         result.map_err(PipelineError::Produce)
     }
 }

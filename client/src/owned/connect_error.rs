@@ -1,4 +1,4 @@
-//! An error that keeps its details after the producer has moved on.
+//! The connection error of a shared producer. It copies its details, because the producer's task overwrites the originals.
 
 use crate::adapters::TokioNetwork;
 use crate::error::Error;
@@ -37,7 +37,10 @@ impl From<Error> for ConnectError {
 impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.error.fmt(f)?;
-        self.details.iter().try_for_each(|details| write!(f, " ({details})"))
+        if let Some(details) = &self.details {
+            write!(f, " ({details})")?;
+        }
+        Ok(())
     }
 }
 

@@ -1,6 +1,6 @@
 //! The owned partition consumer.
 
-use super::strings::Strings;
+use super::config_strings::ConfigStrings;
 use crate::adapters::{self, Network};
 use crate::consumer::{ConsumeError, ConsumerConfig, Fetched, Memory, PartitionStatus, Start};
 use crate::error::Error;
@@ -8,11 +8,14 @@ use alloc::{boxed::Box, vec::Vec};
 use core::time::Duration;
 
 /// A consumer of assigned partitions that owns its memory and configuration. It works only during its calls.
-pub struct Consumer<N: 'static>(Cell<N>);
+pub struct Consumer<N: 'static> {
+    cell: ConsumerCell<N>,
+}
 
+/// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-struct Cell<N: 'static> {
-    strings: Strings,
+struct ConsumerCell<N: 'static> {
+    strings: ConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ConsumerConfig<'this>,
@@ -27,13 +30,13 @@ struct Cell<N: 'static> {
 impl<N: Network> Consumer<N> {
     /// Creates a consumer with `memory_len` bytes, and without partitions. See [`adapters::Consumer::new`].
     pub fn new(network: N, config: &ConsumerConfig<'_>, memory_len: usize) -> Result<Self, Error> {
-        let cell = Cell::try_new(
-            Strings::new(&config.client, config.group, &[])?,
+        let cell = ConsumerCell::try_new(
+            ConfigStrings::new(&config.client, config.group, &[])?,
             |strings| Ok(strings.consumer(config)),
             Memory::on_heap(memory_len),
             |config, memory| adapters::Consumer::new(network, config, memory),
-        );
-        cell.map(Self)
+        )?;
+        Ok(Consumer { cell })
     }
 }
 

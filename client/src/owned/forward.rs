@@ -1,19 +1,24 @@
-//! Gives an owned client the methods of the client in its cell.
+//! The macro that gives an owned client the methods of the client that it wraps.
+//!
+//! An owned client has a field `cell`: a self-referencing struct with the wrapped client and everything that it borrows.
 
 #[cfg(feature = "tokio")]
 use {alloc::boxed::Box, core::pin::Pin};
 
-/// A future that borrows the client in a cell. Its own type would name the lifetime of the memory, which cannot leave the cell.
+/// Boxes a future that borrows the client in a cell.
+///
+/// The future's own type names the lifetime of the memory, which cannot leave the cell.
 #[cfg(feature = "tokio")]
-pub(super) fn erase<'a, T>(
+pub(super) fn box_future<'a, T>(
     future: impl Future<Output = T> + Send + 'a,
 ) -> Pin<Box<dyn Future<Output = T> + Send + 'a>> {
     Box::pin(future)
 }
 
 /// Forwards each `fn` for every network, and each `async fn` in two forms: blocking, and async for tokio.
-/// After `=>` comes a function for a result that names the lifetime of the memory.
-/// For a member of a group, `member.FIELD` names the field that holds its `Departure`.
+///
+/// `=> FUNCTION` converts a result whose type would name the lifetime of the memory. For a member of a group,
+/// `member.FIELD` names the field that holds its `LeaveOnDrop`.
 macro_rules! forward {
     (
         impl $client:ident $(where $H:ident: $handler:path)? $(, member.$departure:tt)? {
@@ -28,12 +33,12 @@ macro_rules! forward {
                 &'a mut self,
                 call: impl for<'m> FnOnce(&'a mut adapters::$client<'m, N $(, $H)?>) -> T,
             ) -> T {
-                self.0.with_client_mut(|client| call(client))
+                self.cell.with_client_mut(|client| call(client))
             }
 
             /// Lends the wrapped client for reading, for example to ask its `machine`.
             pub fn with_ref<'a, T>(&'a self, call: impl for<'m> FnOnce(&'a adapters::$client<'m, N $(, $H)?>) -> T) -> T {
-                self.0.with_client(|client| call(client))
+                self.cell.with_client(|client| call(client))
             }
 
             $(
@@ -46,19 +51,19 @@ macro_rules! forward {
             /// The latest error, such as an outage that the client is waiting out.
             #[must_use]
             pub fn last_error(&self) -> Option<crate::error::Error> {
-                self.0.with_client(|client| client.machine().last_error())
+                self.cell.with_client(|client| client.machine().last_error())
             }
 
             /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
             #[must_use]
             pub fn login_failure(&self) -> Option<crate::connection::LoginFailure<'_>> {
-                self.0.with_client(|client| client.machine().login_failure())
+                self.cell.with_client(|client| client.machine().login_failure())
             }
 
             /// The network.
             #[must_use]
             pub fn network(&self) -> &N {
-                self.0.with_client(|client| client.network())
+                self.cell.with_client(|client| client.network())
             }
         }
 
@@ -85,7 +90,7 @@ macro_rules! forward {
             $(
                 #[doc = concat!("See [`adapters::", stringify!($client), "::", stringify!($call), "`].")]
                 pub async fn $call $(<$life>)? (&mut self $(, $given: $given_type)*) -> $result {
-                    self.with(|client| super::forward::erase(async move { client.$call($($given),*).await $(.map($map))? })).await
+                    self.with(|client| super::forward::box_future(async move { client.$call($($given),*).await $(.map($map))? })).await
                 }
             )*
         }

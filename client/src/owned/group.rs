@@ -1,7 +1,7 @@
 //! The owned group consumer.
 
-use super::departure::{self, Departure, DropMode};
-use super::strings::Strings;
+use super::config_strings::ConfigStrings;
+use super::leave_on_drop::{self, DropMode, LeaveOnDrop};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::group::{ConsumeError, Event, Fetched, GroupConfig, Memory, Start};
@@ -15,11 +15,15 @@ use kafka_view::Str;
 ///
 /// Dropping it commits nothing, but asks to leave the group. If you have used its blocking methods, the drop blocks for up to a
 /// second. Otherwise it only writes the request to the open connection, without waiting.
-pub struct GroupConsumer<N: 'static>(Cell<N>, Departure<Cell<N>>);
+pub struct GroupConsumer<N: 'static> {
+    cell: GroupConsumerCell<N>,
+    leave_on_drop: LeaveOnDrop<GroupConsumerCell<N>>,
+}
 
+/// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-struct Cell<N: 'static> {
-    strings: Strings,
+struct GroupConsumerCell<N: 'static> {
+    strings: ConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     topics: Vec<&'this str>,
@@ -37,19 +41,20 @@ struct Cell<N: 'static> {
 impl<N: Network> GroupConsumer<N> {
     /// Creates a member with `memory_len` bytes, which joins during the first call. See [`adapters::GroupConsumer::new`].
     pub fn new(network: N, config: &GroupConfig<'_>, memory_len: usize) -> Result<Self, Error> {
-        let mut strings = Strings::new(&config.consumer.client, config.consumer.group, config.topics)?;
+        let mut strings = ConfigStrings::new(&config.consumer.client, config.consumer.group, config.topics)?;
         strings.assignor = config.assignor.map(Into::into);
-        let cell = Cell::try_new(
+        let cell = GroupConsumerCell::try_new(
             strings,
             |strings| Ok(strings.topics()),
             |strings, topics| {
-                let (consumer, assignor) = (strings.consumer(&config.consumer), strings.assignor.as_deref());
+                let consumer = strings.consumer(&config.consumer);
+                let assignor = strings.assignor.as_deref();
                 Ok(GroupConfig { consumer, topics, assignor, ..*config })
             },
             Memory::on_heap(memory_len),
             |config, memory| adapters::GroupConsumer::new(network, config, memory),
-        );
-        cell.map(|cell| Self(cell, Departure::new(leave)))
+        )?;
+        Ok(GroupConsumer { cell, leave_on_drop: LeaveOnDrop::new(leave_group) })
     }
 
     /// See [`group::GroupConsumer::error_message`](crate::group::GroupConsumer::error_message).
@@ -61,19 +66,19 @@ impl<N: Network> GroupConsumer<N> {
 
 impl<N> Drop for GroupConsumer<N> {
     fn drop(&mut self) {
-        self.1.run(&mut self.0);
+        self.leave_on_drop.run(&mut self.cell);
     }
 }
 
-fn leave<N: Network>(cell: &mut Cell<N>, mode: DropMode) {
+fn leave_group<N: Network>(cell: &mut GroupConsumerCell<N>, mode: DropMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
-        departure::finish(&mut client.network, &mut client.machine, mode, |member| member.is_closed());
+        leave_on_drop::finish_leaving(&mut client.network, &mut client.machine, mode, |member| member.is_closed());
     });
 }
 
 forward! {
-    impl GroupConsumer, member.1 {
+    impl GroupConsumer, member.leave_on_drop {
         fn seek(topic: &str, partition: i32, start: Start) -> Result<(), Error>;
         fn pause(topic: &str, partition: i32) -> Result<(), Error>;
         fn resume(topic: &str, partition: i32) -> Result<(), Error>;

@@ -1,8 +1,10 @@
-//! Consume, transform, produce.
+//! A consume-transform-produce loop with at-least-once delivery.
+//!
+//! [`CommitSchedule`] has the rules for flushing and committing. This file has the public methods, in blocking and async form.
 
 use super::commit_schedule::{CommitSchedule, PipelineError};
 #[cfg(feature = "tokio")]
-use super::forward::erase;
+use super::forward::box_future;
 use super::group::GroupConsumer;
 use super::producer::Producer;
 #[cfg(feature = "tokio")]
@@ -34,7 +36,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 ///
 /// An input is finished when you ask for the next, with any number of outputs. The pipeline flushes whenever it runs out of
 /// inputs. It flushes and commits every [`auto_commit_ms`](GroupConfig::auto_commit_ms), and before it gives up a partition.
-/// No commit is early, so `None` does not turn them off, but selects the default.
+/// No commit is early, so `None` does not turn commits off, but selects the default.
 /// After a crash, the inputs since the last commit come again, so their outputs can be stored twice.
 ///
 /// The consumer sends no heartbeats while the producer waits. If that outlasts the group's session timeout, the member loses
@@ -47,23 +49,24 @@ pub struct Pipeline<N: 'static> {
     schedule: CommitSchedule,
 }
 
-/// Takes the outputs for one input of a [`Pipeline`].
+/// Accepts the outputs for one input of a [`Pipeline`].
 pub struct Output<N: 'static> {
     producer: Producer<N>,
-    /// Whether a call has started and not returned.
+    /// Whether a call has started and not returned. Between calls, this means that the last one was canceled.
     is_interrupted: bool,
 }
 
-type Input<'a, N> = (Fetched<'a>, &'a mut Output<N>);
+/// An input record, and where to send its outputs.
+type InputAndOutput<'a, N> = (Fetched<'a>, &'a mut Output<N>);
 
-/// Runs a method of `CommitSchedule` on both clients.
-macro_rules! schedule {
+/// Calls an async method of `CommitSchedule` with both clients. `block_on` waits for the result, and `box_future` returns a future.
+macro_rules! run_schedule {
     ($pipeline:ident, block_on, $($call:tt)+) => {{
         $pipeline.consumer.allow_blocking();
-        schedule!(@run $pipeline, block_on, $($call)+)
+        run_schedule!(@run $pipeline, block_on, $($call)+)
     }};
-    ($pipeline:ident, erase, $($call:tt)+) => {
-        schedule!(@run $pipeline, erase, $($call)+)
+    ($pipeline:ident, box_future, $($call:tt)+) => {
+        run_schedule!(@run $pipeline, box_future, $($call)+)
     };
     (@run $pipeline:ident, $run:ident, $method:ident($($argument:expr)?)) => {{
         $pipeline.repeat_interrupted();
@@ -120,7 +123,8 @@ impl<N: Network> Pipeline<N> {
 
     /// Keeps an input whose output was canceled from counting as finished.
     fn repeat_interrupted(&mut self) {
-        if core::mem::take(&mut self.output.is_interrupted) {
+        if self.output.is_interrupted {
+            self.output.is_interrupted = false;
             self.consumer.with(|consumer| consumer.machine.repeat_record());
         }
     }
@@ -130,36 +134,40 @@ impl<N: Network> Pipeline<N> {
         self.consumer.with(|consumer| self.schedule.has_input(consumer))
     }
 
-    fn take(&mut self) -> Result<Input<'_, N>, PipelineError> {
+    fn take_input(&mut self) -> Result<InputAndOutput<'_, N>, PipelineError> {
         let input = self.consumer.with(|consumer| consumer.machine.take_record())?;
         Ok((input, &mut self.output))
     }
 }
 
-/// Writes the methods that wait, in their blocking or their async form.
-macro_rules! waiting {
+/// Generates the methods that wait, in their blocking or their async form.
+macro_rules! waiting_methods {
     (impl<$parameter:ident: $bound:path $(, $more:path)*> for $network:ty, $run:ident $(, $async:ident . $await:ident)?) => {
         impl<$parameter: $bound $(+ $more)*> Pipeline<$network> {
             /// Finishes the previous input, and waits for the next, through any outage or rebalance.
-            pub $($async)? fn recv(&mut self) -> Result<Input<'_, $network>, PipelineError> {
-                while !self.has_input() && !schedule!(self, $run, wait(NEVER))$(.$await)?? {}
-                self.take()
+            pub $($async)? fn recv(&mut self) -> Result<InputAndOutput<'_, $network>, PipelineError> {
+                loop {
+                    let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(NEVER))$(.$await)??;
+                    if has_input {
+                        return self.take_input();
+                    }
+                }
             }
 
             /// Same as `recv`, but returns `None` if there is no input for a time. A flush or commit can take longer.
-            pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Input<'_, $network>>, PipelineError> {
-                let has_input = self.has_input() || schedule!(self, $run, wait(millis(timeout)))$(.$await)??;
-                has_input.then(|| self.take()).transpose()
+            pub $($async)? fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<InputAndOutput<'_, $network>>, PipelineError> {
+                let has_input = self.has_input() || run_schedule!(self, $run, wait_for_input(millis(timeout)))$(.$await)??;
+                if has_input { self.take_input().map(Some) } else { Ok(None) }
             }
 
             /// Finishes the latest input, waits until all outputs are stored, and commits.
             pub $($async)? fn commit(&mut self) -> Result<(), PipelineError> {
-                schedule!(self, $run, commit())$(.$await)?
+                run_schedule!(self, $run, commit())$(.$await)?
             }
 
             /// Flushes, commits the finished inputs, and leaves the group. If the latest input is done too, `commit` first.
             pub $($async)? fn close(&mut self) -> Result<(), PipelineError> {
-                schedule!(self, $run, close())$(.$await)?
+                run_schedule!(self, $run, close())$(.$await)?
             }
         }
 
@@ -182,9 +190,9 @@ macro_rules! waiting {
     };
 }
 
-waiting!(impl<N: Network, Blocking> for N, block_on);
+waiting_methods!(impl<N: Network, Blocking> for N, block_on);
 #[cfg(feature = "tokio")]
-waiting!(impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, erase, async.await);
+waiting_methods!(impl<S: AsyncRead, AsyncWrite, Unpin, Send> for TokioNetwork<S>, box_future, async.await);
 
 impl<N> fmt::Debug for Pipeline<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,6 +1,6 @@
 //! The owned producer.
 
-use super::strings::Strings;
+use super::config_strings::ConfigStrings;
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::producer::{Delivery, Memory, ProduceError, ProducerConfig, Record};
@@ -11,11 +11,14 @@ use kafka_view::records::RecordBatch;
 /// A producer that owns its memory and configuration.
 ///
 /// It works only during its calls. Wait with `run_for` instead of sleeping, and `flush` before you drop it.
-pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)>(Cell<N, H>);
+pub struct Producer<N: 'static, H: 'static = fn(&mut Delivery<'_, '_>)> {
+    cell: ProducerCell<N, H>,
+}
 
+/// The producer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-struct Cell<N: 'static, H: 'static> {
-    strings: Strings,
+struct ProducerCell<N: 'static, H: 'static> {
+    strings: ConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ProducerConfig<'this>,
@@ -44,15 +47,15 @@ impl<N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<N, H> {
         network: N,
         config: &ProducerConfig<'_>,
         memory_len: usize,
-        finish: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
+        add_handler: impl for<'m> FnOnce(adapters::Producer<'m, N>) -> adapters::Producer<'m, N, H>,
     ) -> Result<Self, Error> {
-        let cell = Cell::try_new(
-            Strings::new(&config.client, None, &[])?,
+        let cell = ProducerCell::try_new(
+            ConfigStrings::new(&config.client, None, &[])?,
             |strings| Ok(strings.producer(config)),
             Memory::on_heap(memory_len),
-            |config, memory| adapters::Producer::new(network, config, memory).map(finish),
-        );
-        cell.map(Self)
+            |config, memory| adapters::Producer::new(network, config, memory).map(add_handler),
+        )?;
+        Ok(Producer { cell })
     }
 }
 

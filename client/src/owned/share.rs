@@ -1,7 +1,7 @@
 //! The owned share consumer.
 
-use super::departure::{self, Departure, DropMode};
-use super::strings::Strings;
+use super::config_strings::ConfigStrings;
+use super::leave_on_drop::{self, DropMode, LeaveOnDrop};
 use crate::adapters::{self, Network};
 use crate::error::Error;
 use crate::share::{AcknowledgeType, Acknowledged, Acquired, ConsumeError, Memory, Piece, Receipt, ShareConfig};
@@ -15,11 +15,15 @@ use kafka_view::Str;
 ///
 /// Dropping it asks to leave the group, and tries to send the queued acknowledgements, whose results are discarded. If you have
 /// used its blocking methods, the drop blocks for up to a second. Otherwise it only writes to the open connections.
-pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)>(Cell<N, H>, Departure<Cell<N, H>>);
+pub struct ShareConsumer<N: 'static, H: 'static = fn(&Acknowledged<'_>)> {
+    cell: ShareConsumerCell<N, H>,
+    leave_on_drop: LeaveOnDrop<ShareConsumerCell<N, H>>,
+}
 
+/// The consumer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-struct Cell<N: 'static, H: 'static> {
-    strings: Strings,
+struct ShareConsumerCell<N: 'static, H: 'static> {
+    strings: ConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     topics: Vec<&'this str>,
@@ -44,17 +48,18 @@ impl<N: Network> ShareConsumer<N> {
 impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
     /// Like [`new`](ShareConsumer::new), and passes the result of every acknowledgement to `handler`.
     pub fn with_handler(network: N, config: &ShareConfig<'_>, memory_len: usize, handler: H) -> Result<Self, Error> {
-        let cell = Cell::try_new(
-            Strings::new(&config.client, Some(config.group), config.topics)?,
-            |strings| Ok(strings.topics()),
+        let cell = ShareConsumerCell::try_new(
+            ConfigStrings::new(&config.client, Some(config.group), config.topics)?,
+            |strings| Ok::<_, Error>(strings.topics()),
             |strings, topics| {
-                let (client, group) = (strings.client(&config.client), strings.group.as_deref().unwrap_or_default());
+                let client = strings.client(&config.client);
+                let group = strings.group.as_deref().unwrap_or_default();
                 Ok(ShareConfig { client, group, topics, ..*config })
             },
             Memory::on_heap(memory_len),
             |config, memory| Ok(adapters::ShareConsumer::new(network, config, memory)?.on_acknowledged(handler)),
-        );
-        cell.map(|cell| Self(cell, Departure::new(leave)))
+        )?;
+        Ok(ShareConsumer { cell, leave_on_drop: LeaveOnDrop::new(leave_group) })
     }
 
     /// See [`share::ShareConsumer::error_message`](crate::share::ShareConsumer::error_message).
@@ -66,15 +71,15 @@ impl<N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<N, H> {
 
 impl<N, H> Drop for ShareConsumer<N, H> {
     fn drop(&mut self) {
-        self.1.run(&mut self.0);
+        self.leave_on_drop.run(&mut self.cell);
     }
 }
 
-fn leave<N: Network, H>(cell: &mut Cell<N, H>, mode: DropMode) {
+fn leave_group<N: Network, H>(cell: &mut ShareConsumerCell<N, H>, mode: DropMode) {
     cell.with_client_mut(|client| {
         client.machine.abandon();
-        departure::finish(&mut client.network, &mut client.machine, mode, |member| {
-            // The handler is left out, because its panic may be the cause of this drop.
+        leave_on_drop::finish_leaving(&mut client.network, &mut client.machine, mode, |member| {
+            // The handler is not called, because its panic may be the cause of this drop.
             while member.acknowledged().is_some() {}
             member.is_closed()
         });
@@ -93,12 +98,12 @@ where
         stop: impl Future + Send,
         start: impl FnMut(Acquired<'_>) -> F + Send,
     ) -> Result<(), ConsumeError> {
-        self.with(|client| super::forward::erase(client.serve(limit, stop, start))).await
+        self.with(|client| super::forward::box_future(client.serve(limit, stop, start))).await
     }
 }
 
 forward! {
-    impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.1 {
+    impl ShareConsumer where H: FnMut(&Acknowledged<'_>), member.leave_on_drop {
         fn unreadable() -> Option<Receipt>;
     } waiting {
         async fn recv() -> Result<Acquired<'_>, ConsumeError>;

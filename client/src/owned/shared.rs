@@ -1,9 +1,12 @@
-//! A producer that tokio tasks share.
+//! The public handle of a producer that tokio tasks share.
+//!
+//! All handles lock one [`SharedProducerState`], which a background task drives.
 
 use super::connect_error::ConnectError;
-use super::forward::erase;
-use super::outcomes::{Failures, Queued, lock};
-use super::shared_state::{Sender, State, run};
+use super::forward::box_future;
+use super::outcome_table::{DeliveryFailureCounts, Queued, lock};
+use super::shared_state::{SendCall, SendPoll, SharedProducerState};
+use super::shared_task::producer_task;
 use crate::adapters::{Network, TokioNetwork, drive};
 use crate::error::Error;
 use crate::producer::{ProduceError, Producer, ProducerConfig, Record};
@@ -28,29 +31,29 @@ use tokio::io::{AsyncRead, AsyncWrite};
 /// Dropping the last handle starts to [`close`](Self::close) it. If the runtime shuts down first, the remaining outcomes
 /// are unknown.
 pub struct SharedProducer {
-    owner: Arc<Owner>,
-    /// The failures that this handle's next flush leaves out.
-    reported: Mutex<Failures>,
+    state_owner: Arc<CloseOnDrop>,
+    /// The counts when this handle was cloned or last flushed. Its next flush reports only later failures.
+    reported: Mutex<DeliveryFailureCounts>,
 }
 
 /// Closes the producer when the last handle is gone.
-struct Owner(Arc<Mutex<State>>);
+struct CloseOnDrop(Arc<Mutex<SharedProducerState>>);
 
 impl SharedProducer {
     /// Starts a producer with `memory_len` bytes, once a broker has answered it.
     ///
     /// # Errors
     ///
-    /// Those of [`new`](Self::new), the login fails, or there is no answer within
+    /// [`new`](Self::new) fails, the login fails, or there is no answer within
     /// [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn connect<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         mut network: TokioNetwork<S>,
         config: &ProducerConfig<'_>,
         memory_len: usize,
     ) -> Result<Self, ConnectError> {
-        let mut state = State::new(config, memory_len, network.entropy(), network.clock())?;
+        let mut state = SharedProducerState::new(config, memory_len, network.entropy(), network.clock())?;
         let deadline = network.now().uptime() + u64::from(config.client.request_timeout_ms);
-        state.machine.with_client_mut(|machine| erase(ready(&mut network, machine, deadline))).await?;
+        state.producer.with_client_mut(|machine| box_future(await_metadata(&mut network, machine, deadline))).await?;
         Ok(Self::spawn(state, network))
     }
 
@@ -68,20 +71,24 @@ impl SharedProducer {
         config: &ProducerConfig<'_>,
         memory_len: usize,
     ) -> Result<Self, Error> {
-        Ok(Self::spawn(State::new(config, memory_len, network.entropy(), network.clock())?, network))
+        let state = SharedProducerState::new(config, memory_len, network.entropy(), network.clock())?;
+        Ok(Self::spawn(state, network))
     }
 
-    fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(state: State, network: TokioNetwork<S>) -> Self {
+    fn spawn<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        state: SharedProducerState,
+        network: TokioNetwork<S>,
+    ) -> Self {
         let state = Arc::new(Mutex::new(state));
-        tokio::spawn(run(Arc::clone(&state), network));
-        SharedProducer { owner: Arc::new(Owner(state)), reported: Mutex::default() }
+        tokio::spawn(producer_task(Arc::clone(&state), network));
+        SharedProducer { state_owner: Arc::new(CloseOnDrop(state)), reported: Mutex::default() }
     }
 
     /// Queues a record with a key and a value. See [`send_record`](Self::send_record).
     ///
     /// # Errors
     ///
-    /// Those of `send_record`.
+    /// The errors of `send_record`.
     pub async fn send(&self, topic: &str, key: Option<&[u8]>, value: &[u8]) -> Result<Queued, Error> {
         let mut record = Record::new(topic, value);
         record.key = key;
@@ -99,12 +106,12 @@ impl SharedProducer {
     ///
     /// The record is invalid or can never fit, or the producer is closed.
     pub async fn send_record(&self, record: &Record<'_>) -> Result<Queued, Error> {
-        let mut sender = Sender::new(&self.owner.0);
+        let mut call = SendCall::new(&self.state_owner.0);
         loop {
-            if let Some(result) = poll_fn(|context| sender.poll_send(record, context)).await {
-                return result;
+            match poll_fn(|context| call.poll_send(record, context)).await {
+                SendPoll::Done(result) => return result,
+                SendPoll::YieldFirst => tokio::task::yield_now().await,
             }
-            tokio::task::yield_now().await;
         }
     }
 
@@ -112,21 +119,21 @@ impl SharedProducer {
     ///
     /// # Errors
     ///
-    /// Records of any handle were not confirmed since this handle was cloned or last flushed. The cause is that of the latest.
+    /// Records of any handle were not confirmed since this handle was cloned or last flushed. The cause is the latest failure's.
     /// So give each task that flushes a clone of its own. To tell whose records failed, await their outcomes.
     pub async fn flush(&self) -> Result<(), ProduceError> {
         let reported = *lock(&self.reported);
         let pending = {
-            let mut state = lock(&self.owner.0);
+            let mut state = lock(&self.state_owner.0);
             state.flush();
             state.outcomes.pending()
         };
         for queued in pending {
             let _ = queued.await;
         }
-        let failures = lock(&self.owner.0).outcomes.failures();
+        let failures = lock(&self.state_owner.0).outcomes.failures();
         *lock(&self.reported) = failures;
-        failures.since(reported)
+        failures.check_since(reported)
     }
 
     /// Refuses further records from all handles, and flushes. The task then ends, and closes its connections.
@@ -135,26 +142,27 @@ impl SharedProducer {
     ///
     /// # Errors
     ///
-    /// Those of [`flush`](Self::flush).
+    /// The errors of [`flush`](Self::flush).
     pub async fn close(&self) -> Result<(), ProduceError> {
-        lock(&self.owner.0).close();
+        lock(&self.state_owner.0).close();
         self.flush().await
     }
 
     /// The latest error of a connection. It is cleared when a broker answers again after a failure.
     #[must_use]
     pub fn last_error(&self) -> Option<ConnectError> {
-        lock(&self.owner.0).last_error()
+        lock(&self.state_owner.0).last_error()
     }
 }
 
 impl Clone for SharedProducer {
     fn clone(&self) -> Self {
-        SharedProducer { owner: Arc::clone(&self.owner), reported: lock(&self.owner.0).outcomes.failures().into() }
+        let failures = lock(&self.state_owner.0).outcomes.failures();
+        SharedProducer { state_owner: Arc::clone(&self.state_owner), reported: Mutex::new(failures) }
     }
 }
 
-impl Drop for Owner {
+impl Drop for CloseOnDrop {
     fn drop(&mut self) {
         lock(&self.0).close();
     }
@@ -166,14 +174,20 @@ impl fmt::Debug for SharedProducer {
     }
 }
 
-/// Waits until a broker has answered.
-async fn ready<S: AsyncRead + AsyncWrite + Unpin>(
+/// Waits until a broker has answered a Metadata request.
+async fn await_metadata<S: AsyncRead + AsyncWrite + Unpin>(
     network: &mut TokioNetwork<S>,
     machine: &mut Producer<'_>,
     deadline: u64,
 ) -> Result<(), ConnectError> {
     machine.brokers().refresh();
-    let check = |it: &mut Producer<'_>| it.take_error().map(Err).or((!it.brokers().is_refreshing()).then_some(Ok(())));
+    let check = |machine: &mut Producer<'_>| {
+        if let Some(error) = machine.take_error() {
+            return Some(Err(error));
+        }
+        let has_metadata = !machine.brokers().is_refreshing();
+        has_metadata.then_some(Ok(()))
+    };
     let result = drive(network, machine, deadline, check).await.unwrap_or(Err(machine.brokers().context.cause()));
     result.map_err(|error| ConnectError::new(error, machine, network))
 }

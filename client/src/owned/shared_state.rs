@@ -1,63 +1,68 @@
-//! What the handles of a shared producer and its task have in common.
+//! The state that the handles of a shared producer and its background task share, behind one lock.
 //!
-//! A sender writes its record straight into the sans-IO producer. The task holds the same lock for I/O that needs no
-//! waiting, and waits without it.
+//! A sender writes its record straight into the sans-IO producer, or joins the [`WaitQueue`] if the memory is full. The task
+//! holds the same lock for I/O that needs no waiting, and waits without the lock.
 
+use super::config_strings::ConfigStrings;
 use super::connect_error::ConnectError;
-use super::outcomes::{Outcomes, Queued, lock};
-use super::shared_line::{GIVE_WAY_MS, PartitionHash, WaitQueue, WaiterId};
-use super::strings::Strings;
-use crate::adapters::{HostClock, Network, RETRY_MS, TokioNetwork, drive};
-use crate::address::Address;
+use super::non_waiting::NonWaitingNetwork;
+use super::outcome_table::{OutcomeTable, Queued, lock};
+use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
+use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
 use crate::connection::Phase;
-use crate::error::{Error, Invalid, NetworkError};
+use crate::error::{Error, Invalid};
 use crate::producer::{Memory, Producer, ProducerConfig, Record};
 use crate::time::{NEVER, Time};
-use core::future::poll_fn;
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 use kafka_view::records::partition_for_key;
 use std::boxed::Box;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::vec::Vec;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// A record is large if it takes more than this fraction of the memory. A smaller one fits into what the producer keeps
+/// A record is large if it needs more than this fraction of the memory. A smaller one fits into what the producer keeps
 /// free for partitions without a batch.
-const LARGE_DIVISOR: usize = 64;
+const LARGE_RECORD_DIVISOR: usize = 64;
 
-/// How long a large record gives way once the requests in flight have freed nothing for `RETRY_MS`. A silent broker would
-/// otherwise stop all partitions until its requests time out.
-const STALLED_GIVE_WAY_MS: u64 = 4 * RETRY_MS;
+/// How long a large record loses its priority if no request is in flight, so that waiting cannot free memory.
+const IDLE_SUSPENSION_MS: u64 = 100;
 
-pub(super) struct State {
-    pub machine: Cell,
-    pub outcomes: Outcomes,
+/// How long a large record loses its priority once the requests in flight have freed nothing for `SEND_RETRY_MS`. A silent
+/// broker would otherwise stop all partitions until its requests time out.
+const STALLED_SUSPENSION_MS: u64 = 4 * SEND_RETRY_MS;
+
+/// The sans-IO producer, the outcomes of its records, and the senders that wait for its memory.
+pub(super) struct SharedProducerState {
+    pub producer: SharedProducerCell,
+    pub outcomes: OutcomeTable,
     clock: HostClock,
     last_error: Option<ConnectError>,
     is_closed: bool,
     /// Whether records were queued since the task last ran.
     has_new_records: bool,
-    task: Task,
-    /// Whether the latest call of a sender has started with a yield.
+    task: BackgroundTaskStatus,
+    /// Whether the latest call of `send` has started with a yield.
     has_yielded: bool,
     memory_len: usize,
-    line: WaitQueue,
-    /// When the senders in the line try again at the latest.
+    wait_queue: WaitQueue,
+    /// When the waiting senders try again at the latest.
     retry_at: u64,
 }
 
-enum Task {
-    /// It runs again at this uptime, if not earlier.
-    Waiting(Waker, u64),
-    /// It has been due to run since this uptime.
-    Woken(u64),
+/// Whether the background task has to be woken, or is already waiting for a thread.
+enum BackgroundTaskStatus {
+    /// The task runs again at this uptime, unless it is woken earlier.
+    Sleeping { waker: Waker, until: u64 },
+    /// The task has been due to run since this uptime.
+    Woken { since: u64 },
 }
 
+/// The sans-IO producer, together with the configuration and the memory that it borrows.
 #[ouroboros::self_referencing]
-pub(super) struct Cell {
-    strings: Strings,
+pub(super) struct SharedProducerCell {
+    strings: ConfigStrings,
     #[borrows(strings)]
     #[not_covariant]
     config: ProducerConfig<'this>,
@@ -69,92 +74,112 @@ pub(super) struct Cell {
     pub client: Producer<'this>,
 }
 
-impl State {
-    pub fn new(config: &ProducerConfig<'_>, len: usize, entropy: [u8; 32], clock: HostClock) -> Result<Self, Error> {
-        let machine = Cell::try_new(
-            Strings::new(&config.client, None, &[])?,
+/// What the background task has found while it did the producer's I/O.
+struct BackgroundIoReport {
+    /// Whether a batch has left its queue, which may have made room for a record.
+    has_freed_memory: bool,
+    /// Whether every record has its outcome.
+    is_empty: bool,
+    /// The latest error that retrying is unlikely to fix.
+    lasting_error: Option<Error>,
+}
+
+/// The methods that the handles call.
+impl SharedProducerState {
+    pub fn new(
+        config: &ProducerConfig<'_>,
+        memory_len: usize,
+        entropy: [u8; 32],
+        clock: HostClock,
+    ) -> Result<Self, Error> {
+        let producer = SharedProducerCell::try_new(
+            ConfigStrings::new(&config.client, None, &[])?,
             |strings| Ok(strings.producer(config)),
-            Memory::on_heap(len),
+            Memory::on_heap(memory_len),
             |config, memory| {
                 memory.offer_sockets(<TokioNetwork>::SOCKETS)?;
                 Producer::new(config, memory, entropy)
             },
         )?;
-        Ok(State {
-            machine,
-            outcomes: Outcomes::default(),
+        Ok(SharedProducerState {
+            producer,
+            outcomes: OutcomeTable::default(),
             clock,
             last_error: None,
             is_closed: false,
             has_new_records: false,
-            task: Task::Woken(0),
+            task: BackgroundTaskStatus::Woken { since: 0 },
             has_yielded: false,
-            memory_len: len,
-            line: WaitQueue::default(),
+            memory_len,
+            wait_queue: WaitQueue::default(),
             retry_at: NEVER,
         })
     }
 
-    /// Whether a sender should yield first, because the task is overdue and may need the sender's thread.
+    /// Decides whether a new call of `send` yields first, because the task is overdue and may need the sender's thread.
     ///
     /// A `select!` drops a call that yields if another branch is ready. So no two calls in a row yield.
-    fn take_yield(&mut self, now: Time) -> bool {
-        let is_overdue = matches!(self.task, Task::Woken(since) if since < now.uptime());
+    fn decide_to_yield(&mut self, now: Time) -> bool {
+        let is_overdue = matches!(self.task, BackgroundTaskStatus::Woken { since } if since < now.uptime());
         self.has_yielded = is_overdue && !self.has_yielded;
         self.has_yielded
     }
 
-    /// Queues a record, or gives its sender a `place` in the line.
+    /// Queues a record, or leaves its sender in the wait queue under the ID in `waiter`.
     fn poll_send(
         &mut self,
         record: &Record<'_>,
-        place: &mut Option<WaiterId>,
+        waiter: &mut Option<WaiterId>,
         now: Time,
         context: &Context<'_>,
     ) -> Poll<Result<Queued, Error>> {
         if self.is_closed {
             return Poll::Ready(Err(Invalid::Closed.into()));
         }
-        if let Some(place) = *place {
-            self.line.wait(place, context.waker());
+        if let Some(id) = *waiter {
+            self.wait_queue.register(id, context.waker());
         }
-        let may_try = self.may_try(record, *place);
-        if may_try {
+        let can_try = self.can_try(record, *waiter);
+        if can_try {
             match self.try_send(record, now) {
                 Err(Error::Full) => {}
                 result => return Poll::Ready(result),
             }
         }
-        let place = *place.get_or_insert_with(|| {
-            let lane = self.lane(record);
-            let place = self.line.next_place(lane);
-            self.line.wait(place, context.waker());
-            place
-        });
-        if may_try {
-            let is_large = record.content_len() > self.memory_len / LARGE_DIVISOR;
-            self.line.found_full(place, is_large, now.uptime());
-            self.retry_at = self.retry_at.min(now.uptime() + RETRY_MS);
+        let id = match *waiter {
+            Some(id) => id,
+            None => {
+                let partition = self.partition_hash(record);
+                self.wait_queue.push(partition, context.waker())
+            }
+        };
+        *waiter = Some(id);
+        if can_try {
+            let is_large = record.content_len() > self.memory_len / LARGE_RECORD_DIVISOR;
+            let size = if is_large { RecordSizeClass::Large } else { RecordSizeClass::Small };
+            self.wait_queue.on_memory_full(id, size, now.uptime());
+            self.retry_at = self.retry_at.min(now.uptime() + SEND_RETRY_MS);
         }
         Poll::Pending
     }
 
-    fn may_try(&mut self, record: &Record<'_>, place: Option<WaiterId>) -> bool {
-        match place {
-            Some(place) => self.line.admits(place),
-            None if self.line.is_empty() => true,
+    /// Whether it is this sender's turn to offer its record to the producer.
+    fn can_try(&mut self, record: &Record<'_>, waiter: Option<WaiterId>) -> bool {
+        match waiter {
+            Some(id) => self.wait_queue.can_try(id),
+            None if self.wait_queue.is_empty() => true,
             // A record that can never fit gets its error without waiting.
             None if record.content_len() >= self.memory_len => true,
             None => {
-                let lane = self.lane(record);
-                self.line.admits_new(lane)
+                let partition = self.partition_hash(record);
+                self.wait_queue.can_skip_queue(partition)
             }
         }
     }
 
-    /// The lane of a record. Within a topic, all records whose partition is not known yet share one lane.
-    fn lane(&mut self, record: &Record<'_>) -> PartitionHash {
-        let count = self.machine.with_client_mut(|machine| {
+    /// Hashes a record's topic and partition. Within a topic, all records whose partition is not known yet get the same hash.
+    fn partition_hash(&mut self, record: &Record<'_>) -> PartitionHash {
+        let count = self.producer.with_client_mut(|machine| {
             let topics = &machine.brokers().topics;
             topics.find(record.topic.as_bytes()).map_or(0, |topic| topics.partition_count(topic))
         });
@@ -162,30 +187,33 @@ impl State {
         BuildHasherDefault::<DefaultHasher>::default().hash_one((record.topic, partition))
     }
 
+    /// Offers a record to the producer, and wakes the task if that has to act before its timer.
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
-        let (result, is_due) = self.machine.with_client_mut(|machine| {
-            (self.outcomes.queue(|id| machine.send(&record.id(id), now)), machine.is_due(now))
+        let (result, is_step_due) = self.producer.with_client_mut(|machine| {
+            let result = self.outcomes.queue(|id| machine.send(&record.id(id), now));
+            (result, machine.is_due(now))
         });
         let is_full = matches!(result, Err(Error::Full));
         // A record may have opened a batch, whose timer the task does not know yet.
-        let is_far_off = matches!(self.task, Task::Waiting(_, until) if until > now.uptime() + 1);
-        if is_due || is_full || is_far_off {
+        let is_sleeping_long =
+            matches!(self.task, BackgroundTaskStatus::Sleeping { until, .. } if until > now.uptime() + 1);
+        if is_step_due || is_full || is_sleeping_long {
             self.wake_task();
         }
         self.has_new_records |= !is_full;
         result
     }
 
-    /// Makes the queued records stop waiting for more.
+    /// Makes the queued batches leave without lingering.
     pub fn flush(&mut self) {
-        self.machine.with_client_mut(|machine| machine.flush());
+        self.producer.with_client_mut(|machine| machine.flush());
         self.wake_task();
     }
 
-    /// Refuses further records. The task ends once the others have their outcomes.
+    /// Refuses further records. The task ends once the queued records have their outcomes.
     pub fn close(&mut self) {
         self.is_closed = true;
-        self.line.wake_all();
+        self.wait_queue.wake_all();
         self.flush();
     }
 
@@ -194,167 +222,141 @@ impl State {
     }
 
     fn wake_task(&mut self) {
-        if let Task::Waiting(waker, _) = &self.task {
+        if let BackgroundTaskStatus::Sleeping { waker, .. } = &self.task {
             waker.wake_by_ref();
-            self.task = Task::Woken(self.clock.now().uptime());
+            self.task = BackgroundTaskStatus::Woken { since: self.clock.now().uptime() };
         }
     }
+}
 
-    /// Does the I/O that needs no waiting, and wakes the senders that may have room. Returns when to do it again.
-    fn work<S: AsyncRead + AsyncWrite + Unpin>(
+/// The work of the background task.
+impl SharedProducerState {
+    /// Does the I/O that needs no waiting, and wakes the tasks that have an outcome or may have room.
+    ///
+    /// Returns when to call this again, or `None` if the background task is to end.
+    pub fn do_background_work<S: AsyncRead + AsyncWrite + Unpin>(
         &mut self,
         network: &mut TokioNetwork<S>,
         context: &mut Context<'_>,
     ) -> Option<u64> {
-        let (mut network, mut lasting_error) = (NonWaiting { network, wake_at: 0 }, None);
-        let (has_room, is_empty) = self.machine.with_client_mut(|machine| {
+        let mut network = NonWaitingNetwork::new(network);
+        let report = self.drive_producer(&mut network, context);
+
+        if let Some(cause) = report.lasting_error {
+            // The producer retries until the delivery timeout. Without one, nothing else would end the task.
+            let retries_forever = self.producer.with_config(|config| config.delivery_timeout_ms.is_none());
+            if self.is_closed && retries_forever {
+                self.outcomes.fail_pending(cause);
+                return None;
+            }
+        }
+        self.outcomes.wake_finished();
+
+        let now = network.now().uptime();
+        let is_retry_due = now >= self.retry_at;
+        let is_large_record_waiting = self.wait_queue.is_large_record_waiting();
+        if is_large_record_waiting && is_retry_due && !report.has_freed_memory {
+            self.wait_queue.suspend_priority(now + STALLED_SUSPENSION_MS);
+            self.retry_at = NEVER;
+        } else if report.has_freed_memory || is_retry_due {
+            self.wait_queue.wake_first_senders();
+            self.retry_at = NEVER;
+        } else if is_large_record_waiting && network.has_waited() && !self.producer.with_client_mut(is_draining) {
+            self.wait_queue.suspend_priority(now + IDLE_SUSPENSION_MS);
+        }
+
+        let next_liveness_check_at = self.wait_queue.remove_unresponsive(now);
+        let mut wake_at = network.wake_at.min(self.retry_at).min(next_liveness_check_at);
+        // While records keep coming, the task runs every millisecond, so that they need not wake it one by one.
+        if self.has_new_records {
+            self.has_new_records = false;
+            wake_at = wake_at.min(now + 1);
+        }
+        self.task = BackgroundTaskStatus::Sleeping { waker: context.waker().clone(), until: wake_at };
+
+        let is_finished = self.is_closed && report.is_empty;
+        if is_finished { None } else { Some(wake_at) }
+    }
+
+    /// Drives the producer until it would wait. Stores the outcomes that arrive, and the latest error.
+    fn drive_producer<S: AsyncRead + AsyncWrite + Unpin>(
+        &mut self,
+        network: &mut NonWaitingNetwork<'_, TokioNetwork<S>>,
+        context: &mut Context<'_>,
+    ) -> BackgroundIoReport {
+        self.producer.with_client_mut(|machine| {
             let dequeued = machine.dequeued();
+            let mut lasting_error = None;
             let check = |machine: &mut Producer<'_>| {
                 while let Some(delivery) = machine.delivery() {
-                    self.outcomes.deliver(&delivery);
+                    self.outcomes.on_delivery(&delivery);
                 }
                 lasting_error = machine.take_error().or(lasting_error);
                 None::<()>
             };
-            let _ = pin!(drive(&mut network, machine, NEVER, check)).poll(context);
+            // The future never ends, and is cancel-safe. One poll runs it up to its first wait or yield.
+            let _ = pin!(drive(network, machine, NEVER, check)).poll(context);
+
             let error = lasting_error.or(machine.last_error());
-            if lasting_error.is_some() || error != self.last_error.as_ref().map(|last| last.error) {
-                self.last_error = error.map(|error| ConnectError::new(error, machine, network.network));
+            let has_changed = error != self.last_error.as_ref().map(|last| last.error);
+            if lasting_error.is_some() || has_changed {
+                self.last_error = error.map(|error| ConnectError::new(error, machine, network.inner));
             }
-            (machine.dequeued() != dequeued, machine.is_empty())
-        });
-        // The producer retries until the delivery timeout. Without one, nothing else would end the task.
-        let is_endless = self.is_closed && self.machine.with_config(|config| config.delivery_timeout_ms.is_none());
-        if let Some(cause) = lasting_error.filter(|_| is_endless) {
-            self.outcomes.abandon(cause);
-            return None;
-        }
-        self.outcomes.wake();
-        let now = network.now().uptime();
-        if !has_room && now >= self.retry_at && self.line.awaits_memory() {
-            self.line.give_way(now + STALLED_GIVE_WAY_MS);
-            self.retry_at = NEVER;
-        } else if has_room || now >= self.retry_at {
-            self.line.release();
-            self.retry_at = NEVER;
-        } else if self.line.awaits_memory() && network.has_waited() && !self.machine.with_client_mut(is_draining) {
-            self.line.give_way(now + GIVE_WAY_MS);
-        }
-        // While records keep coming, it returns by itself, so that they need not wake it one by one.
-        let soon = if core::mem::take(&mut self.has_new_records) { now + 1 } else { NEVER };
-        let wake_at = network.wake_at.min(self.retry_at).min(self.line.call_roll(now)).min(soon);
-        self.task = Task::Waiting(context.waker().clone(), wake_at);
-        (!self.is_closed || !is_empty).then_some(wake_at)
+            BackgroundIoReport {
+                has_freed_memory: machine.dequeued() != dequeued,
+                is_empty: machine.is_empty(),
+                lasting_error,
+            }
+        })
     }
 }
 
 /// Whether a connection has requests in flight or is throttled. Otherwise the remaining batches are stuck.
 fn is_draining(machine: &mut Producer<'_>) -> bool {
-    let mut connections = machine.brokers().links.iter().map(|link| &link.connection);
-    connections.any(|connection| connection.phase() == Phase::Ready && !(connection.is_idle() && connection.is_ready()))
+    machine.brokers().links.iter().any(|link| {
+        let connection = &link.connection;
+        connection.phase() == Phase::Ready && !(connection.is_idle() && connection.is_ready())
+    })
 }
 
-/// One call of `send`. Dropping it gives up its place in the line.
-pub(super) struct Sender<'a> {
-    state: &'a Mutex<State>,
-    place: Option<WaiterId>,
-    is_new: bool,
+/// One call of `send`. Dropping it removes the sender from the wait queue.
+pub(super) struct SendCall<'a> {
+    state: &'a Mutex<SharedProducerState>,
+    waiter: Option<WaiterId>,
+    is_first_poll: bool,
 }
 
-impl<'a> Sender<'a> {
-    pub fn new(state: &'a Mutex<State>) -> Self {
-        Sender { state, place: None, is_new: true }
+/// What the caller of [`SendCall::poll_send`] does next.
+pub(super) enum SendPoll {
+    /// The caller returns this result.
+    Done(Result<Queued, Error>),
+    /// The caller yields to the background task, and polls again. Only the first poll returns this.
+    YieldFirst,
+}
+
+impl<'a> SendCall<'a> {
+    pub fn new(state: &'a Mutex<SharedProducerState>) -> Self {
+        SendCall { state, waiter: None, is_first_poll: true }
     }
 
-    /// Queues a record. The first poll may return `None`, after which the caller yields and polls again.
-    pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<Option<Result<Queued, Error>>> {
+    /// Queues a record. It is pending while the memory is full, or while other senders come first.
+    pub fn poll_send(&mut self, record: &Record<'_>, context: &Context<'_>) -> Poll<SendPoll> {
         let mut state = lock(self.state);
         let now = state.clock.now();
-        if core::mem::take(&mut self.is_new) && state.take_yield(now) {
-            return Poll::Ready(None);
+        if self.is_first_poll {
+            self.is_first_poll = false;
+            if state.decide_to_yield(now) {
+                return Poll::Ready(SendPoll::YieldFirst);
+            }
         }
-        state.poll_send(record, &mut self.place, now, context).map(Some)
+        state.poll_send(record, &mut self.waiter, now, context).map(SendPoll::Done)
     }
 }
 
-impl Drop for Sender<'_> {
+impl Drop for SendCall<'_> {
     fn drop(&mut self) {
-        if let Some(place) = self.place {
-            lock(self.state).line.leave(place);
+        if let Some(id) = self.waiter {
+            lock(self.state).wait_queue.remove(id);
         }
-    }
-}
-
-/// The task of a shared producer. It relies on a `TokioNetwork` ending a `wait` at any wake-up.
-pub(super) fn run<S: AsyncRead + AsyncWrite + Unpin>(
-    state: Arc<Mutex<State>>,
-    mut network: TokioNetwork<S>,
-) -> impl Future<Output = ()> {
-    let running = Running(state);
-    async move {
-        loop {
-            let wake_at = poll_fn(|context| Poll::Ready(lock(&running.0).work(&mut network, context))).await;
-            let Some(wake_at) = wake_at else { return drop(running) };
-            network.wait(wake_at).await;
-        }
-    }
-}
-
-/// Leaves no task waiting if the runtime shuts down.
-struct Running(Arc<Mutex<State>>);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let mut state = lock(&self.0);
-        state.close();
-        state.outcomes.abandon(Invalid::Closed.into());
-    }
-}
-
-/// A network whose `wait` only notes its deadline, and never ends.
-struct NonWaiting<'a, N> {
-    network: &'a mut N,
-    wake_at: u64,
-}
-
-impl<N> NonWaiting<'_, N> {
-    /// Whether the client has done all that it can. Otherwise a yield has interrupted it.
-    fn has_waited(&self) -> bool {
-        self.wake_at > 0
-    }
-}
-
-impl<N: Network> Network for NonWaiting<'_, N> {
-    fn now(&mut self) -> Time {
-        self.network.now()
-    }
-
-    fn entropy(&mut self) -> [u8; 32] {
-        self.network.entropy()
-    }
-
-    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
-        self.network.connect(socket, address, deadline_ms).await
-    }
-
-    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
-        self.network.write(socket, pieces, deadline_ms).await
-    }
-
-    fn has_keepalive(&self) -> bool {
-        self.network.has_keepalive()
-    }
-
-    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
-        self.network.read(socket, buffer).await
-    }
-
-    fn close(&mut self, socket: usize) {
-        self.network.close(socket);
-    }
-
-    async fn wait(&mut self, deadline_ms: u64) {
-        self.wake_at = deadline_ms;
-        core::future::pending().await
     }
 }

@@ -1,4 +1,4 @@
-//! What can be wrong with properties.
+//! The error for properties that cannot be used.
 
 use core::fmt;
 use std::format;

@@ -1,4 +1,4 @@
-//! Turns a properties file into pairs.
+//! Decodes a properties file, and parses it into keys and values with the crate `java_properties`.
 
 use super::error::PropertyError;
 use super::keys;
@@ -8,7 +8,8 @@ use std::string::String;
 use std::vec::Vec;
 
 /// Only librdkafka has these keys, and its files have no escapes.
-const LITERAL: [keys::Key; 5] = [keys::USERNAME, keys::PASSWORD, keys::CA_FILE, keys::CERTIFICATE_FILE, keys::KEY_FILE];
+const KEYS_WITHOUT_ESCAPES: [keys::PropertyKey; 5] =
+    [keys::USERNAME, keys::PASSWORD, keys::CA_FILE, keys::CERTIFICATE_FILE, keys::KEY_FILE];
 
 /// Reads UTF-16 with a byte order mark, UTF-8, or else Latin-1, which is Java's default.
 pub(super) fn decode(bytes: &[u8]) -> String {
@@ -22,15 +23,20 @@ pub(super) fn decode(bytes: &[u8]) -> String {
     }
 }
 
+/// Returns the keys and values in the order of their lines.
 pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     // Concatenated files have byte order marks in the middle.
     let lines = Vec::from_iter(text.lines().map(|line| line.trim_start_matches('\u{feff}')));
-    // The mark selects UTF-8.
+    // A byte order mark makes the parser read UTF-8.
     let mut escaped = String::from('\u{feff}');
     for line in &lines {
         let key = line.split('=').next().unwrap_or_default().trim();
-        escaped += &line.replace('\\', if LITERAL.iter().any(|it| it.contains(&key)) { r"\\" } else { r"\" });
+        if KEYS_WITHOUT_ESCAPES.iter().any(|names| names.contains(&key)) {
+            escaped += &line.replace('\\', r"\\");
+        } else {
+            escaped += line;
+        }
         escaped.push('\n');
     }
     let mut pairs = Vec::new();
@@ -46,7 +52,9 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
             Err(error) => {
                 // The parser also looks for escapes in comments, unlike Java.
                 let number = error.line_number().unwrap_or(1);
-                if !lines.get(number.saturating_sub(1)).is_some_and(|line| line.trim_start().starts_with(['#', '!'])) {
+                let line = lines.get(number.saturating_sub(1));
+                let is_comment = line.is_some_and(|line| line.trim_start().starts_with(['#', '!']));
+                if !is_comment {
                     return Err(PropertyError::without_key(format!(r"line {number} has an invalid \u escape")));
                 }
             }
@@ -55,10 +63,12 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, PropertyError> 
     Ok(pairs)
 }
 
-/// A line may be the rest of a password or of a PEM key, and must then not be reported as an unsupported key.
+/// Whether a line looks like a property.
+///
+/// Any other line may be the rest of a password or of a PEM key, which must not be reported as an unsupported key.
 fn is_property(key: &str, value: &str) -> bool {
     let is_name = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     let is_word = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
     let has_value = !value.trim_matches(['=', ' ']).is_empty();
-    keys::find(key).is_some() || is_name && key.contains('.') || is_word && has_value
+    keys::find(key).is_some() || (is_name && key.contains('.')) || (is_word && has_value)
 }

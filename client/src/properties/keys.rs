@@ -1,12 +1,13 @@
-//! The supported keys.
+//! The supported keys, each with its names in the Java client and in librdkafka.
 
 /// The names of one setting. Java's comes first, if it has one.
-pub(super) type Key = &'static [&'static str];
+pub(super) type PropertyKey = &'static [&'static str];
 
+/// Declares a constant for each key, and one for the list of them all.
 macro_rules! keys {
     ($all:ident: $($key:ident $($name:literal)+;)+) => {
-        $(pub(super) const $key: Key = &[$($name),+];)+
-        pub(super) const $all: &[Key] = &[$($key),+];
+        $(pub(super) const $key: PropertyKey = &[$($name),+];)+
+        pub(super) const $all: &[PropertyKey] = &[$($key),+];
     };
 }
 
@@ -73,12 +74,13 @@ keys! { TLS:
     VERIFICATION         "enable.ssl.certificate.verification";
 }
 
-pub(super) fn find(name: &str) -> Option<Key> {
+/// The supported key that has this name.
+pub(super) fn find(name: &str) -> Option<PropertyKey> {
     [GENERAL, SASL, TLS].into_iter().flatten().copied().find(|key| key.contains(&name))
 }
 
 /// The keys whose values are names or paths of the user's choice.
-pub(super) const NAMES_AND_PATHS: [Key; 10] =
+pub(super) const NAMES_AND_PATHS: [PropertyKey; 10] =
     [CLIENT_ID, GROUP, TRANSACTIONAL_ID, ASSIGNOR, USERNAME, CA_FILE, TRUSTSTORE, CERTIFICATE_FILE, KEY_FILE, KEYSTORE];
 
 /// Whether `#` can be part of a key's value, and so starts no comment.
@@ -96,8 +98,9 @@ pub(super) fn is_about_security(name: &str, value: &str) -> bool {
     if name.starts_with("schema.registry.") {
         return false;
     }
-    // The value shows a misspelled `security.protocol`.
-    name.split(['.', '_', '-']).any(|word| WORDS.contains(&word))
-        || name.starts_with("config.providers")
-        || ["SSL", "SASL_SSL", "SASL_PLAINTEXT"].iter().any(|protocol| value.eq_ignore_ascii_case(protocol))
+    let has_security_word = name.split(['.', '_', '-']).any(|word| WORDS.contains(&word));
+    // Such a value reveals a misspelled `security.protocol`.
+    let has_protocol_value =
+        ["SSL", "SASL_SSL", "SASL_PLAINTEXT"].iter().any(|protocol| value.eq_ignore_ascii_case(protocol));
+    has_security_word || name.starts_with("config.providers") || has_protocol_value
 }

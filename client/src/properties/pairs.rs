@@ -1,72 +1,87 @@
-//! Keys with their values, and the types of values.
+//! The list of keys and values, with lookup under any name of a key, and parsers for the types of values.
 
 use super::error::PropertyError;
-use super::keys::{self, Key};
+use super::keys::{self, PropertyKey};
 use std::format;
 use std::string::String;
 use std::vec::Vec;
 
-/// In the order in which they were given.
+/// All names and values, in the order in which they were given.
 #[derive(Clone, Default)]
-pub(super) struct Pairs(Vec<(String, String)>);
+pub(super) struct PropertyPairs(Vec<(String, String)>);
 
 /// A value, with the name that it was given under.
 #[derive(Clone, Copy)]
-pub(super) struct Pair<'a> {
+pub(super) struct PropertyPair<'a> {
     pub name: &'a str,
     pub value: &'a str,
 }
 
-impl Pairs {
-    /// Java and librdkafka also ignore the whitespace around a value.
+impl PropertyPairs {
+    /// Appends a pair without the whitespace around it, which Java and librdkafka also ignore.
     pub fn push(&mut self, name: &str, value: &str) {
         self.0.push((name.trim().into(), value.trim().into()));
     }
 
     /// Removes a setting under all of its names.
     pub fn remove(&mut self, name: &str) {
-        let (name, key) = (name.trim(), keys::find(name.trim()).unwrap_or_default());
+        let name = name.trim();
+        let key = keys::find(name).unwrap_or_default();
         self.0.retain(|(other, _)| other != name && !key.contains(&other.as_str()));
     }
 
-    /// The pairs with any comments after their values.
-    pub fn verbatim(&self) -> impl Iterator<Item = Pair<'_>> {
-        self.0.iter().map(|(name, value)| Pair { name, value })
+    /// The pairs as they were given, including any comments after their values.
+    pub fn verbatim(&self) -> impl Iterator<Item = PropertyPair<'_>> {
+        self.0.iter().map(|(name, value)| PropertyPair { name, value })
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = Pair<'_>> {
-        self.verbatim().map(Pair::without_comment)
+    /// The pairs without the comments after their values.
+    pub fn iter(&self) -> impl Iterator<Item = PropertyPair<'_>> {
+        self.verbatim().map(PropertyPair::without_comment)
     }
 
-    pub fn all(&self, key: Key) -> impl Iterator<Item = Pair<'_>> {
+    /// The pairs that have any name of this key.
+    pub fn all(&self, key: PropertyKey) -> impl Iterator<Item = PropertyPair<'_>> {
         self.iter().filter(|pair| key.contains(&pair.name))
     }
 
     /// The last value, unless it is empty.
-    pub fn get(&self, key: Key) -> Option<Pair<'_>> {
+    pub fn get(&self, key: PropertyKey) -> Option<PropertyPair<'_>> {
         self.all(key).last().filter(|pair| !pair.value.is_empty())
     }
 
-    pub fn require(&self, key: Key) -> Result<Pair<'_>, PropertyError> {
+    pub fn require(&self, key: PropertyKey) -> Result<PropertyPair<'_>, PropertyError> {
         self.get(key).ok_or_else(|| PropertyError::new(key.first().unwrap_or(&""), "is missing"))
     }
 
-    /// Overwrites `setting` if the key is there.
+    /// If the key has a value, parses it into `setting`.
     pub fn read<'a, T>(
         &'a self,
-        key: Key,
+        key: PropertyKey,
         setting: &mut T,
-        parse: impl FnOnce(Pair<'a>) -> Result<T, PropertyError>,
+        parse: impl FnOnce(PropertyPair<'a>) -> Result<T, PropertyError>,
     ) -> Result<(), PropertyError> {
-        self.get(key).map_or(Ok(()), |pair| parse(pair).map(|value| *setting = value))
+        if let Some(pair) = self.get(key) {
+            *setting = parse(pair)?;
+        }
+        Ok(())
+    }
+
+    /// If the key has a value, checks it. This is for keys that change no setting.
+    pub fn validate<'a>(
+        &'a self,
+        key: PropertyKey,
+        check: impl FnOnce(PropertyPair<'a>) -> Result<(), PropertyError>,
+    ) -> Result<(), PropertyError> {
+        self.get(key).map_or(Ok(()), check)
     }
 }
 
-impl Pair<'_> {
-    /// Java's format has no comments after a value, but people write them.
+impl PropertyPair<'_> {
+    /// Removes a comment after the value. Java's format has no such comments, but people write them.
     fn without_comment(self) -> Self {
         match self.value.split_once('#') {
-            Some((value, _)) if !keys::is_free_text(self.name) => Pair { value: value.trim_end(), ..self },
+            Some((value, _)) if !keys::is_free_text(self.name) => PropertyPair { value: value.trim_end(), ..self },
             _ => self,
         }
     }
@@ -74,9 +89,10 @@ impl Pair<'_> {
     /// What to tell the author of this verbatim pair, if its value seems to end in a comment.
     pub fn comment_warning(self) -> Option<&'static str> {
         let key = keys::find(self.name)?;
+        let has_word_with_hash = self.value.split_whitespace().any(|word| word.starts_with('#'));
         if self.without_comment().value != self.value {
             Some("the comment after the value is ignored; other clients need it on a line of its own")
-        } else if keys::NAMES_AND_PATHS.contains(&key) && self.value.split_whitespace().any(|it| it.starts_with('#')) {
+        } else if keys::NAMES_AND_PATHS.contains(&key) && has_word_with_hash {
             Some("the text from # on is part of the value; a comment needs a line of its own")
         } else {
             None
@@ -95,8 +111,8 @@ impl Pair<'_> {
         self.number().ok().filter(|number| *number > 0).ok_or_else(|| self.error("must be a positive whole number"))
     }
 
-    /// A time that -1 turns off in Java, and 0 or -1 in librdkafka.
-    pub fn limit(self) -> Result<Option<u32>, PropertyError> {
+    /// Parses a time, or `None` if it is turned off: with -1 in Java, and with 0 or -1 in librdkafka.
+    pub fn optional_limit(self) -> Result<Option<u32>, PropertyError> {
         if matches!(self.value, "-1" | "0") { Ok(None) } else { self.number().map(Some) }
     }
 
@@ -107,9 +123,12 @@ impl Pair<'_> {
         }
     }
 
+    /// Looks the value up among `choices`, ignoring case.
     pub fn one_of<T: Copy>(self, choices: &[(&str, T)]) -> Result<T, PropertyError> {
-        let found = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(self.value)).map(|(_, choice)| *choice);
-        let names = || Vec::from_iter(choices.iter().map(|(name, _)| *name)).join(", ");
-        found.ok_or_else(|| self.error(format!("only these values are supported: {}", names())))
+        if let Some((_, choice)) = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(self.value)) {
+            return Ok(*choice);
+        }
+        let names = Vec::from_iter(choices.iter().map(|(name, _)| *name)).join(", ");
+        Err(self.error(format!("only these values are supported: {names}")))
     }
 }

@@ -1,9 +1,9 @@
-//! Decides where to connect, whether to encrypt, and how to log in. Whatever is in doubt is an error.
+//! Decides where to connect, whether to encrypt, and how to log in. Any setting that is ambiguous or has no effect is an error.
 
 use super::error::PropertyError;
-use super::jaas::Jaas;
-use super::keys::{self, Key};
-use super::pairs::{Pair, Pairs};
+use super::jaas::JaasConfig;
+use super::keys::{self, PropertyKey};
+use super::pairs::{PropertyPair, PropertyPairs};
 use crate::adapters::{Tls, read_file};
 use crate::address::Address;
 use crate::sasl::{Sasl, TokenSource};
@@ -11,90 +11,112 @@ use std::format;
 use std::string::String;
 use std::vec::Vec;
 
-const PROTOCOLS: [(&str, Protocol); 4] = [
-    ("PLAINTEXT", Protocol { has_tls: false, has_sasl: false }),
-    ("SSL", Protocol { has_tls: true, has_sasl: false }),
-    ("SASL_PLAINTEXT", Protocol { has_tls: false, has_sasl: true }),
-    ("SASL_SSL", Protocol { has_tls: true, has_sasl: true }),
+const PROTOCOLS: [(&str, SecurityProtocol); 4] = [
+    ("PLAINTEXT", SecurityProtocol { has_tls: false, has_sasl: false }),
+    ("SSL", SecurityProtocol { has_tls: true, has_sasl: false }),
+    ("SASL_PLAINTEXT", SecurityProtocol { has_tls: false, has_sasl: true }),
+    ("SASL_SSL", SecurityProtocol { has_tls: true, has_sasl: true }),
 ];
 
-/// Each with its login module in JAAS, and its constructor if it has a password.
-const MECHANISMS: [(&str, (&str, Option<WithPassword>)); 4] = [
-    ("PLAIN", ("PlainLoginModule", Some(|user, password| Sasl::plain(user, password)))),
-    ("SCRAM-SHA-256", ("ScramLoginModule", Some(|user, password| Sasl::scram_sha_256(user, password)))),
-    ("SCRAM-SHA-512", ("ScramLoginModule", Some(|user, password| Sasl::scram_sha_512(user, password)))),
-    ("OAUTHBEARER", ("OAuthBearerLoginModule", None)),
+const MECHANISMS: [(&str, SaslMechanismInfo); 4] = [
+    ("PLAIN", SaslMechanismInfo::with_password("PlainLoginModule", |user, password| Sasl::plain(user, password))),
+    (
+        "SCRAM-SHA-256",
+        SaslMechanismInfo::with_password("ScramLoginModule", |user, password| Sasl::scram_sha_256(user, password)),
+    ),
+    (
+        "SCRAM-SHA-512",
+        SaslMechanismInfo::with_password("ScramLoginModule", |user, password| Sasl::scram_sha_512(user, password)),
+    ),
+    ("OAUTHBEARER", SaslMechanismInfo { login_module: "OAuthBearerLoginModule", constructor: None }),
 ];
 
 const ONLY_PEM: &str = "only PEM files without a password are supported; convert with keytool or openssl";
 
-type WithPassword = for<'a> fn(&'a str, &'a str) -> Sasl<'a>;
+/// Creates a [`Sasl`] from a user name and a password.
+type PasswordSaslConstructor = for<'a> fn(&'a str, &'a str) -> Sasl<'a>;
 
+/// What a value of `sasl.mechanism` stands for.
+#[derive(Clone, Copy)]
+struct SaslMechanismInfo {
+    /// The class that `sasl.jaas.config` has to name.
+    login_module: &'static str,
+    /// `None` for a mechanism without a password.
+    constructor: Option<PasswordSaslConstructor>,
+}
+
+impl SaslMechanismInfo {
+    const fn with_password(login_module: &'static str, constructor: PasswordSaslConstructor) -> Self {
+        SaslMechanismInfo { login_module, constructor: Some(constructor) }
+    }
+}
+
+/// What a value of `security.protocol` stands for.
 #[derive(Clone, Copy, Default, PartialEq)]
-struct Protocol {
+struct SecurityProtocol {
     has_tls: bool,
     has_sasl: bool,
 }
 
-/// It holds a secret, so it has no `Debug`.
+/// The checked settings for connecting and logging in. They hold a secret, so they have no `Debug`.
 #[derive(Clone)]
-pub(super) struct Security {
+pub(super) struct SecuritySettings {
     /// The bootstrap list, without protocols.
     pub servers: String,
     has_tls: bool,
-    login: Option<Login>,
+    login: Option<ConfiguredLogin>,
 }
 
+/// A mechanism with its user name and password, or OAUTHBEARER, whose tokens come from the application.
 #[derive(Clone)]
-enum Login {
-    Password { sasl: WithPassword, user: String, password: String },
+enum ConfiguredLogin {
+    Password { sasl: PasswordSaslConstructor, user: String, password: String },
     Token,
 }
 
-impl Security {
-    pub fn new(pairs: &Pairs) -> Result<Self, PropertyError> {
+impl SecuritySettings {
+    pub fn new(pairs: &PropertyPairs) -> Result<Self, PropertyError> {
         refuse_unsupported(pairs)?;
-        let (servers, protocol) = servers(pairs)?;
-        for (keys, is_used, needed) in [
-            (keys::SASL, protocol.has_sasl, "SASL_SSL or SASL_PLAINTEXT"),
-            (keys::TLS, protocol.has_tls, "SSL or SASL_SSL"),
-        ] {
-            if let Some(pair) = keys.iter().find_map(|key| pairs.get(key)).filter(|_| !is_used) {
-                return Err(pair.error(format!("has no effect unless security.protocol is {needed}")));
-            }
+        let (servers, protocol) = parse_servers(pairs)?;
+        if !protocol.has_sasl {
+            refuse_unused(pairs, keys::SASL, "SASL_SSL or SASL_PLAINTEXT")?;
         }
         if protocol.has_tls {
             refuse_weaker_tls(pairs)?;
+        } else {
+            refuse_unused(pairs, keys::TLS, "SSL or SASL_SSL")?;
         }
-        Ok(Security { servers, has_tls: protocol.has_tls, login: protocol.has_sasl.then(|| login(pairs)).transpose()? })
+        let login = if protocol.has_sasl { Some(parse_credentials(pairs)?) } else { None };
+        Ok(SecuritySettings { servers, has_tls: protocol.has_tls, login })
     }
 
     pub fn sasl<'a>(&'a self, tokens: Option<&'a dyn TokenSource>) -> Result<Option<Sasl<'a>>, PropertyError> {
         let error = |problem| Err(PropertyError::new("sasl.mechanism", problem));
         match (&self.login, tokens) {
             (None, None) => Ok(None),
-            (Some(Login::Password { sasl, user, password }), None) => Ok(Some(sasl(user, password))),
-            (Some(Login::Token), Some(tokens)) => Ok(Some(Sasl::oauth_bearer(tokens))),
-            (Some(Login::Token), None) => error("OAUTHBEARER needs `Properties::with_token_source`"),
+            (Some(ConfiguredLogin::Password { sasl, user, password }), None) => Ok(Some(sasl(user, password))),
+            (Some(ConfiguredLogin::Token), Some(tokens)) => Ok(Some(Sasl::oauth_bearer(tokens))),
+            (Some(ConfiguredLogin::Token), None) => error("OAUTHBEARER needs `Properties::with_token_source`"),
             (_, Some(_)) => error("must be OAUTHBEARER, because there is a token source"),
         }
     }
 
     /// Reads the certificates and the key.
-    pub fn tls(&self, pairs: &Pairs) -> Result<Option<Tls>, PropertyError> {
+    pub fn tls(&self, pairs: &PropertyPairs) -> Result<Option<Tls>, PropertyError> {
         if !self.has_tls {
             return Ok(None);
         }
-        let tls = match source(pairs, [keys::CA_PEM, keys::CA_FILE, keys::TRUSTSTORE])? {
-            Some(Source::Text(pair)) => Tls::from_ca_pem(pair.value.as_bytes()).map_err(|error| pair.error(error)),
+        let tls = match find_pem_source(pairs, keys::CA_PEM, [keys::CA_FILE, keys::TRUSTSTORE])? {
+            Some(PemSource::Text(pair)) => Tls::from_ca_pem(pair.value.as_bytes()).map_err(|error| pair.error(error)),
             // librdkafka's name for the system's CAs.
-            None | Some(Source::File(Pair { value: "probe", .. })) => {
+            None | Some(PemSource::File(PropertyPair { value: "probe", .. })) => {
                 Tls::from_system_roots().map_err(PropertyError::without_key)
             }
-            Some(Source::File(pair)) => Tls::from_ca_file(pair.value).map_err(|error| pair.error(error)),
+            Some(PemSource::File(pair)) => Tls::from_ca_file(pair.value).map_err(|error| pair.error(error)),
         }?;
-        let certificate = source(pairs, [keys::CERTIFICATE_PEM, keys::CERTIFICATE_FILE, keys::KEYSTORE])?;
-        match (certificate, source(pairs, [keys::KEY_PEM, keys::KEY_FILE, keys::KEYSTORE])?) {
+        let certificate = find_pem_source(pairs, keys::CERTIFICATE_PEM, [keys::CERTIFICATE_FILE, keys::KEYSTORE])?;
+        let key = find_pem_source(pairs, keys::KEY_PEM, [keys::KEY_FILE, keys::KEYSTORE])?;
+        match (certificate, key) {
             (None, None) => Ok(Some(tls)),
             (Some(certificate), Some(key)) => {
                 let tls = tls.with_identity_pem(&certificate.read()?, &key.read()?);
@@ -107,7 +129,16 @@ impl Security {
     }
 }
 
-fn refuse_unsupported(pairs: &Pairs) -> Result<(), PropertyError> {
+/// Fails if any of `unused` has a value, although the protocol is not the `needed` one.
+fn refuse_unused(pairs: &PropertyPairs, unused: &[PropertyKey], needed: &str) -> Result<(), PropertyError> {
+    match unused.iter().find_map(|key| pairs.get(key)) {
+        Some(pair) => Err(pair.error(format!("has no effect unless security.protocol is {needed}"))),
+        None => Ok(()),
+    }
+}
+
+/// Fails for a security setting that is unknown, or that has two different values.
+fn refuse_unsupported(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     for pair in pairs.iter() {
         match keys::find(pair.name) {
             None if !keys::is_about_security(pair.name, pair.value) => {}
@@ -125,7 +156,8 @@ fn refuse_unsupported(pairs: &Pairs) -> Result<(), PropertyError> {
     Ok(())
 }
 
-fn refuse_weaker_tls(pairs: &Pairs) -> Result<(), PropertyError> {
+/// Fails for a TLS setting that the client cannot honor, such as one that turns verification off.
+fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
     let refusal = "a broker's certificate and host name are always verified; remove this key";
     // In Java, an empty value turns the check off.
     if let Some(pair) = pairs.all(keys::HOST_CHECK).find(|pair| !pair.value.eq_ignore_ascii_case("https")) {
@@ -135,31 +167,38 @@ fn refuse_weaker_tls(pairs: &Pairs) -> Result<(), PropertyError> {
         return Err(pair.error(refusal));
     }
     // Each of these lets Java fall back to TLS 1.2, as this client does.
-    pairs.read(keys::TLS_PROTOCOL, &mut (), |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;
-    if let Some(pair) = pairs.get(keys::TLS_VERSIONS).filter(|it| !it.value.split(',').any(|it| it.trim() == "TLSv1.2"))
-    {
-        return Err(pair.error("must include TLSv1.2, because the client offers TLS 1.2 and 1.3"));
+    pairs.validate(keys::TLS_PROTOCOL, |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;
+    if let Some(pair) = pairs.get(keys::TLS_VERSIONS) {
+        if !pair.value.split(',').any(|version| version.trim() == "TLSv1.2") {
+            return Err(pair.error("must include TLSv1.2, because the client offers TLS 1.2 and 1.3"));
+        }
     }
-    let types = [keys::TRUSTSTORE_TYPE, keys::KEYSTORE_TYPE].into_iter().filter_map(|key| pairs.get(key));
-    types.filter(|pair| !pair.value.eq_ignore_ascii_case("PEM")).try_for_each(|pair| Err(pair.error(ONLY_PEM)))
+    for key in [keys::TRUSTSTORE_TYPE, keys::KEYSTORE_TYPE] {
+        if let Some(pair) = pairs.get(key).filter(|pair| !pair.value.eq_ignore_ascii_case("PEM")) {
+            return Err(pair.error(ONLY_PEM));
+        }
+    }
+    Ok(())
 }
 
 /// The bootstrap list, and the protocol that it and `security.protocol` agree on.
-fn servers(pairs: &Pairs) -> Result<(String, Protocol), PropertyError> {
+fn parse_servers(pairs: &PropertyPairs) -> Result<(String, SecurityProtocol), PropertyError> {
     let list = pairs.require(keys::SERVERS)?;
-    // An empty protocol is a variable that was not set, and no request for plaintext.
+    // An empty protocol is an error: it comes from a variable that was not set, and does not ask for plaintext.
     let mut protocol = pairs.all(keys::PROTOCOL).last().map(|pair| pair.one_of(&PROTOCOLS)).transpose()?;
     let mut servers = Vec::new();
     for entry in list.value.split(',').flat_map(str::split_whitespace) {
-        let (scheme, address) = entry.split_once("://").map_or((None, entry), |(scheme, rest)| (Some(scheme), rest));
-        if let Some(value) = scheme {
-            let named = Pair { value, ..list }.one_of(&PROTOCOLS);
-            let named =
-                named.map_err(|_| list.error("a prefix must be a security.protocol, as in SASL_SSL://host:9093"))?;
-            if *protocol.get_or_insert(named) != named {
-                return Err(list.error("a prefix contradicts security.protocol, or another prefix"));
-            }
+        let Some((prefix, address)) = entry.split_once("://") else {
+            servers.push(entry);
+            continue;
+        };
+        let named = PropertyPair { value: prefix, ..list }
+            .one_of(&PROTOCOLS)
+            .map_err(|_| list.error("a prefix must be a security.protocol, as in SASL_SSL://host:9093"))?;
+        if protocol.is_some_and(|protocol| protocol != named) {
+            return Err(list.error("a prefix contradicts security.protocol, or another prefix"));
         }
+        protocol = Some(named);
         servers.push(address);
     }
     let servers = servers.join(",");
@@ -169,22 +208,22 @@ fn servers(pairs: &Pairs) -> Result<(String, Protocol), PropertyError> {
     Ok((servers, protocol.unwrap_or_default()))
 }
 
-fn login(pairs: &Pairs) -> Result<Login, PropertyError> {
-    let (module, with_password) = pairs.require(keys::MECHANISM)?.one_of(&MECHANISMS)?;
-    let mut jaas = Jaas::default();
+/// Reads the mechanism and its credentials, from `sasl.jaas.config` or from librdkafka's keys.
+fn parse_credentials(pairs: &PropertyPairs) -> Result<ConfiguredLogin, PropertyError> {
+    let mechanism = pairs.require(keys::MECHANISM)?.one_of(&MECHANISMS)?;
+    let module = mechanism.login_module;
+    let mut jaas = JaasConfig::default();
     if let Some(pair) = pairs.get(keys::JAAS) {
-        jaas = Jaas::parse(pair.value).map_err(|problem| pair.error(problem))?;
+        jaas = JaasConfig::parse(pair.value).map_err(|problem| pair.error(problem))?;
         if jaas.module != module {
             return Err(pair.error(format!("this sasl.mechanism needs the {module}")));
         }
     }
-    let credential = |key: Key, in_jaas: Option<String>| match (pairs.get(key), in_jaas.filter(|it| !it.is_empty())) {
-        (Some(pair), Some(other)) if pair.value != other => Err(pair.error("contradicts sasl.jaas.config")),
-        (pair, in_jaas) => Ok(in_jaas.or(pair.map(|pair| pair.value.into()))),
-    };
-    match (with_password, credential(keys::USERNAME, jaas.username)?, credential(keys::PASSWORD, jaas.password)?) {
-        (Some(sasl), Some(user), Some(password)) => Ok(Login::Password { sasl, user, password }),
-        (None, None, None) => Ok(Login::Token),
+    let user = merge_credential(pairs.get(keys::USERNAME), jaas.username)?;
+    let password = merge_credential(pairs.get(keys::PASSWORD), jaas.password)?;
+    match (mechanism.constructor, user, password) {
+        (Some(sasl), Some(user), Some(password)) => Ok(ConfiguredLogin::Password { sasl, user, password }),
+        (None, None, None) => Ok(ConfiguredLogin::Token),
         (None, ..) => Err(PropertyError::new("sasl.mechanism", "OAUTHBEARER takes no user name or password")),
         (Some(_), user, _) => {
             let key = if user.is_none() { "sasl.username" } else { "sasl.password" };
@@ -193,33 +232,47 @@ fn login(pairs: &Pairs) -> Result<Login, PropertyError> {
     }
 }
 
-/// Where PEM text comes from.
-#[derive(Clone, Copy)]
-enum Source<'a> {
-    Text(Pair<'a>),
-    File(Pair<'a>),
+/// The user name or password from its own key or from `sasl.jaas.config`. If both have it, they must agree.
+fn merge_credential(pair: Option<PropertyPair<'_>>, in_jaas: Option<String>) -> Result<Option<String>, PropertyError> {
+    let in_jaas = in_jaas.filter(|value| !value.is_empty());
+    match (pair, in_jaas) {
+        (Some(pair), Some(in_jaas)) if pair.value != in_jaas => Err(pair.error("contradicts sasl.jaas.config")),
+        (Some(pair), _) => Ok(Some(pair.value.into())),
+        (None, in_jaas) => Ok(in_jaas),
+    }
 }
 
-/// The one of these keys that is given. The first has the text, and the others a path.
-fn source(pairs: &Pairs, [text, files @ ..]: [Key; 3]) -> Result<Option<Source<'_>>, PropertyError> {
-    let files = files.into_iter().filter_map(|key| pairs.get(key)).map(Source::File);
-    let mut given = pairs.get(text).map(Source::Text).into_iter().chain(files);
+/// A property whose value is PEM text, or the path of a PEM file.
+#[derive(Clone, Copy)]
+enum PemSource<'a> {
+    Text(PropertyPair<'a>),
+    File(PropertyPair<'a>),
+}
+
+/// Finds the property that supplies some PEM text. Fails if more than one of the keys has a value.
+fn find_pem_source(
+    pairs: &PropertyPairs,
+    text_key: PropertyKey,
+    file_keys: [PropertyKey; 2],
+) -> Result<Option<PemSource<'_>>, PropertyError> {
+    let files = file_keys.into_iter().filter_map(|key| pairs.get(key)).map(PemSource::File);
+    let mut given = pairs.get(text_key).map(PemSource::Text).into_iter().chain(files);
     match (given.next(), given.next()) {
         (Some(first), Some(second)) => Err(second.pair().error(format!("contradicts {}", first.pair().name))),
         (first, _) => Ok(first),
     }
 }
 
-impl<'a> Source<'a> {
-    fn pair(self) -> Pair<'a> {
-        let (Source::Text(pair) | Source::File(pair)) = self;
+impl<'a> PemSource<'a> {
+    fn pair(self) -> PropertyPair<'a> {
+        let (PemSource::Text(pair) | PemSource::File(pair)) = self;
         pair
     }
 
     fn read(self) -> Result<Vec<u8>, PropertyError> {
         match self {
-            Source::Text(pair) => Ok(pair.value.into()),
-            Source::File(pair) => read_file(pair.value.as_ref()).map_err(|error| pair.error(error)),
+            PemSource::Text(pair) => Ok(pair.value.into()),
+            PemSource::File(pair) => read_file(pair.value.as_ref()).map_err(|error| pair.error(error)),
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Makes networks and configurations from properties.
+//! [`Properties`], which builds networks and configurations from keys and values.
 
 use super::error::PropertyError;
-use super::pairs::{Pair, Pairs};
-use super::security::Security;
+use super::pairs::{PropertyPair, PropertyPairs};
+use super::security::SecuritySettings;
 use super::{file, keys};
 #[cfg(feature = "tokio")]
 use crate::adapters::TokioNetwork;
@@ -61,10 +61,10 @@ const RESETS: [(&str, Reset); 8] = [
 /// `Debug` shows no values.
 #[derive(Clone, Default)]
 pub struct Properties {
-    pairs: Pairs,
+    pairs: PropertyPairs,
     tokens: Option<Arc<dyn TokenSource + Send>>,
-    /// It is derived from the pairs on first use.
-    security: OnceLock<Result<Security, PropertyError>>,
+    /// The security settings are derived from the pairs on first use.
+    security: OnceLock<Result<SecuritySettings, PropertyError>>,
 }
 
 impl Properties {
@@ -78,7 +78,7 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// It cannot be read, or those of `parse`.
+    /// The file cannot be read, or `parse` fails.
     pub fn from_file(path: impl AsRef<Path>) -> Result<Self, PropertyError> {
         let path = path.as_ref();
         let text = file::decode(&read_file(path).map_err(PropertyError::without_key)?);
@@ -134,13 +134,17 @@ impl Properties {
         self.pairs.verbatim().filter_map(|pair| Some(format!("{}: {}", pair.name, pair.comment_warning()?)))
     }
 
-    fn security(&self) -> Result<&Security, PropertyError> {
+    fn security(&self) -> Result<&SecuritySettings, PropertyError> {
         let security = self.security.get_or_init(|| {
-            let security = Security::new(&self.pairs)?;
+            let security = SecuritySettings::new(&self.pairs)?;
             #[cfg(feature = "log")]
-            self.unsupported().for_each(|name| log::warn!("the property {name:?} is not supported, and is ignored"));
+            for name in self.unsupported() {
+                log::warn!("the property {name:?} is not supported, and is ignored");
+            }
             #[cfg(feature = "log")]
-            self.warnings().for_each(|warning| log::warn!("{warning}"));
+            for warning in self.warnings() {
+                log::warn!("{warning}");
+            }
             Ok(security)
         });
         security.as_ref().map_err(Clone::clone)
@@ -162,7 +166,7 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`tls`](Self::tls) and [`StdNetwork::new`].
+    /// The errors of [`tls`](Self::tls) and [`StdNetwork::new`].
     pub fn std_network(&self) -> Result<StdNetwork, PropertyError> {
         Ok(StdNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
     }
@@ -171,7 +175,7 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`tls`](Self::tls) and [`TokioNetwork::new`].
+    /// The errors of [`tls`](Self::tls) and [`TokioNetwork::new`].
     #[cfg(feature = "tokio")]
     pub fn tokio_network(&self) -> Result<TokioNetwork, PropertyError> {
         Ok(TokioNetwork::new().map_err(PropertyError::without_key)?.with_tls(self.tls()?))
@@ -180,30 +184,31 @@ impl Properties {
 
 /// Configurations. Each ignores the keys that only the others have.
 impl Properties {
-    /// What all clients share.
+    /// The configuration that all clients share.
     ///
     /// # Errors
     ///
     /// The servers are missing, a value is invalid, or a security setting is unsupported or contradicts another.
     pub fn client(&self) -> Result<Config<'_>, PropertyError> {
-        let (security, pairs) = (self.security()?, &self.pairs);
+        let security = self.security()?;
+        let pairs = &self.pairs;
         let mut config = Config::new(&security.servers);
-        let or_never = |pair: Pair<'_>| Ok(pair.limit()?.unwrap_or(u32::MAX));
+        let or_never = |pair: PropertyPair<'_>| Ok(pair.optional_limit()?.unwrap_or(u32::MAX));
         config.sasl = security.sasl(self.tokens.as_ref().map(|tokens| tokens as _))?;
         pairs.read(keys::CLIENT_ID, &mut config.client_id, |pair| Ok(pair.value))?;
-        pairs.read(keys::DNS_LOOKUP, &mut (), |pair| pair.one_of(&[("use_all_dns_ips", ())]))?;
-        pairs.read(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, Pair::positive)?;
-        pairs.read(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, Pair::positive)?;
+        pairs.validate(keys::DNS_LOOKUP, |pair| pair.one_of(&[("use_all_dns_ips", ())]))?;
+        pairs.read(keys::CONNECT_TIMEOUT, &mut config.connect_timeout_ms, PropertyPair::positive)?;
+        pairs.read(keys::REQUEST_TIMEOUT, &mut config.request_timeout_ms, PropertyPair::positive)?;
         pairs.read(keys::MAX_IDLE, &mut config.max_idle_ms, or_never)?;
         pairs.read(keys::MAX_IDLE, &mut config.max_idle_with_keepalive_ms, or_never)?;
-        pairs.read(keys::BACKOFF, &mut config.backoff_ms, Pair::number)?;
-        pairs.read(keys::MAX_BACKOFF, &mut config.max_backoff_ms, Pair::number)?;
+        pairs.read(keys::BACKOFF, &mut config.backoff_ms, PropertyPair::number)?;
+        pairs.read(keys::MAX_BACKOFF, &mut config.max_backoff_ms, PropertyPair::number)?;
         pairs.read(keys::METADATA_MAX_AGE, &mut config.metadata_max_age_ms, |pair| match pair.value {
             "-1" => Ok(u32::MAX),
             _ => pair.positive(),
         })?;
         pairs.read(keys::METADATA_MAX_IDLE, &mut config.metadata_max_idle_ms, or_never)?;
-        pairs.read(keys::CREATE_TOPICS, &mut config.create_topics, Pair::boolean)?;
+        pairs.read(keys::CREATE_TOPICS, &mut config.create_topics, PropertyPair::boolean)?;
         Ok(config)
     }
 
@@ -211,10 +216,11 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions.
+    /// The errors of [`client`](Self::client), the codec's feature is off, or the properties ask for transactions.
     pub fn producer(&self) -> Result<ProducerConfig<'_>, PropertyError> {
-        let (mut config, pairs) = (ProducerConfig { client: self.client()?, ..ProducerConfig::new("") }, &self.pairs);
-        pairs.read(keys::TRANSACTIONAL_ID, &mut (), |pair| Err(pair.error("transactions are not supported")))?;
+        let mut config = ProducerConfig { client: self.client()?, ..ProducerConfig::new("") };
+        let pairs = &self.pairs;
+        pairs.validate(keys::TRANSACTIONAL_ID, |pair| Err(pair.error("transactions are not supported")))?;
         pairs.read(keys::ACKS, &mut config.acks, |pair| pair.one_of(&ACKS))?;
         config.idempotent = config.acks == Acks::All;
         pairs.read(keys::IDEMPOTENCE, &mut config.idempotent, |pair| match pair.boolean()? {
@@ -224,18 +230,18 @@ impl Properties {
         // librdkafka allows a fraction.
         pairs.read(keys::LINGER, &mut config.linger_ms, |pair| {
             let whole = pair.value.split_once('.').filter(|(_, rest)| rest.bytes().all(|byte| byte.is_ascii_digit()));
-            Pair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
+            PropertyPair { value: whole.map_or(pair.value, |(whole, _)| whole), ..pair }.number()
         })?;
         pairs.read(keys::BATCH_SIZE, &mut config.batch_size, |pair| Ok(pair.number()? as usize))?;
-        pairs.read(keys::MAX_REQUEST_SIZE, &mut config.max_request_size, |it| Ok(Some(it.positive()? as usize)))?;
-        pairs.read(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |it| {
-            Ok(MAX_IN_FLIGHT.min(it.positive()? as usize))
+        pairs.read(keys::MAX_REQUEST_SIZE, &mut config.max_request_size, |pair| Ok(Some(pair.positive()? as usize)))?;
+        pairs.read(keys::MAX_IN_FLIGHT, &mut config.max_in_flight, |pair| {
+            Ok(MAX_IN_FLIGHT.min(pair.positive()? as usize))
         })?;
         pairs.read(keys::COMPRESSION, &mut config.compression, |pair| {
             pair.one_of(CODECS)
                 .map_err(|_| pair.error("must be none, or gzip, snappy, lz4 or zstd with its Cargo feature"))
         })?;
-        pairs.read(keys::DELIVERY_TIMEOUT, &mut config.delivery_timeout_ms, Pair::limit)?;
+        pairs.read(keys::DELIVERY_TIMEOUT, &mut config.delivery_timeout_ms, PropertyPair::optional_limit)?;
         Ok(config)
     }
 
@@ -243,26 +249,27 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`client`](Self::client), or the properties ask for automatic commits.
+    /// The errors of [`client`](Self::client), or the properties ask for automatic commits.
     pub fn consumer(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
-        self.pairs.read(keys::AUTO_COMMIT, &mut (), |pair| match pair.boolean()? {
+        self.pairs.validate(keys::AUTO_COMMIT, |pair| match pair.boolean()? {
             true => Err(pair.error("only a group consumer commits automatically")),
             false => Ok(()),
         })?;
-        self.fetching()
+        self.fetch_config()
     }
 
-    /// What a partition consumer and a group consumer share.
-    fn fetching(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
-        let (mut config, pairs) = (ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") }, &self.pairs);
+    /// The configuration that a partition consumer and a group consumer share.
+    fn fetch_config(&self) -> Result<ConsumerConfig<'_>, PropertyError> {
+        let mut config = ConsumerConfig { client: self.client()?, ..ConsumerConfig::new("") };
+        let pairs = &self.pairs;
         config.group = pairs.get(keys::GROUP).map(|pair| pair.value);
         pairs.read(keys::RESET, &mut config.reset, |pair| pair.one_of(&RESETS))?;
         pairs.read(keys::ISOLATION, &mut config.read_committed, |pair| {
             pair.one_of(&[("read_committed", true), ("read_uncommitted", false)])
         })?;
-        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, Pair::number)?;
-        pairs.read(keys::FETCH_MIN_BYTES, &mut config.min_bytes, Pair::number)?;
-        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, Pair::number)?;
+        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::number)?;
+        pairs.read(keys::FETCH_MIN_BYTES, &mut config.min_bytes, PropertyPair::number)?;
+        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::number)?;
         pairs.read(keys::PARTITION_BYTES, &mut config.max_partition_bytes, |pair| pair.number().map(Some))?;
         Ok(config)
     }
@@ -271,16 +278,18 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
+    /// The errors of [`client`](Self::client), the group is missing, or the properties ask for the classic protocol.
     pub fn group<'a>(&'a self, topics: &'a [&'a str]) -> Result<GroupConfig<'a>, PropertyError> {
-        let (mut consumer, pairs) = (self.fetching()?, &self.pairs);
+        let mut consumer = self.fetch_config()?;
+        let pairs = &self.pairs;
         let mut config = GroupConfig::new("", pairs.require(keys::GROUP)?.value, topics);
         consumer.client.request_buffer_len = config.consumer.client.request_buffer_len;
         config.consumer = consumer;
-        pairs.read(keys::GROUP_PROTOCOL, &mut (), |pair| pair.one_of(&[("consumer", ())]))?;
+        pairs.validate(keys::GROUP_PROTOCOL, |pair| pair.one_of(&[("consumer", ())]))?;
         config.assignor = pairs.get(keys::ASSIGNOR).map(|pair| pair.value);
-        if pairs.get(keys::AUTO_COMMIT).map(Pair::boolean).transpose()? == Some(false) {
-            pairs.get(keys::AUTO_COMMIT_INTERVAL).map(Pair::number).transpose()?;
+        let auto_commit = pairs.get(keys::AUTO_COMMIT).map(PropertyPair::boolean).transpose()?;
+        if auto_commit == Some(false) {
+            pairs.validate(keys::AUTO_COMMIT_INTERVAL, |pair| pair.number().map(drop))?;
             config.auto_commit_ms = None;
         } else {
             // An interval of 0 means always in Java, and never in librdkafka.
@@ -293,16 +302,17 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// Those of [`client`](Self::client), the group is missing, or the properties have a setting that belongs to the group.
+    /// The errors of [`client`](Self::client), the group is missing, or the properties have a setting that belongs to the group.
     pub fn share<'a>(&'a self, topics: &'a [&'a str]) -> Result<ShareConfig<'a>, PropertyError> {
-        let (client, pairs) = (self.client()?, &self.pairs);
+        let client = self.client()?;
+        let pairs = &self.pairs;
         let mut config = ShareConfig { client, ..ShareConfig::new("", pairs.require(keys::GROUP)?.value, topics) };
         for key in [keys::RESET, keys::ISOLATION] {
-            pairs.read(key, &mut (), |it| Err(it.error(format!("set share.{} on the group instead", it.name))))?;
+            pairs.validate(key, |pair| Err(pair.error(format!("set share.{} on the group instead", pair.name))))?;
         }
-        pairs.read(keys::MAX_RECORDS, &mut config.max_records, Pair::positive)?;
-        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, Pair::number)?;
-        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, Pair::number)?;
+        pairs.read(keys::MAX_RECORDS, &mut config.max_records, PropertyPair::positive)?;
+        pairs.read(keys::FETCH_WAIT, &mut config.max_wait_ms, PropertyPair::number)?;
+        pairs.read(keys::FETCH_MAX_BYTES, &mut config.max_bytes, PropertyPair::number)?;
         Ok(config)
     }
 }
@@ -311,7 +321,9 @@ impl Properties {
 impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Properties {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut properties = Self::new();
-        pairs.into_iter().for_each(|(key, value)| properties.pairs.push(key.as_ref(), value.as_ref()));
+        for (key, value) in pairs {
+            properties.pairs.push(key.as_ref(), value.as_ref());
+        }
         properties
     }
 }

@@ -1,4 +1,6 @@
-//! What the mechanisms work with. These types hold secrets, so they implement neither `Debug` nor `defmt::Format`.
+//! What the SASL mechanisms share: their credentials, and the state of a login.
+//!
+//! The types that hold secrets implement neither `Debug` nor `defmt::Format`.
 
 use crate::bytes::Writer;
 use crate::error::AuthError;
@@ -33,6 +35,7 @@ impl TokenSource for &str {
     }
 }
 
+/// An owned copy of a token that never changes.
 #[cfg(feature = "alloc")]
 struct FixedToken(String);
 
@@ -58,16 +61,19 @@ impl<T: TokenSource + Send + ?Sized + 'static> TokenSource for alloc::sync::Arc<
     }
 }
 
-/// A mechanism: reads the broker's challenge, and writes the answer.
-pub(super) type Respond = fn(&Credentials<'_>, &mut Exchange, &[u8], &mut Writer<'_>) -> Result<Step, AuthError>;
+/// The function that implements a mechanism. It reads the broker's challenge, and writes the answer.
+pub(super) type SaslRespondFn =
+    fn(&SaslCredentials<'_>, &mut Exchange, &[u8], &mut Writer<'_>) -> Result<Step, AuthError>;
 
+/// A user name and password, or a source of tokens. Each mechanism uses one of the two.
 #[derive(Clone, Copy)]
-pub(super) struct Credentials<'a> {
+pub(super) struct SaslCredentials<'a> {
     pub user: &'a str,
     pub password: &'a str,
     pub token: Option<&'a dyn TokenSource>,
 }
 
+/// Whether a login goes on after a challenge.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Step {
     /// An answer was written.
@@ -80,21 +86,22 @@ pub(crate) enum Step {
 #[cfg_attr(not(feature = "scram"), expect(dead_code))]
 pub(crate) struct Exchange {
     /// The number of messages sent in this login.
-    pub(super) round: u8,
-    /// With `seed`, this determines the nonce.
-    pub(super) logins: u32,
+    pub(super) messages_sent: u8,
+    /// The number of logins that were started. With `seed`, it determines the SCRAM nonce.
+    pub(super) login_count: u32,
     pub(super) seed: [u8; 16],
-    /// What a SCRAM server has to answer.
+    /// The signature that a SCRAM server has to send in its final message.
     pub(super) server_signature: [u8; 64],
 }
 
 impl Exchange {
     pub const fn new(seed: [u8; 16]) -> Self {
-        Exchange { round: 0, logins: 0, seed, server_signature: [0; 64] }
+        Exchange { messages_sent: 0, login_count: 0, seed, server_signature: [0; 64] }
     }
 
+    /// Starts a login or a re-authentication, which gets a new nonce.
     pub fn restart(&mut self) {
-        self.round = 0;
-        self.logins = self.logins.wrapping_add(1);
+        self.messages_sent = 0;
+        self.login_count = self.login_count.wrapping_add(1);
     }
 }

@@ -1,18 +1,18 @@
-//! OAUTHBEARER (RFC 7628).
+//! OAUTHBEARER (RFC 7628). The client sends its token in one message, and an empty answer means success.
 
-use super::exchange::{Credentials, Exchange, Step};
+use super::exchange::{Exchange, SaslCredentials, Step};
 use crate::bytes::Writer;
 use crate::error::AuthError;
 
 const SEPARATOR: u8 = 1;
 
 pub(super) fn respond(
-    credentials: &Credentials<'_>,
+    credentials: &SaslCredentials<'_>,
     exchange: &mut Exchange,
     challenge: &[u8],
     out: &mut Writer<'_>,
 ) -> Result<Step, AuthError> {
-    match (exchange.round, challenge) {
+    match (exchange.messages_sent, challenge) {
         (0, _) => write_token(credentials, out)?,
         (1, []) => return Ok(Step::Done),
         // A challenge describes an error. The broker fails the login once the client has acknowledged it.
@@ -23,7 +23,7 @@ pub(super) fn respond(
     Ok(Step::Send)
 }
 
-fn write_token(credentials: &Credentials<'_>, out: &mut Writer<'_>) -> Result<(), AuthError> {
+fn write_token(credentials: &SaslCredentials<'_>, out: &mut Writer<'_>) -> Result<(), AuthError> {
     let source = credentials.token.ok_or(AuthError::Credentials)?;
     let mut result = Err(AuthError::Credentials);
     out.bytes(b"n,,\x01auth=Bearer ");
@@ -36,6 +36,7 @@ fn write_token(credentials: &Credentials<'_>, out: &mut Writer<'_>) -> Result<()
     result
 }
 
+/// Writes `text` and the byte that ends it. Fails if the text is empty, or could inject another field.
 fn write_field(text: &str, end: u8, out: &mut Writer<'_>) -> Result<(), AuthError> {
     if text.is_empty() || text.bytes().any(|byte| byte == SEPARATOR || byte == end) {
         return Err(AuthError::Credentials);

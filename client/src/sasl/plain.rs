@@ -1,16 +1,16 @@
-//! PLAIN (RFC 4616).
+//! PLAIN (RFC 4616). The client sends the user name and the password in one message, each after a NUL byte.
 
-use super::exchange::{Credentials, Exchange, Step};
+use super::exchange::{Exchange, SaslCredentials, Step};
 use crate::bytes::Writer;
 use crate::error::AuthError;
 
 pub(super) fn respond(
-    credentials: &Credentials<'_>,
+    credentials: &SaslCredentials<'_>,
     exchange: &mut Exchange,
     _challenge: &[u8],
     out: &mut Writer<'_>,
 ) -> Result<Step, AuthError> {
-    if exchange.round > 0 {
+    if exchange.messages_sent > 0 {
         return Ok(Step::Done);
     }
     for part in &[credentials.user, credentials.password] {

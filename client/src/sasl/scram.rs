@@ -1,6 +1,9 @@
 //! SCRAM (RFC 5802, RFC 7677), without channel binding, which Kafka lacks.
+//!
+//! The messages are client-first, server-first, client-final with the client's proof, and server-final with the server's
+//! signature. Between them, only the expected signature is kept: the nonce is derived again from the connection's seed.
 
-use super::exchange::{Credentials, Exchange, Respond, Step};
+use super::exchange::{Exchange, SaslCredentials, SaslRespondFn, Step};
 use crate::bytes::{Writer, copy, decimal};
 use crate::error::AuthError;
 use base64::Engine;
@@ -10,58 +13,65 @@ use hmac::Hmac;
 use hmac::digest::{Digest, FixedOutput, KeyInit, Output};
 use sha2::{Sha256, Sha512};
 
-pub(super) const SHA_256: Respond = respond::<Sha256, Hmac<Sha256>>;
-pub(super) const SHA_512: Respond = respond::<Sha512, Hmac<Sha512>>;
+pub(super) const SHA_256: SaslRespondFn = respond::<Sha256, Hmac<Sha256>>;
+pub(super) const SHA_512: SaslRespondFn = respond::<Sha512, Hmac<Sha512>>;
 
-/// With fewer, a false broker could find the password from the proof. With more, it could stall the client.
+/// The accepted PBKDF2 iterations. With fewer, a false broker could find the password from the proof. With more, it could
+/// stall the client.
 const ITERATIONS: RangeInclusive<u32> = 4096..=1 << 20;
 
 /// Kafka's salts have about 26 bytes.
 const MAX_SALT_LEN: usize = 192;
 
 /// The length of the longest hash in Base64.
-const MAX_TEXT_LEN: usize = 88;
+const MAX_BASE64_LEN: usize = 88;
 
 /// The start of the client's final message. `biws` is the header `n,,` in Base64.
 const FINAL_PREFIX: &[u8] = b"c=biws,r=";
 
-trait Mac: KeyInit + FixedOutput + Clone + Sync {}
+/// The bounds that SCRAM and PBKDF2 need of an HMAC.
+trait ScramHmac: KeyInit + FixedOutput + Clone + Sync {}
 
-impl<M: KeyInit + FixedOutput + Clone + Sync> Mac for M {}
+impl<M: KeyInit + FixedOutput + Clone + Sync> ScramHmac for M {}
 
-fn respond<H: Digest, M: Mac>(
-    credentials: &Credentials<'_>,
+fn respond<H: Digest, M: ScramHmac>(
+    credentials: &SaslCredentials<'_>,
     exchange: &mut Exchange,
     challenge: &[u8],
     out: &mut Writer<'_>,
 ) -> Result<Step, AuthError> {
-    let random = sign::<M>(&exchange.seed, &exchange.logins.to_be_bytes())?;
-    let mut text = [0; MAX_TEXT_LEN];
-    let nonce = encode(random.get(..18).unwrap_or_default(), &mut text)?;
+    let random = sign::<M>(&exchange.seed, &exchange.login_count.to_be_bytes())?;
+    let mut text = [0; MAX_BASE64_LEN];
+    let nonce = encode_base64(random.get(..18).unwrap_or_default(), &mut text)?;
     respond_with_nonce::<H, M>(credentials, nonce, exchange, challenge, out)
 }
 
-fn respond_with_nonce<H: Digest, M: Mac>(
-    credentials: &Credentials<'_>,
+fn respond_with_nonce<H: Digest, M: ScramHmac>(
+    credentials: &SaslCredentials<'_>,
     nonce: &[u8],
     exchange: &mut Exchange,
     challenge: &[u8],
     out: &mut Writer<'_>,
 ) -> Result<Step, AuthError> {
-    match exchange.round {
+    match exchange.messages_sent {
         0 if credentials.user.is_empty() => return Err(AuthError::Credentials),
         0 => {
             out.bytes(b"n,,");
-            first_message(credentials.user, nonce, &mut |bytes| out.bytes(bytes));
+            write_client_first(credentials.user, nonce, &mut |bytes| out.bytes(bytes));
         }
-        1 => copy(&mut exchange.server_signature, &prove::<H, M>(credentials, nonce, challenge, out)?),
-        _ => return verify(exchange.server_signature.get(..M::output_size()).unwrap_or_default(), challenge),
+        1 => copy(&mut exchange.server_signature, &write_client_final::<H, M>(credentials, nonce, challenge, out)?),
+        _ => {
+            return verify_server_final(
+                exchange.server_signature.get(..M::output_size()).unwrap_or_default(),
+                challenge,
+            );
+        }
     }
     Ok(Step::Send)
 }
 
 /// Writes the client's first message, without its header.
-fn first_message(user: &str, nonce: &[u8], write: &mut dyn FnMut(&[u8])) {
+fn write_client_first(user: &str, nonce: &[u8], write: &mut dyn FnMut(&[u8])) {
     write(b"n=");
     for byte in user.bytes() {
         match byte {
@@ -74,9 +84,9 @@ fn first_message(user: &str, nonce: &[u8], write: &mut dyn FnMut(&[u8])) {
     write(nonce);
 }
 
-/// Writes the client's final message, and returns the signature that the server owes.
-fn prove<H: Digest, M: Mac>(
-    credentials: &Credentials<'_>,
+/// Writes the client's final message, and returns the signature that the server has to answer with.
+fn write_client_final<H: Digest, M: ScramHmac>(
+    credentials: &SaslCredentials<'_>,
     nonce: &[u8],
     challenge: &[u8],
     out: &mut Writer<'_>,
@@ -84,7 +94,9 @@ fn prove<H: Digest, M: Mac>(
     let mut attributes = challenge.split(|byte| *byte == b',');
     let mut next =
         |name: &[u8; 2]| attributes.next().and_then(|text| text.strip_prefix(name)).ok_or(AuthError::Challenge);
-    let (both_nonces, salt_text, iterations) = (next(b"r=")?, next(b"s=")?, next(b"i=")?);
+    let both_nonces = next(b"r=")?;
+    let salt_text = next(b"s=")?;
+    let iterations = next(b"i=")?;
     if !both_nonces.starts_with(nonce) {
         return Err(AuthError::Challenge);
     }
@@ -99,44 +111,49 @@ fn prove<H: Digest, M: Mac>(
     let mut salted = Output::<M>::default();
     pbkdf2::pbkdf2::<M>(credentials.password.as_bytes(), salt, iterations, &mut salted)
         .map_err(|_| AuthError::Credentials)?;
-    let sign_messages = |key: &[u8]| {
+    // The AuthMessage of RFC 5802: the three messages so far, without the header and the proof.
+    let sign_auth_message = |key: &[u8]| {
         sign_parts::<M>(key, &|write| {
-            first_message(credentials.user, nonce, write);
-            [b",", challenge, b",", FINAL_PREFIX, both_nonces].into_iter().for_each(write);
+            write_client_first(credentials.user, nonce, write);
+            for part in [b",", challenge, b",", FINAL_PREFIX, both_nonces] {
+                write(part);
+            }
         })
     };
     let client_key = sign::<M>(&salted, b"Client Key")?;
-    let mut proof = sign_messages(&H::digest(&client_key))?;
-    proof.iter_mut().zip(&client_key).for_each(|(proof, key)| *proof ^= key);
-    for part in [FINAL_PREFIX, both_nonces, b",p=", encode(&proof, &mut [0; MAX_TEXT_LEN])?] {
+    let mut proof = sign_auth_message(&H::digest(&client_key))?;
+    for (proof_byte, key_byte) in proof.iter_mut().zip(&client_key) {
+        *proof_byte ^= key_byte;
+    }
+    for part in [FINAL_PREFIX, both_nonces, b",p=", encode_base64(&proof, &mut [0; MAX_BASE64_LEN])?] {
         out.bytes(part);
     }
-    sign_messages(&sign::<M>(&salted, b"Server Key")?)
+    sign_auth_message(&sign::<M>(&salted, b"Server Key")?)
 }
 
 /// Checks the server's final message. Each signature gets one attempt, so the comparison's timing reveals nothing.
-fn verify(signature: &[u8], message: &[u8]) -> Result<Step, AuthError> {
+fn verify_server_final(signature: &[u8], message: &[u8]) -> Result<Step, AuthError> {
     match message.split(|byte| *byte == b',').next() {
-        Some([b'v', b'=', text @ ..]) if text == encode(signature, &mut [0; MAX_TEXT_LEN])? => Ok(Step::Done),
+        Some([b'v', b'=', text @ ..]) if text == encode_base64(signature, &mut [0; MAX_BASE64_LEN])? => Ok(Step::Done),
         Some([b'e', b'=', ..]) => Err(AuthError::Rejected),
         _ => Err(AuthError::ServerSignature),
     }
 }
 
-fn sign<M: Mac>(key: &[u8], message: &[u8]) -> Result<Output<M>, AuthError> {
+fn sign<M: ScramHmac>(key: &[u8], message: &[u8]) -> Result<Output<M>, AuthError> {
     sign_parts::<M>(key, &|write| write(message))
 }
 
-/// A message that passes its parts to a writer.
-type Parts<'a> = &'a dyn Fn(&mut dyn FnMut(&[u8]));
+/// A message that passes its parts to a writer, so that signing it needs no buffer.
+type MessageInParts<'a> = &'a dyn Fn(&mut dyn FnMut(&[u8]));
 
-fn sign_parts<M: Mac>(key: &[u8], message: Parts<'_>) -> Result<Output<M>, AuthError> {
+fn sign_parts<M: ScramHmac>(key: &[u8], message: MessageInParts<'_>) -> Result<Output<M>, AuthError> {
     let mut mac = M::new_from_slice(key).map_err(|_| AuthError::Credentials)?;
     message(&mut |part| mac.update(part));
     Ok(mac.finalize_fixed())
 }
 
-fn encode<'t>(bytes: &[u8], text: &'t mut [u8; MAX_TEXT_LEN]) -> Result<&'t [u8], AuthError> {
+fn encode_base64<'t>(bytes: &[u8], text: &'t mut [u8; MAX_BASE64_LEN]) -> Result<&'t [u8], AuthError> {
     BASE64.encode_slice(bytes, text).ok().and_then(|len| text.get(..len)).ok_or(AuthError::Challenge)
 }
 
@@ -148,8 +165,8 @@ mod tests {
     const NONCE: &[u8] = b"rOprNGfwEbeRWgbNEkqO";
     const CHALLENGE: &str = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
 
-    fn with_fixed_nonce<H: Digest, M: Mac>(user: &'static str, password: &'static str) -> Sasl<'static> {
-        let respond: Respond =
+    fn with_fixed_nonce<H: Digest, M: ScramHmac>(user: &'static str, password: &'static str) -> Sasl<'static> {
+        let respond: SaslRespondFn =
             |login, exchange, challenge, out| respond_with_nonce::<H, M>(login, NONCE, exchange, challenge, out);
         Sasl::with_password("SCRAM", respond, user, password)
     }

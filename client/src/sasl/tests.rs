@@ -1,10 +1,13 @@
+//! Tests of PLAIN and OAUTHBEARER, and of what all mechanisms share.
+
 use super::*;
 use crate::producer::ProducerConfig;
 use std::{format, string::String, vec::Vec};
 
 /// Returns the client's messages in a login that has to end with the last challenge.
 pub(super) fn converse(sasl: Sasl<'_>, challenges: &[&str]) -> Result<Vec<String>, AuthError> {
-    let (mut exchange, mut sent) = (Exchange::new([0; 16]), Vec::new());
+    let mut exchange = Exchange::new([0; 16]);
+    let mut sent = Vec::new();
     for challenge in [""].iter().chain(challenges) {
         let mut buffer = [0; 256];
         let mut out = Writer::new(&mut buffer);
@@ -17,9 +20,9 @@ pub(super) fn converse(sasl: Sasl<'_>, challenges: &[&str]) -> Result<Vec<String
     Ok(sent)
 }
 
-struct WithExtension(&'static [(&'static str, &'static str)]);
+struct TokenWithExtensions(&'static [(&'static str, &'static str)]);
 
-impl TokenSource for WithExtension {
+impl TokenSource for TokenWithExtensions {
     fn token(&self, write: &mut dyn FnMut(&str)) {
         write("a.b.c\r\n");
     }
@@ -32,7 +35,7 @@ impl TokenSource for WithExtension {
 #[test]
 fn plain_and_oauth_send_one_message() {
     assert_eq!(converse(Sasl::plain("tim", "secret"), &[""]).unwrap(), ["\0tim\0secret"]);
-    let sasl = Sasl::oauth_bearer(&WithExtension(&[("pool", "7")]));
+    let sasl = Sasl::oauth_bearer(&TokenWithExtensions(&[("pool", "7")]));
     assert_eq!(converse(sasl, &[""]).unwrap(), ["n,,\x01auth=Bearer a.b.c\x01pool=7\x01\x01"]);
 }
 
@@ -48,7 +51,7 @@ fn credentials_cannot_add_fields() {
         Sasl::plain("a", ""),
         Sasl::oauth_bearer(&"a\x01b=c"),
         Sasl::oauth_bearer(&"\n"),
-        Sasl::oauth_bearer(&WithExtension(&[("a=b", "c")])),
+        Sasl::oauth_bearer(&TokenWithExtensions(&[("a=b", "c")])),
     ] {
         assert_eq!(converse(sasl, &[""]), Err(AuthError::Credentials));
     }

@@ -1,4 +1,7 @@
 //! Lets a dropped member leave its group, so that its replacement does not wait for the session to expire.
+//!
+//! If the application uses blocking calls, the drop drives the member until the coordinator has answered. Otherwise the drop
+//! only writes the request to a connection that is already open.
 
 use crate::adapters::{Network, block_on, drive};
 use crate::machine::{Action, Machine};
@@ -6,16 +9,16 @@ use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 
 /// How long a drop may block.
-const TIMEOUT_MS: u64 = 1000;
+const BLOCKING_DROP_TIMEOUT_MS: u64 = 1000;
 
-/// The most rounds of a drop that must not block.
-const ROUNDS: usize = 4;
+/// The most steps of a drop that must not block.
+const MAX_STEPS_WITHOUT_BLOCKING: usize = 4;
 
 /// What dropping an owned member does with its cell `C`.
 ///
 /// A `Drop` impl cannot have stricter bounds than its type. So the constructor supplies `leave`, and each blocking method
 /// records that the drop may block too.
-pub(super) struct Departure<C> {
+pub(super) struct LeaveOnDrop<C> {
     leave: fn(&mut C, DropMode),
     mode: DropMode,
 }
@@ -28,9 +31,9 @@ pub(super) enum DropMode {
     NoWait,
 }
 
-impl<C> Departure<C> {
+impl<C> LeaveOnDrop<C> {
     pub fn new(leave: fn(&mut C, DropMode)) -> Self {
-        Departure { leave, mode: DropMode::NoWait }
+        LeaveOnDrop { leave, mode: DropMode::NoWait }
     }
 
     pub fn allow_blocking(&mut self) {
@@ -42,8 +45,8 @@ impl<C> Departure<C> {
     }
 }
 
-/// Runs a member that has started to leave, until it `is_closed` or the attempt is given up.
-pub(super) fn finish<'m, M: Machine<'m>>(
+/// Drives a member that has started to leave, until it `is_closed` or the limit of the `mode` is reached.
+pub(super) fn finish_leaving<'m, M: Machine<'m>>(
     network: &mut impl Network,
     member: &mut M,
     mode: DropMode,
@@ -54,12 +57,12 @@ pub(super) fn finish<'m, M: Machine<'m>>(
     }
     match mode {
         DropMode::Block => {
-            let deadline_ms = network.now().uptime_ms.saturating_add(TIMEOUT_MS);
+            let deadline_ms = network.now().uptime_ms.saturating_add(BLOCKING_DROP_TIMEOUT_MS);
             block_on(drive(network, member, deadline_ms, |member| is_closed(member).then_some(())));
         }
         DropMode::NoWait => {
-            for _ in 0..ROUNDS {
-                poll_briefly(round_without_connecting(network, member));
+            for _ in 0..MAX_STEPS_WITHOUT_BLOCKING {
+                poll_briefly(step_without_connecting(network, member));
                 if is_closed(member) {
                     break;
                 }
@@ -68,8 +71,11 @@ pub(super) fn finish<'m, M: Machine<'m>>(
     }
 }
 
-/// Runs a round on the connections that are logged in. A new connection or a timer would panic if the tokio runtime is gone.
-async fn round_without_connecting<'m>(network: &mut impl Network, member: &mut impl Machine<'m>) {
+/// Runs one step of I/O, on only the connections that are logged in.
+///
+/// This cannot use [`drive`]. Even with a deadline of 0, `drive` starts connects, and polls the sockets that are still
+/// connecting. Both need tokio's timers, which panic if the runtime is gone, as it may be during a drop.
+async fn step_without_connecting<'m>(network: &mut impl Network, member: &mut impl Machine<'m>) {
     for index in 0.. {
         let Some(mut socket) = member.socket(index) else { break };
         if socket.is_logged_in() && !socket.input().is_empty() {
@@ -93,7 +99,7 @@ async fn round_without_connecting<'m>(network: &mut impl Network, member: &mut i
     }
 }
 
-/// Polls a future often enough to get past a network's voluntary yields, and then gives it up.
+/// Polls a future often enough to get past a network's voluntary yields, and drops it if it is still pending.
 fn poll_briefly(future: impl Future<Output = ()>) {
     const POLLS: usize = 16;
     // The task may have used up its budget for I/O.

@@ -1,4 +1,4 @@
-//! Copies of what a configuration borrows.
+//! Copies of what a configuration borrows. An owned client keeps them, and a configuration that borrows from them instead.
 
 use crate::config::Config;
 use crate::consumer::ConsumerConfig;
@@ -8,7 +8,8 @@ use crate::sasl::OwnedSasl;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-pub(super) struct Strings {
+/// The strings and credentials of any client's configuration. Fields that a client does not have stay empty.
+pub(super) struct ConfigStrings {
     bootstrap: String,
     client_id: String,
     sasl: Option<OwnedSasl>,
@@ -17,9 +18,9 @@ pub(super) struct Strings {
     pub assignor: Option<String>,
 }
 
-impl Strings {
+impl ConfigStrings {
     pub fn new(config: &Config<'_>, group: Option<&str>, topics: &[&str]) -> Result<Self, Error> {
-        Ok(Strings {
+        Ok(ConfigStrings {
             bootstrap: config.bootstrap.into(),
             client_id: config.client_id.into(),
             sasl: config.sasl.map(|sasl| OwnedSasl::new(&sasl).ok_or(Invalid::TokenSource)).transpose()?,
@@ -29,7 +30,7 @@ impl Strings {
         })
     }
 
-    /// The same settings, with these copies.
+    /// The settings of `config`, but borrowing from these copies.
     pub fn client(&self, config: &Config<'_>) -> Config<'_> {
         let sasl = self.sasl.as_ref().map(OwnedSasl::borrow);
         Config { bootstrap: &self.bootstrap, client_id: &self.client_id, sasl, ..*config }

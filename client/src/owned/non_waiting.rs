@@ -1,0 +1,59 @@
+//! A network wrapper that lets the task of a shared producer run the I/O loop under a lock, and wait after releasing the lock.
+
+use crate::adapters::Network;
+use crate::address::Address;
+use crate::error::NetworkError;
+use crate::time::Time;
+
+/// A network whose `wait` only records its deadline, and stays pending. The caller then drops the future, and waits itself.
+pub(super) struct NonWaitingNetwork<'a, N> {
+    pub inner: &'a mut N,
+    /// The deadline of `wait`, or 0 if `wait` has not been called.
+    pub wake_at: u64,
+}
+
+impl<'a, N> NonWaitingNetwork<'a, N> {
+    pub fn new(inner: &'a mut N) -> Self {
+        NonWaitingNetwork { inner, wake_at: 0 }
+    }
+
+    /// Whether the client has done all that it can. Otherwise a yield has interrupted it.
+    pub fn has_waited(&self) -> bool {
+        self.wake_at > 0
+    }
+}
+
+impl<N: Network> Network for NonWaitingNetwork<'_, N> {
+    fn now(&mut self) -> Time {
+        self.inner.now()
+    }
+
+    fn entropy(&mut self) -> [u8; 32] {
+        self.inner.entropy()
+    }
+
+    async fn connect(&mut self, socket: usize, address: Address<'_>, deadline_ms: u64) -> Result<(), NetworkError> {
+        self.inner.connect(socket, address, deadline_ms).await
+    }
+
+    async fn write(&mut self, socket: usize, pieces: &[&[u8]], deadline_ms: u64) -> Result<usize, NetworkError> {
+        self.inner.write(socket, pieces, deadline_ms).await
+    }
+
+    fn has_keepalive(&self) -> bool {
+        self.inner.has_keepalive()
+    }
+
+    async fn read(&mut self, socket: usize, buffer: &mut [u8]) -> Result<usize, NetworkError> {
+        self.inner.read(socket, buffer).await
+    }
+
+    fn close(&mut self, socket: usize) {
+        self.inner.close(socket);
+    }
+
+    async fn wait(&mut self, deadline_ms: u64) {
+        self.wake_at = deadline_ms;
+        core::future::pending().await
+    }
+}

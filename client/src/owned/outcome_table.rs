@@ -1,0 +1,267 @@
+//! Passes the outcomes of a shared producer's records to the tasks that await them.
+//!
+//! Each record has a cell in a page, and its ID names that cell. The producer's task fills the cell, and the record's
+//! [`Queued`] future reads it. Consecutive records share a page, so a record needs no allocation of its own. Reading a known
+//! outcome needs no lock.
+
+use crate::error::Error;
+use crate::producer::{Delivery, Outcome, ProduceError};
+use core::fmt;
+use core::pin::Pin;
+use core::task::{Context, Poll, Waker};
+use slab::Slab;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::vec::Vec;
+
+const PAGE_LEN: usize = 64;
+
+/// The future of a record's outcome. The record is sent whether or not you await it.
+pub struct Queued {
+    page: Arc<OutcomePage>,
+    index: usize,
+}
+
+/// Where a record is [stored](Outcome::Stored).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Stored {
+    /// The index of the partition.
+    pub partition: i32,
+    /// The offset, unless the broker left it out.
+    pub offset: Option<i64>,
+}
+
+/// Why a record was not confirmed: its other [outcomes](Outcome).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeliveryError {
+    /// The partition does not have the record.
+    Refused(Error),
+    /// The partition has the record once or not at all. Sending it again may duplicate it.
+    Unknown(Error),
+}
+
+impl Future for Queued {
+    type Output = Result<Stored, DeliveryError>;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        if let Some(outcome) = self.page.outcome(self.index) {
+            return Poll::Ready(outcome);
+        }
+        let mut waiting = lock(&self.page.waiting);
+        let is_registered =
+            waiting.iter().any(|(index, waker)| *index == self.index && waker.will_wake(context.waker()));
+        if !is_registered {
+            waiting.push((self.index, context.waker().clone()));
+        }
+        // The outcome may have arrived between the first check and the lock.
+        self.page.outcome(self.index).map_or(Poll::Pending, Poll::Ready)
+    }
+}
+
+impl fmt::Debug for Queued {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Queued").field(&self.page.outcome(self.index)).finish()
+    }
+}
+
+impl fmt::Display for DeliveryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            DeliveryError::Refused(cause) => write!(f, "the record was refused: {cause}"),
+            DeliveryError::Unknown(cause) => write!(f, "the record may or may not be stored: {cause}"),
+        }
+    }
+}
+
+impl core::error::Error for DeliveryError {}
+
+/// The outcomes of consecutive records. The table and the records' futures share it.
+struct OutcomePage {
+    outcomes: [OnceLock<Result<Stored, DeliveryError>>; PAGE_LEN],
+    /// The wakers of pending futures, each with the index of its record.
+    waiting: Mutex<Vec<(usize, Waker)>>,
+}
+
+impl OutcomePage {
+    fn new() -> Self {
+        OutcomePage { outcomes: [const { OnceLock::new() }; PAGE_LEN], waiting: Mutex::default() }
+    }
+
+    fn outcome(&self, index: usize) -> Option<Result<Stored, DeliveryError>> {
+        self.outcomes.get(index)?.get().copied()
+    }
+
+    /// Returns `false` if the record already has an outcome.
+    fn set_outcome(&self, index: usize, outcome: Result<Stored, DeliveryError>) -> bool {
+        let Some(cell) = self.outcomes.get(index) else { return false };
+        cell.set(outcome).is_ok()
+    }
+
+    /// Wakes and removes the wakers of the records that have an outcome.
+    fn wake_finished(&self) {
+        lock(&self.waiting).retain(|(index, waker)| {
+            let is_finished = self.outcome(*index).is_some();
+            if is_finished {
+                waker.wake_by_ref();
+            }
+            !is_finished
+        });
+    }
+}
+
+/// Counts the records that were not confirmed, since the producer's start.
+#[derive(Clone, Copy, Default)]
+pub(super) struct DeliveryFailureCounts {
+    refused: usize,
+    unknown: usize,
+    latest_cause: Option<Error>,
+}
+
+impl DeliveryFailureCounts {
+    /// Fails if records have failed since the `earlier` counts were read.
+    pub fn check_since(self, earlier: DeliveryFailureCounts) -> Result<(), ProduceError> {
+        let refused = self.refused.wrapping_sub(earlier.refused);
+        let unknown = self.unknown.wrapping_sub(earlier.unknown);
+        match self.latest_cause {
+            Some(cause) if refused > 0 || unknown > 0 => Err(ProduceError::Undelivered { refused, unknown, cause }),
+            _ => Ok(()),
+        }
+    }
+
+    fn add(&mut self, error: DeliveryError) {
+        let (count, cause) = match error {
+            DeliveryError::Refused(cause) => (&mut self.refused, cause),
+            DeliveryError::Unknown(cause) => (&mut self.unknown, cause),
+        };
+        *count = count.wrapping_add(1);
+        self.latest_cause = Some(cause);
+    }
+}
+
+/// The pages that still lack outcomes. A record's ID is `key * PAGE_LEN + index`, where `key` is its page's key in the slab.
+#[derive(Default)]
+pub(super) struct OutcomeTable {
+    pages: Slab<OutcomePageEntry>,
+    /// The key of the page that gets the next record.
+    open_page: Option<usize>,
+    /// The keys of the pages that have got outcomes since their tasks were last woken.
+    changed_pages: Vec<usize>,
+    failures: DeliveryFailureCounts,
+}
+
+/// A page, with the counters that only the table needs.
+struct OutcomePageEntry {
+    page: Arc<OutcomePage>,
+    /// The number of cells that belong to a record.
+    queued: usize,
+    /// The number of cells that have an outcome.
+    finished: usize,
+    /// Whether the page is in `changed_pages`.
+    is_changed: bool,
+}
+
+impl OutcomeTable {
+    /// Calls `send` with the next record ID. If `send` succeeds, returns the future of that record's outcome.
+    pub fn queue(&mut self, send: impl FnOnce(u32) -> Result<(), Error>) -> Result<Queued, Error> {
+        let key = match self.open_page {
+            Some(key) => key,
+            None => self.pages.insert(OutcomePageEntry {
+                page: OutcomePage::new().into(),
+                queued: 0,
+                finished: 0,
+                is_changed: false,
+            }),
+        };
+        self.open_page = Some(key);
+        let entry = self.pages.get_mut(key).ok_or(Error::Full)?;
+        let index = entry.queued;
+        let id = u32::try_from(key * PAGE_LEN + index).map_err(|_| Error::Full)?;
+        send(id)?;
+        entry.queued += 1;
+        if entry.queued == PAGE_LEN {
+            self.open_page = None;
+        }
+        Ok(Queued { page: Arc::clone(&entry.page), index })
+    }
+
+    /// Stores the outcome of each record of a batch. [`wake_finished`](Self::wake_finished) then wakes their tasks.
+    pub fn on_delivery(&mut self, delivery: &Delivery<'_, '_>) {
+        let batch_outcome = delivery.outcome();
+        let partition = delivery.partition().unwrap_or(-1);
+        for (id, offset_delta) in delivery.ids().zip(0..) {
+            let outcome = match batch_outcome {
+                Outcome::Stored { base_offset } => {
+                    Ok(Stored { partition, offset: base_offset.and_then(|base| base.checked_add(offset_delta)) })
+                }
+                Outcome::Refused(cause) => Err(DeliveryError::Refused(cause)),
+                Outcome::Unknown(cause) => Err(DeliveryError::Unknown(cause)),
+            };
+            self.set_outcome(id as usize, outcome);
+        }
+    }
+
+    /// Gives all pending records an unknown outcome, because the producer no longer runs.
+    pub fn fail_pending(&mut self, cause: Error) {
+        let ids = Vec::from_iter(self.pending_cells().map(|(key, _, index)| key * PAGE_LEN + index));
+        for id in ids {
+            self.set_outcome(id, Err(DeliveryError::Unknown(cause)));
+        }
+        self.wake_finished();
+    }
+
+    /// Wakes the tasks whose outcomes have arrived, and removes the pages that are complete.
+    pub fn wake_finished(&mut self) {
+        for key in self.changed_pages.drain(..) {
+            let Some(entry) = self.pages.get_mut(key) else { continue };
+            entry.is_changed = false;
+            entry.page.wake_finished();
+            if entry.finished == PAGE_LEN {
+                self.pages.remove(key);
+            }
+        }
+    }
+
+    /// A future for each record that has no outcome yet.
+    pub fn pending(&self) -> Vec<Queued> {
+        self.pending_cells().map(|(_, page, index)| Queued { page: Arc::clone(page), index }).collect()
+    }
+
+    pub fn failures(&self) -> DeliveryFailureCounts {
+        self.failures
+    }
+
+    /// The page's key, the page, and the index of each record that has no outcome yet.
+    fn pending_cells(&self) -> impl Iterator<Item = (usize, &Arc<OutcomePage>, usize)> {
+        self.pages
+            .iter()
+            .flat_map(|(key, entry)| (0..entry.queued).map(move |index| (key, &entry.page, index)))
+            .filter(|(_, page, index)| page.outcome(*index).is_none())
+    }
+
+    fn set_outcome(&mut self, id: usize, outcome: Result<Stored, DeliveryError>) {
+        let key = id / PAGE_LEN;
+        let entry = self.pages.get_mut(key);
+        debug_assert!(entry.is_some(), "a page stays until each of its records has an outcome");
+        let Some(entry) = entry else { return };
+        let is_first_outcome = entry.page.set_outcome(id % PAGE_LEN, outcome);
+        debug_assert!(is_first_outcome, "each record has one outcome");
+        if !is_first_outcome {
+            return;
+        }
+        entry.finished += 1;
+        if !entry.is_changed {
+            entry.is_changed = true;
+            self.changed_pages.push(key);
+        }
+        if let Err(error) = outcome {
+            self.failures.add(error);
+        }
+    }
+}
+
+/// Locks a mutex, even a poisoned one.
+///
+/// Only a waker or a token source can panic under a lock, and the waiting tasks must still get their outcomes.
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,41 @@
+//! The background task of a shared producer. It alternates between I/O under the lock and waiting without the lock.
+
+use super::outcome_table::lock;
+use super::shared_state::SharedProducerState;
+use crate::adapters::{Network, TokioNetwork};
+use crate::error::Invalid;
+use core::future::poll_fn;
+use core::task::Poll;
+use std::sync::{Arc, Mutex};
+use tokio::io::{AsyncRead, AsyncWrite};
+
+/// Runs the producer until it is closed and every record has its outcome.
+///
+/// Senders can wake the task because the `wait` of a `TokioNetwork` ends at any wake-up.
+pub(super) fn producer_task<S: AsyncRead + AsyncWrite + Unpin>(
+    state: Arc<Mutex<SharedProducerState>>,
+    mut network: TokioNetwork<S>,
+) -> impl Future<Output = ()> {
+    // The guard is created outside the future, so that it also acts if the task is dropped before its first poll.
+    let guard = FailPendingOnDrop(state);
+    async move {
+        loop {
+            let wake_at =
+                poll_fn(|context| Poll::Ready(lock(&guard.0).do_background_work(&mut network, context))).await;
+            let Some(wake_at) = wake_at else { break };
+            network.wait(wake_at).await;
+        }
+        drop(guard);
+    }
+}
+
+/// Closes the producer and fails its pending records when the task ends. So no caller keeps waiting if the runtime shuts down.
+struct FailPendingOnDrop(Arc<Mutex<SharedProducerState>>);
+
+impl Drop for FailPendingOnDrop {
+    fn drop(&mut self) {
+        let mut state = lock(&self.0);
+        state.close();
+        state.outcomes.fail_pending(Invalid::Closed.into());
+    }
+}
