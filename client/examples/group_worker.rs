@@ -21,5 +21,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         };
         println!("{} {}", record.partition, record.offset);
     }
-    Ok(worker.commit().await.and(worker.close().await)?) // the last record is finished too
+    let committed = worker.commit().await; // the last record is finished too
+    let closed = worker.close().await; // leaves the group even if the commit has failed
+    Ok(committed.and(closed)?)
 }

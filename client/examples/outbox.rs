@@ -10,7 +10,8 @@ use std::{env, error::Error, thread, time::Duration};
 fn main() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = env::args().skip(1).collect();
     let [bootstrap, topic, file] = &args[..] else { return Err("usage: outbox BOOTSTRAP TOPIC FILE".into()) };
-    let (config, mut memory) = (OutboxConfig::new(bootstrap), Memory::on_heap(4 << 20));
+    let config = OutboxConfig::new(bootstrap);
+    let mut memory = Memory::on_heap(4 << 20);
     let outbox = Outbox::open(FileStorage::open(file, 32 << 20)?, StdNetwork::new()?, &config, &mut memory)?;
     let mut outbox = outbox.on_refusal(|record, cause| eprintln!("record {} is refused: {cause}", record.number));
 
@@ -23,9 +24,13 @@ fn main() -> Result<(), Box<dyn Error>> {
             first => first.ok(),
         };
         let lines = first.into_iter().chain(input.try_iter().take(1000)).collect::<Result<Vec<_>, _>>()?;
-        lines.iter().try_for_each(|line| outbox.send(topic, None, line))?;
+        for line in &lines {
+            outbox.send(topic, None, line)?;
+        }
         outbox.sync()?; // one sync confirms them all
-        lines.iter().try_for_each(|line| stdout().write_all(&[line, &b"\n"[..]].concat()))?;
+        for line in &lines {
+            stdout().write_all(&[line, &b"\n"[..]].concat())?;
+        }
         outbox.run_for(Duration::from_millis(if lines.is_empty() { 10 } else { 0 }))?;
     }
 }

@@ -9,11 +9,14 @@ async fn main() -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [file, topic] = args.as_slice() else { return Err("usage: shared_producer PROPERTIES TOPIC".into()) };
     let properties = Properties::from_file(file)?;
-    properties.unsupported().for_each(|key| eprintln!("ignoring {key}"));
+    for key in properties.unsupported() {
+        eprintln!("ignoring {key}");
+    }
     let producer = SharedProducer::connect(properties.tokio_network()?, &properties.producer()?, 4 << 20).await?;
     let mut tasks = tokio::task::JoinSet::new();
     for number in 0..8 {
-        let (producer, topic) = (producer.clone(), topic.clone());
+        let producer = producer.clone();
+        let topic = topic.clone();
         tasks.spawn(async move { producer.send(&topic, None, format!("task {number}").as_bytes()).await });
     }
     for queued in tasks.join_all().await {

@@ -8,8 +8,10 @@ use kafka_view_client::{Properties, owned::Pipeline};
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let args: Vec<_> = std::env::args().skip(1).collect();
     let [file, from, to] = args.as_slice() else { return Err("usage: transform PROPERTIES FROM TO".into()) };
-    let (properties, topics) = (Properties::from_file(file)?, [from.as_str()]);
-    let (input, output) = (properties.group(&topics)?, properties.producer()?);
+    let properties = Properties::from_file(file)?;
+    let topics = [from.as_str()];
+    let input = properties.group(&topics)?;
+    let output = properties.producer()?;
     let mut pipeline = Pipeline::new(properties.std_network()?, &input, properties.std_network()?, &output, 4 << 20)?;
     loop {
         let (record, output) = pipeline.recv()?;

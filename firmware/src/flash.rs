@@ -53,7 +53,9 @@ impl FileFlash {
                 assert!(error.kind() == ErrorKind::NotFound, "flash: the file cannot be opened");
                 let file = options.create(true).truncate(true).open(path).ok();
                 let flash = FileFlash(file.expect("flash: the file cannot be created"));
-                (0..LEN).step_by(ERASE_STEP).for_each(|at| flash.put(at, &[ERASED; ERASE_STEP]));
+                for at in (0..LEN).step_by(ERASE_STEP) {
+                    flash.put(at, &[ERASED; ERASE_STEP]);
+                }
                 // The gap reads as zeros: all words are writable, and no page was ever erased.
                 flash.note(Operation::None);
                 flash
@@ -75,7 +77,8 @@ impl FileFlash {
     }
 
     fn erase_page(&self, start: u32) {
-        let (marks, counter) = (MARKS + start / WORD_LEN, ERASES + start / PAGE_LEN * 4);
+        let marks = MARKS + start / WORD_LEN;
+        let counter = ERASES + start / PAGE_LEN * 4;
         // Until the erase is complete, not even a word that reads as erased can be trusted.
         self.put(marks, &[USED; (PAGE_LEN / WORD_LEN) as usize]);
         self.put(counter, &(u32::from_le_bytes(self.get(counter)) + 1).to_le_bytes());
@@ -137,7 +140,9 @@ impl NorFlash for FileFlash {
     fn erase(&mut self, from: u32, to: u32) -> Result<(), NorFlashErrorKind> {
         obey(nor_flash::check_erase(self, from, to), "an erase", from);
         self.note(Operation::Erase);
-        (from..to).step_by(Self::ERASE_SIZE).for_each(|start| self.erase_page(start));
+        for start in (from..to).step_by(Self::ERASE_SIZE) {
+            self.erase_page(start);
+        }
         self.note(Operation::None);
         Ok(())
     }
@@ -171,7 +176,9 @@ fn obey(check: Result<(), NorFlashErrorKind>, operation: &str, address: u32) {
 /// Bytes on their way from or to the erased state, with about half of their zeros.
 fn weaken<const N: usize>(bytes: &[u8]) -> [u8; N] {
     let mut weak = noise();
-    weak.iter_mut().zip(bytes).for_each(|(weak, byte)| *weak |= byte);
+    for (weak, byte) in weak.iter_mut().zip(bytes) {
+        *weak |= byte;
+    }
     weak
 }
 

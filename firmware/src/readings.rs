@@ -61,7 +61,8 @@ impl Readings {
 
 /// The key and the value of a reading. A real device would measure here.
 pub fn measure(number: u32) -> (String<16>, String<64>) {
-    let (sensor, millikelvin) = (number % SENSORS, 293_000 + number.wrapping_mul(7919) % 3000);
+    let sensor = number % SENSORS;
+    let millikelvin = 293_000 + number.wrapping_mul(7919) % 3000;
     let value = format!(r#"{{"number":{number},"sensor":{sensor},"millikelvin":{millikelvin}}}"#);
     (format!("sensor-{sensor}").expect("it fits"), value.expect("it fits"))
 }

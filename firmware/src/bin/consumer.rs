@@ -66,7 +66,8 @@ type Consumer = ShareConsumer<'static, EmbeddedNetwork<Tcp, SysTickClock>>;
 
 #[cortex_m_rt::entry]
 fn main() -> ! {
-    let (port, patience_ms) = (argument(1, USAGE), argument::<u32>(2, USAGE));
+    let port = argument(1, USAGE);
+    let patience_ms = argument::<u32>(2, USAGE);
     let tcp = Tcp::start(place!([u8; 1024]), place!([u8; 512]));
     match create(tcp, port) {
         Ok(consumer) => run(consumer, patience_ms.into()),
@@ -109,7 +110,8 @@ fn consume(consumer: &mut Consumer, patience_ms: u64) -> Result<(), Error> {
     }
     shown.update(consumer);
     say!("joined");
-    let (mut last_record_at, mut was_slow) = (uptime_ms(), false);
+    let mut last_record_at = uptime_ms();
+    let mut was_slow = false;
     while uptime_ms() - last_record_at < patience_ms {
         shown.update(consumer);
         let (receipt, value) = match receive(consumer)? {
@@ -162,7 +164,8 @@ fn receive(consumer: &mut Consumer) -> Result<Received, Error> {
 
 #[inline(never)]
 fn read_large(consumer: &mut Consumer, receipt: Receipt, partition: i32, offset: i64) -> Option<Value> {
-    let (mut key, mut value) = (Vec::<u8, MAX_KEY_LEN>::new(), Value::EMPTY);
+    let mut key = Vec::<u8, MAX_KEY_LEN>::new();
+    let mut value = Value::EMPTY;
     let result = consumer.read_in_pieces(receipt, |piece| match piece.part {
         RecordPart::Key => key.extend(piece.bytes.iter().copied().take(MAX_KEY_LEN - key.len())),
         RecordPart::Value => value.add(piece.bytes),

@@ -52,7 +52,8 @@ impl<S: Read> Read for WholeRecords<'_, S> {
         out[..len].copy_from_slice(&self.buffer[self.taken..][..len]);
         self.taken += len;
         if self.taken == self.received {
-            (self.received, self.taken) = (0, 0);
+            self.received = 0;
+            self.taken = 0;
         }
         Ok(len)
     }
