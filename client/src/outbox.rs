@@ -1,15 +1,18 @@
 //! The outbox: a queue on flash or disk that survives power cuts, and forwards its records when the cluster is reachable.
 //!
 //! Most programs use [`adapters::Outbox`](crate::adapters::Outbox) or [`blocking::Outbox`](crate::blocking::Outbox).
-//! [`Outbox`] is the form without a network, and [`Contents`] reads a storage without changing it.
+//! [`Outbox`] is the form without a network. [`Contents`] reads a storage without changing it, and [`Appender`] adds records
+//! to a storage without forwarding them.
 //!
-//! A record is *confirmed* once a `sync` after its `send` has succeeded. It is then not lost while the medium survives,
-//! and each partition gets its records in order. [`Status::possible_duplicates`] counts those that it may get twice.
+//! A record is *confirmed* once a `sync` after its `send` has succeeded. A confirmed record is not lost while the medium
+//! survives, and each partition gets its records in order. [`Status::possible_duplicates`] counts the records that the cluster
+//! may get twice.
 
-// The format: `header` starts a sector, `entry` frames its contents, and `record` and `checkpoint` are the contents.
-// The log: `buffer` talks to the `storage`, `reader` finds what is valid, `log` keeps the ring, and `recovery` finds its
-// end after a start.
-// Forwarding: `round` has the rules, `forwarder` applies them, and `state` is the facade.
+// The format: `header` starts a sector, `entry` frames the sector's contents, and `record` and `checkpoint` are the contents.
+// The log: `buffer` talks to the `storage`, `reader` finds the valid entries, `log` keeps the ring of sectors, `recovery` finds
+// its end after a restart, and `writer` appends records and checkpoints.
+// Forwarding: `round` and `probe` have the rules, `forwarder` applies them, and `state` is the facade.
+mod appender;
 mod buffer;
 mod checkpoint;
 mod config;
@@ -29,7 +32,11 @@ mod round;
 mod state;
 mod status;
 mod storage;
+#[cfg(test)]
+mod test_storage;
+mod writer;
 
+pub use appender::Appender;
 pub use config::{OutboxConfig, WhenFull};
 pub use contents::Contents;
 pub use error::OutboxError;

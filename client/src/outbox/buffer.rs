@@ -1,4 +1,6 @@
 //! The one buffer between the log and its storage. It joins small writes, reads ahead, and keeps all I/O aligned.
+//!
+//! The buffer holds one range of one sector: either bytes that were read, or bytes that have yet to be written.
 
 use super::entry::PADDING;
 use super::error::{LogError, OutboxError};
@@ -12,56 +14,69 @@ const CHUNK_LEN: u32 = 128 << 10;
 /// The most bytes in a read that does not continue the previous one. The read-ahead doubles with each sequential read.
 const FIRST_READ_LEN: u32 = 4 << 10;
 
-/// The DMA of some flash controllers needs this.
+/// The alignment of the buffer in memory, which the DMA of some flash controllers needs.
 const ALIGNMENT: usize = 4;
 
-pub(super) struct Buffer<'m, S: Storage> {
+/// A storage with a buffer for reading and writing it.
+pub(super) struct LogBuffer<'m, S: Storage> {
     storage: S,
     bytes: &'m mut [u8],
-    /// The place in the storage that the first `len` bytes belong to.
+    /// The sector and the offset that the first `len` bytes belong to.
     sector: u32,
     offset: u32,
     len: u32,
-    mode: Mode,
+    mode: LogBufferMode,
     /// Whether the storage has writes that are not synced.
     is_dirty: bool,
     /// Whether a write has failed or was canceled.
     is_torn: bool,
     /// Whether flash may still be working on a write or an erase that has failed or was canceled.
     may_be_busy: bool,
-    /// The unit that the headers name, once one has been read.
+    /// The unit length in the sectors' headers, once one has been read.
     stored_unit_len: Option<NonZeroU32>,
-    /// The details of the latest `LogError`.
+    /// The storage's error for the latest [`LogError::Storage`].
     error: Option<S::Error>,
-    needed: u32,
+    /// The entry's length for the latest [`LogError::BufferTooSmall`].
+    needed_len: u32,
 }
 
+/// What the buffer holds.
 #[derive(Clone, Copy, PartialEq)]
-enum Mode {
+enum LogBufferMode {
+    /// Bytes that the storage has too.
     Reading,
+    /// Bytes that have yet to be written.
     Writing,
 }
 
-impl<'m, S: Storage> Buffer<'m, S> {
+/// Whether a write is followed by a sync.
+#[derive(Clone, Copy, PartialEq)]
+enum WriteDurability {
+    Cached,
+    Synced,
+}
+
+impl<'m, S: Storage> LogBuffer<'m, S> {
     /// The geometry has to be valid.
     pub fn new(storage: S, bytes: &'m mut [u8]) -> Self {
-        let (geometry, start) = (storage.geometry(), bytes.as_ptr().align_offset(ALIGNMENT));
+        let geometry = storage.geometry();
+        let start = bytes.as_ptr().align_offset(ALIGNMENT);
         // The length must not depend on the address, or a firmware update could make it too short for stored entries.
         let len = u32::try_from(bytes.len().saturating_sub(ALIGNMENT)).unwrap_or(u32::MAX).min(geometry.sector_len);
-        let bytes = bytes.get_mut(start..).and_then(|rest| rest.get_mut(..geometry.round_down(len) as usize));
-        Buffer {
+        let bytes = bytes.get_mut(start..).and_then(|rest| rest.get_mut(..geometry.align_down(len) as usize));
+        LogBuffer {
             storage,
             bytes: bytes.unwrap_or_default(),
             sector: 0,
             offset: 0,
             len: 0,
-            mode: Mode::Reading,
+            mode: LogBufferMode::Reading,
             is_dirty: false,
             is_torn: false,
             may_be_busy: false,
             stored_unit_len: None,
             error: None,
-            needed: 0,
+            needed_len: 0,
         }
     }
 
@@ -69,7 +84,7 @@ impl<'m, S: Storage> Buffer<'m, S> {
         &self.storage
     }
 
-    /// It is not kept here, so that the compiler sees what is constant for a kind of storage.
+    /// The geometry is not cached, so that the compiler sees what is constant for a kind of storage.
     pub fn geometry(&self) -> Geometry {
         self.storage.geometry()
     }
@@ -80,7 +95,8 @@ impl<'m, S: Storage> Buffer<'m, S> {
         Geometry { unit_len: self.stored_unit_len.map_or(geometry.unit_len, NonZeroU32::get), ..geometry }
     }
 
-    /// Returns whether the geometry in a header suits the storage, and agrees with the earlier headers.
+    /// Returns whether the geometry in a header suits the storage and agrees with the earlier headers. The first header that
+    /// suits the storage sets the stored unit length.
     pub fn accept_geometry(&mut self, stored: Geometry) -> bool {
         if self.stored_unit_len.is_none() && self.geometry().can_open(stored) {
             self.stored_unit_len = NonZeroU32::new(stored.unit_len);
@@ -98,151 +114,173 @@ impl<'m, S: Storage> Buffer<'m, S> {
         self.capacity().saturating_sub(self.geometry().unit_len - 1)
     }
 
-    /// The error for a buffer that cannot take an entry of `len` bytes.
-    pub fn needs(&self, len: u32) -> Error {
-        let len = self.geometry().round_down(len.saturating_add(2 * (self.geometry().unit_len - 1)));
+    /// The error for a buffer that is too small for an entry of `len` bytes.
+    pub fn too_small_error(&self, len: u32) -> Error {
+        let len = self.geometry().align_down(len.saturating_add(2 * (self.geometry().unit_len - 1)));
         Resource::OutboxBuffer.needs((len as usize).saturating_add(ALIGNMENT))
     }
 
-    /// The same as a fault.
-    pub fn too_small(&mut self, len: u32) -> LogError {
-        self.needed = len;
-        LogError::Buffer
+    /// Returns [`LogError::BufferTooSmall`], and keeps the entry's length for [`take_error`](Self::take_error).
+    pub fn fail_too_small(&mut self, len: u32) -> LogError {
+        self.needed_len = len;
+        LogError::BufferTooSmall
     }
 
     pub fn has_error(&self) -> bool {
         self.error.is_some()
     }
 
-    pub fn explain(&mut self, fault: LogError) -> OutboxError<S::Error> {
-        match (fault, self.error.take()) {
+    /// Combines an error with the details that the buffer has kept.
+    pub fn take_error(&mut self, error: LogError) -> OutboxError<S::Error> {
+        match (error, self.error.take()) {
             (_, Some(error)) => OutboxError::Storage(error),
             (LogError::Foreign, _) => OutboxError::Foreign,
             (LogError::NewerFormat, _) => OutboxError::NewerFormat,
             (LogError::OtherGeometry, _) => OutboxError::OtherGeometry,
             (LogError::RolledBack, _) => OutboxError::RolledBack,
-            (LogError::Buffer | LogError::Storage, None) => {
-                debug_assert_eq!(fault, LogError::Buffer, "the storage's error should have been kept");
-                self.needs(self.needed).into()
+            (LogError::Full, _) => OutboxError::Full,
+            (LogError::Internal, _) => Error::Internal.into(),
+            (LogError::BufferTooSmall | LogError::Storage, None) => {
+                debug_assert_eq!(error, LogError::BufferTooSmall, "the storage's error should have been kept");
+                self.too_small_error(self.needed_len).into()
             }
         }
     }
 
-    /// Forgets the contents, and makes the next sync reach the storage. Returns whether the last write may be torn.
-    pub fn reset(&mut self) -> bool {
-        (self.len, self.mode, self.is_dirty) = (0, Mode::Reading, true);
+    /// Discards the contents, and makes the next sync reach the storage.
+    pub fn reset(&mut self) {
+        self.len = 0;
+        self.mode = LogBufferMode::Reading;
+        self.is_dirty = true;
         self.stored_unit_len = None;
+    }
+
+    /// Whether the last write may be torn.
+    pub fn is_torn(&self) -> bool {
         self.is_torn
     }
 
-    /// Notes that a read has returned stored bytes, which busy flash does not do.
+    /// Records that the flash is idle. A read has shown that by returning stored bytes, which busy flash does not do.
     pub fn set_idle(&mut self) {
         self.may_be_busy = false;
     }
 
-    fn check(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
+    /// Keeps the storage's error, if any, for [`take_error`](Self::take_error).
+    fn keep_error(&mut self, result: Result<(), S::Error>) -> Result<(), LogError> {
         self.error = result.err();
         if self.error.is_some() { Err(LogError::Storage) } else { Ok(()) }
     }
 
     // Reading
 
-    /// The loaded bytes from a place on.
+    /// The loaded bytes from `offset` on. The slice is empty if that offset is not loaded.
     pub fn loaded(&self, sector: u32, offset: u32) -> &[u8] {
-        let start = offset.checked_sub(self.offset).filter(|_| sector == self.sector && self.mode == Mode::Reading);
+        let start =
+            offset.checked_sub(self.offset).filter(|_| sector == self.sector && self.mode == LogBufferMode::Reading);
         start.and_then(|start| self.bytes.get(start as usize..self.len as usize)).unwrap_or_default()
     }
 
-    /// Forgets the loaded bytes, so that they are read again.
+    /// Discards the loaded bytes, so that they are read again.
     pub fn unload(&mut self) {
-        debug_assert!(self.mode == Mode::Reading);
+        debug_assert!(self.mode == LogBufferMode::Reading);
         self.len = 0;
     }
 
     /// Whether the buffer is long enough for `len` bytes at an offset.
     pub fn can_load(&self, offset: u32, len: u32) -> bool {
-        offset + len - self.geometry().round_down(offset) <= self.capacity()
+        offset + len - self.geometry().align_down(offset) <= self.capacity()
     }
 
-    /// Loads `len` bytes, and more as far as `limit`. There must be no unwritten bytes.
+    /// Loads at least `len` bytes, and reads ahead as far as the offset `limit`. There must be no unwritten bytes.
     pub async fn load(&mut self, sector: u32, offset: u32, len: u32, limit: u32) -> Result<(), LogError> {
-        debug_assert!(self.mode == Mode::Reading && offset + len <= limit);
-        let start = self.geometry().round_down(offset);
-        let goes_on = sector == self.sector && (self.offset..=self.offset + self.len).contains(&offset);
-        let read_ahead = if goes_on { self.len.saturating_mul(2) } else { 0 };
+        debug_assert!(self.mode == LogBufferMode::Reading && offset + len <= limit);
+        let start = self.geometry().align_down(offset);
+        let is_sequential = sector == self.sector && (self.offset..=self.offset + self.len).contains(&offset);
+        let read_ahead = if is_sequential { self.len.saturating_mul(2) } else { 0 };
         let read_ahead = read_ahead.clamp(FIRST_READ_LEN, CHUNK_LEN);
-        let end = self.geometry().round_up(limit.min(start + read_ahead.min(self.capacity())).max(offset + len));
-        let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.too_small(len)) };
+        let read_ahead_end = limit.min(start + read_ahead.min(self.capacity()));
+        let end = self.geometry().align_up(read_ahead_end.max(offset + len));
+        let Some(bytes) = self.bytes.get_mut(..(end - start) as usize) else { return Err(self.fail_too_small(len)) };
         self.len = 0;
         let result = self.storage.read(sector, start, bytes).await;
-        self.check(result)?;
-        (self.sector, self.offset, self.len) = (sector, start, end - start);
+        self.keep_error(result)?;
+        self.sector = sector;
+        self.offset = start;
+        self.len = end - start;
         Ok(())
     }
 
     // Writing
 
-    /// Whether there are unwritten bytes that `len` more cannot join.
-    pub fn is_full(&self, len: u32) -> bool {
-        self.mode == Mode::Writing && self.len + len > CHUNK_LEN.min(self.capacity())
+    /// Whether the unwritten bytes have to be flushed before `len` more are pushed.
+    pub fn needs_flush_for(&self, len: u32) -> bool {
+        self.mode == LogBufferMode::Writing && self.len + len > CHUNK_LEN.min(self.capacity())
     }
 
-    /// Returns the room for `len` bytes at a place, which follows the unwritten bytes or else starts a unit.
+    /// Reserves `len` bytes for the caller to fill. `offset` must follow the unwritten bytes, or else start a unit.
     pub fn push(&mut self, sector: u32, offset: u32, len: u32) -> &mut [u8] {
-        if core::mem::replace(&mut self.mode, Mode::Writing) == Mode::Reading {
-            debug_assert_eq!(self.geometry().round_down(offset), offset);
-            (self.sector, self.offset, self.len) = (sector, offset, 0);
+        if self.mode == LogBufferMode::Reading {
+            debug_assert_eq!(self.geometry().align_down(offset), offset);
+            self.mode = LogBufferMode::Writing;
+            self.sector = sector;
+            self.offset = offset;
+            self.len = 0;
         }
-        debug_assert!((sector, offset) == (self.sector, self.offset + self.len) && self.len + len <= self.capacity());
+        debug_assert!(sector == self.sector && offset == self.offset + self.len && self.len + len <= self.capacity());
         let start = self.len as usize;
         self.len += len;
         self.bytes.get_mut(start..self.len as usize).unwrap_or_default()
     }
 
-    /// Where the next bytes go, if the last ones ended at `offset`. A unit that has been written is closed.
+    /// Where the next bytes go, if the last ones ended at `offset`. A unit cannot be continued once it has been written.
     pub fn next_offset(&self, offset: u32) -> u32 {
-        if self.mode == Mode::Writing { offset } else { self.geometry().round_up(offset) }
+        if self.mode == LogBufferMode::Writing { offset } else { self.geometry().align_up(offset) }
     }
 
-    /// Writes the unwritten bytes, and pads their last unit. They stay loaded.
+    /// Writes the unwritten bytes, and pads their last unit. The bytes stay loaded.
     pub fn flush(&mut self) -> impl Future<Output = Result<(), LogError>> {
-        self.write(false)
+        self.write(WriteDurability::Cached)
     }
 
     /// Makes all bytes durable.
     pub fn sync(&mut self) -> impl Future<Output = Result<(), LogError>> {
-        self.write(true)
+        self.write(WriteDurability::Synced)
     }
 
-    /// One future for both takes less code.
-    async fn write(&mut self, syncs: bool) -> Result<(), LogError> {
-        if core::mem::replace(&mut self.mode, Mode::Reading) == Mode::Writing {
-            let len = self.len as usize;
-            self.len = self.geometry().round_up(self.len);
+    /// Flushing and syncing share one future, because that needs less code.
+    async fn write(&mut self, durability: WriteDurability) -> Result<(), LogError> {
+        if self.mode == LogBufferMode::Writing {
+            self.mode = LogBufferMode::Reading;
+            let unpadded_len = self.len as usize;
+            self.len = self.geometry().align_up(self.len);
             let bytes = self.bytes.get_mut(..self.len as usize).unwrap_or_default();
-            bytes.iter_mut().skip(len).for_each(|byte| *byte = PADDING);
-            (self.is_dirty, self.is_torn) = (true, true);
+            bytes.get_mut(unpadded_len..).unwrap_or_default().fill(PADDING);
+            self.is_dirty = true;
+            // These two stay set if the write is canceled.
+            self.is_torn = true;
             self.may_be_busy = true;
             let result = self.storage.write(self.sector, self.offset, bytes).await;
             self.is_torn = result.is_err();
             self.may_be_busy = result.is_err();
-            self.check(result)?;
+            self.keep_error(result)?;
         }
-        if syncs && core::mem::take(&mut self.is_dirty) {
+        if durability == WriteDurability::Synced && self.is_dirty {
+            self.is_dirty = false;
             let result = self.storage.sync().await;
-            self.check(result)?;
+            self.keep_error(result)?;
         }
         Ok(())
     }
 
     pub async fn erase(&mut self, sector: u32) -> Result<(), LogError> {
-        debug_assert!(self.mode == Mode::Reading);
+        debug_assert!(self.mode == LogBufferMode::Reading);
         self.len = 0;
         loop {
-            // Busy flash ignores an erase. Its driver then waits until it is idle, and reports success.
-            let may_be_ignored = core::mem::replace(&mut self.may_be_busy, true);
+            // Busy flash ignores an erase. Its driver then waits until the flash is idle, and reports success.
+            let may_be_ignored = self.may_be_busy;
+            self.may_be_busy = true;
             let result = self.storage.erase(sector).await;
-            self.check(result)?;
+            self.keep_error(result)?;
             self.may_be_busy = false;
             if !may_be_ignored {
                 return Ok(());

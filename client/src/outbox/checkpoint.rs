@@ -1,18 +1,26 @@
-//! The state of forwarding, as each sector repeats it. It is a list of varints.
+//! The progress of forwarding, and its encoding as a list of varints. Each sector starts with a checkpoint, and the latest
+//! one counts. docs/outbox-format.md specifies the fields.
 
 use super::entry::FRAME_LEN;
-use super::round::{Attempt, Lane, Layout, Limits, Round, Stage};
+use super::round::{Lane, Round, RoundAttempt, RoundLimits, RoundStage, TopicPartitioning};
 use crate::bytes::{Writer, take_varint};
 
-/// The numbers before the layouts. The last ten are left out while no round is open.
+/// The number of fields before the list of topics. The last ten are left out while no round is open.
 const FIELDS: usize = 17;
 const FIELDS_WITHOUT_ROUND: usize = 7;
 
-const NO_ATTEMPT: Attempt = Attempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None };
+/// The values of the field `stage`.
+const STAGE_CLOSED: i64 = 0;
+const STAGE_WHOLE: i64 = 1;
+const STAGE_REPAIR: i64 = 2;
 
+/// How a missing attempt is stored.
+const NO_ATTEMPT: RoundAttempt = RoundAttempt { producer_id: -1, epoch: -1, started_at: -1, started_uptime: None };
+
+/// What a restart needs to continue forwarding: the cursor, the counters of [`Status`](super::Status), and the open round.
 #[derive(Debug, PartialEq)]
 pub(super) struct Checkpoint {
-    /// The number of the first record that is not settled.
+    /// The number of the oldest waiting record. It stays at the start of a round until the round is complete.
     pub cursor: u64,
     /// The hash of the ID of the cluster that gets the records.
     pub cluster: Option<u32>,
@@ -34,28 +42,39 @@ impl Checkpoint {
         round: Round::CLOSED,
     };
 
-    /// The longest entry of a checkpoint: nine numbers of 64 bits, and others of 32. Many are far shorter, which leaves room for
-    /// the optional fields at the end. Released programs size their buffers by this, so it must not grow.
+    /// The most bytes in a checkpoint's entry: nine fields of 64 bits, and others of 32. Many fields are far shorter, which leaves
+    /// room for the optional fields at the end. Released programs size their buffers by this length, so it must not grow.
     #[allow(clippy::cast_possible_truncation, reason = "the limits are small")]
-    pub const fn max_len(limits: Limits) -> u32 {
+    pub const fn max_len(limits: RoundLimits) -> u32 {
         FRAME_LEN + (9 * 10 + (FIELDS - 9) * 5 + limits.topics * 15 + limits.lanes * 7) as u32
     }
 
     pub fn clear(&mut self) {
-        (self.cursor, self.cluster) = (0, None);
-        (self.possible_duplicates, self.refused, self.dropped, self.damaged) = (0, 0, 0, 0);
+        self.cursor = 0;
+        self.cluster = None;
+        self.possible_duplicates = 0;
+        self.refused = 0;
+        self.dropped = 0;
+        self.damaged = 0;
         self.round.close();
     }
 
-    /// Counts the records of the round as possible duplicates, once.
+    /// Whether the records may go to the cluster whose ID has this hash.
+    pub fn accepts_cluster(&self, cluster: u32) -> bool {
+        self.cluster.is_none_or(|bound| bound == cluster)
+    }
+
+    /// Counts the records of the round as possible duplicates, unless they have been counted already.
     #[inline(never)]
-    pub fn count_round(&mut self) {
-        if !core::mem::replace(&mut self.round.is_counted, true) {
-            self.count_duplicates(self.round.end.saturating_add(self.round.dropped));
-            self.round.in_doubt = None;
+    pub fn count_round_as_duplicates(&mut self) {
+        if !self.round.is_counted {
+            self.round.is_counted = true;
+            self.count_duplicates(self.round.end.saturating_add(self.round.dropped_in_flight));
+            self.round.whole_attempt_in_doubt = None;
         }
     }
 
+    /// Counts the records from the cursor to `end` as possible duplicates.
     fn count_duplicates(&mut self, end: u64) {
         let count = end.saturating_sub(self.cursor);
         if count > 0 {
@@ -64,25 +83,25 @@ impl Checkpoint {
         self.possible_duplicates = self.possible_duplicates.wrapping_add(count);
     }
 
-    /// Fits a stored checkpoint to a log that ends at `end`. A lost one may have sent the records before `unaccounted`.
-    pub fn reconcile(&mut self, end: u64, unaccounted: u64) {
+    /// Limits a stored checkpoint to a log that ends at `end`. The records before `maybe_sent_end` count as possible
+    /// duplicates, because they may have been sent under a later checkpoint that is lost.
+    pub fn reconcile(&mut self, end: u64, maybe_sent_end: u64) {
         self.cursor = self.cursor.min(end);
         if self.round.end > end || self.round.end <= self.cursor {
             self.round.close();
         }
-        self.count_duplicates(unaccounted.min(end));
+        self.count_duplicates(maybe_sent_end.min(end));
     }
 
     pub fn encode(&self, out: &mut Writer<'_>) {
-        let Round { stage, end, missing, dropped: _, is_counted, attempt, in_doubt, refused_probes, layouts, lanes } =
-            &self.round;
-        let (stage, piece, lanes) = match stage {
-            Stage::Closed => (0, self.cursor..self.cursor, &[][..]),
-            // Lanes that fail are noted before the attempt has ended.
-            Stage::Whole => (1, self.cursor..self.cursor, &[][..]),
-            Stage::Repair(piece) => (2, piece.clone(), lanes.as_slice()),
+        let round = &self.round;
+        let (stage, piece, lanes) = match &round.stage {
+            RoundStage::Closed => (STAGE_CLOSED, self.cursor..self.cursor, &[][..]),
+            // Failed lanes are added while the attempt is still in flight, and are not stored until the repair starts.
+            RoundStage::Whole => (STAGE_WHOLE, self.cursor..self.cursor, &[][..]),
+            RoundStage::Repair(piece) => (STAGE_REPAIR, piece.clone(), round.lanes.as_slice()),
         };
-        let attempt = attempt.unwrap_or(NO_ATTEMPT);
+        let attempt = round.attempt.unwrap_or(NO_ATTEMPT);
         let from_cursor = |number: u64| number.saturating_sub(self.cursor) as i64;
         let fields: [i64; FIELDS] = [
             self.cursor as i64,
@@ -92,35 +111,38 @@ impl Checkpoint {
             self.dropped as i64,
             self.damaged as i64,
             stage,
-            from_cursor(*end),
-            *missing as i64,
-            (*is_counted).into(),
+            from_cursor(round.end),
+            round.missing as i64,
+            round.is_counted.into(),
             from_cursor(piece.start),
             from_cursor(piece.end),
             attempt.producer_id,
             attempt.epoch.into(),
             attempt.started_at,
-            layouts.len() as i64,
+            round.topics.len() as i64,
             lanes.len() as i64,
         ];
-        let mut write = |fields: &[i64]| write_all(fields, out);
-        if stage == 0 {
-            return write(fields.get(..FIELDS_WITHOUT_ROUND).unwrap_or_default());
+        if stage == STAGE_CLOSED {
+            return write_varints(fields.get(..FIELDS_WITHOUT_ROUND).unwrap_or_default(), out);
         }
-        write(&fields);
-        layouts.iter().for_each(|layout| write(&[layout.hash.into(), layout.partitions.into(), layout.keyless.into()]));
-        lanes.iter().for_each(|lane| write(&[lane.topic.into(), lane.partition.into()]));
-        // The last lane's attempt is among the fields above.
-        if lanes.len() > 1 && (in_doubt.is_some() || *refused_probes > 0) {
-            let whole = in_doubt.unwrap_or(NO_ATTEMPT);
-            write(&[whole.producer_id, whole.epoch.into(), whole.started_at]);
+        write_varints(&fields, out);
+        for topic in &round.topics {
+            write_varints(&[topic.name_hash.into(), topic.partition_count.into(), topic.keyless_partition.into()], out);
         }
-        if *refused_probes > 0 {
-            write(&[(*refused_probes).into()]);
+        for lane in lanes {
+            write_varints(&[lane.topic.into(), lane.partition.into()], out);
+        }
+        // A single lane needs no second attempt, because its own is among the fields above.
+        if lanes.len() > 1 && (round.whole_attempt_in_doubt.is_some() || round.refused_probes > 0) {
+            let whole = round.whole_attempt_in_doubt.unwrap_or(NO_ATTEMPT);
+            write_varints(&[whole.producer_id, whole.epoch.into(), whole.started_at], out);
+        }
+        if round.refused_probes > 0 {
+            write_varints(&[round.refused_probes.into()], out);
         }
     }
 
-    /// Replaces a cleared checkpoint, and returns whether `bytes` are valid. If not, it stays cleared.
+    /// Decodes `bytes` into a cleared checkpoint, and returns whether they are valid. If not, the checkpoint stays cleared.
     pub fn decode(&mut self, bytes: &[u8]) -> bool {
         let is_valid = self.try_decode(bytes).is_some();
         if !is_valid {
@@ -131,66 +153,85 @@ impl Checkpoint {
 
     fn try_decode(&mut self, mut bytes: &[u8]) -> Option<()> {
         let bytes = &mut bytes;
-        let [cursor, cluster, possible_duplicates, refused, dropped, damaged, stage] = read(bytes)?;
-        (self.cursor, self.cluster) = (cursor.try_into().ok()?, cluster.try_into().ok());
-        (self.possible_duplicates, self.refused) = (possible_duplicates as u64, refused as u64);
-        (self.dropped, self.damaged) = (dropped as u64, damaged as u64);
-        if self.cluster.is_none() && cluster != -1 {
-            return None;
-        }
-        if stage == 0 {
+        let [cursor, cluster, possible_duplicates, refused, dropped, damaged, stage] = read_array(bytes)?;
+        self.cursor = cursor.try_into().ok()?;
+        self.cluster = if cluster == -1 { None } else { Some(cluster.try_into().ok()?) };
+        self.possible_duplicates = possible_duplicates as u64;
+        self.refused = refused as u64;
+        self.dropped = dropped as u64;
+        self.damaged = damaged as u64;
+        if stage == STAGE_CLOSED {
             return Some(());
         }
-        let [end, missing, is_counted, from, to, producer_id, epoch, started_at, layouts, lanes] = read(bytes)?;
-        if !matches!(is_counted, 0 | 1) || layouts < 0 || lanes < 0 {
-            return None;
-        }
-        let (round, number) = (&mut self.round, |distance: i64| cursor.wrapping_add(distance) as u64);
-        round.stage = match stage {
-            1 => Stage::Whole,
-            2 => Stage::Repair(number(from)..number(to)),
-            _ => return None,
-        };
-        (round.end, round.missing, round.is_counted) = (number(end), missing as u64, is_counted != 0);
-        round.attempt = Some(decode_attempt([producer_id, epoch, started_at])?).filter(|_| producer_id >= 0);
-        for _ in 0..layouts {
-            let [hash, partitions, keyless] = read(bytes)?;
-            let (partitions, keyless) = (index(partitions).filter(|count| *count > 0)?, index(keyless)?);
-            round.layouts.push(Layout::new(hash.try_into().ok()?, partitions, keyless)).ok()?;
-        }
-        for _ in 0..lanes {
-            let [topic, partition] = read(bytes)?;
-            round.lanes.push(Lane { topic: topic.try_into().ok()?, partition: index(partition)? }).ok()?;
-        }
-        if lanes > 1 {
-            round.in_doubt = read(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
-        }
-        round.refused_probes = take_varint(bytes).and_then(|count| count.try_into().ok()).unwrap_or(0);
-        (if stage == 1 { round.attempt.is_some() && lanes == 0 } else { lanes > 0 }).then_some(())
+        decode_round(&mut self.round, cursor, stage, bytes)
     }
 }
 
-#[inline(never)]
-fn write_all(fields: &[i64], out: &mut Writer<'_>) {
-    fields.iter().for_each(|field| out.varint(*field));
+/// Decodes the fields after `stage` into a closed round.
+fn decode_round(round: &mut Round, cursor: i64, stage: i64, bytes: &mut &[u8]) -> Option<()> {
+    let [end, missing, is_counted, piece_start, piece_end, producer_id, epoch, started_at, topic_count, lane_count] =
+        read_array(bytes)?;
+    if !matches!(is_counted, 0 | 1) || topic_count < 0 || lane_count < 0 {
+        return None;
+    }
+    let record_number = |from_cursor: i64| cursor.wrapping_add(from_cursor) as u64;
+    round.stage = match stage {
+        STAGE_WHOLE if producer_id >= 0 && lane_count == 0 => RoundStage::Whole,
+        STAGE_REPAIR if lane_count > 0 => RoundStage::Repair(record_number(piece_start)..record_number(piece_end)),
+        _ => return None,
+    };
+    round.end = record_number(end);
+    round.missing = missing as u64;
+    round.is_counted = is_counted != 0;
+    let attempt = decode_attempt([producer_id, epoch, started_at])?;
+    round.attempt = (producer_id >= 0).then_some(attempt);
+    for _ in 0..topic_count {
+        let [name_hash, partition_count, keyless_partition] = read_array(bytes)?;
+        let partition_count = non_negative(partition_count).filter(|count| *count > 0)?;
+        let topic =
+            TopicPartitioning::new(name_hash.try_into().ok()?, partition_count, non_negative(keyless_partition)?);
+        round.topics.push(topic).ok()?;
+    }
+    for _ in 0..lane_count {
+        let [topic, partition] = read_array(bytes)?;
+        round.lanes.push(Lane { topic: topic.try_into().ok()?, partition: non_negative(partition)? }).ok()?;
+    }
+    // The remaining fields are optional.
+    if lane_count > 1 {
+        round.whole_attempt_in_doubt =
+            read_array(bytes).and_then(decode_attempt).filter(|whole| whole.producer_id >= 0);
+    }
+    round.refused_probes = take_varint(bytes).and_then(|count| count.try_into().ok()).unwrap_or(0);
+    Some(())
 }
 
-fn read<const N: usize>(bytes: &mut &[u8]) -> Option<[i64; N]> {
+#[inline(never)]
+fn write_varints(fields: &[i64], out: &mut Writer<'_>) {
+    for field in fields {
+        out.varint(*field);
+    }
+}
+
+fn read_array<const N: usize>(bytes: &mut &[u8]) -> Option<[i64; N]> {
     let mut fields = [0; N];
-    read_all(bytes, &mut fields).map(|()| fields)
+    read_varints(bytes, &mut fields)?;
+    Some(fields)
 }
 
 #[inline(never)]
-fn read_all(bytes: &mut &[u8], fields: &mut [i64]) -> Option<()> {
-    fields.iter_mut().try_for_each(|field| take_varint(bytes).map(|value| *field = value))
+fn read_varints(bytes: &mut &[u8], fields: &mut [i64]) -> Option<()> {
+    for field in fields {
+        *field = take_varint(bytes)?;
+    }
+    Some(())
 }
 
-fn decode_attempt([producer_id, epoch, started_at]: [i64; 3]) -> Option<Attempt> {
-    Some(Attempt { producer_id, epoch: epoch.try_into().ok()?, started_at, started_uptime: None })
+fn decode_attempt([producer_id, epoch, started_at]: [i64; 3]) -> Option<RoundAttempt> {
+    Some(RoundAttempt { producer_id, epoch: epoch.try_into().ok()?, started_at, started_uptime: None })
 }
 
-fn index(value: i64) -> Option<i32> {
-    i32::try_from(value).ok().filter(|index| *index >= 0)
+fn non_negative(value: i64) -> Option<i32> {
+    i32::try_from(value).ok().filter(|value| *value >= 0)
 }
 
 #[cfg(test)]
@@ -198,34 +239,42 @@ mod tests {
     use super::*;
     use std::vec;
 
-    const ATTEMPT: Attempt =
-        Attempt { producer_id: i64::MAX, epoch: i16::MAX, started_at: i64::MAX, started_uptime: None };
+    const ATTEMPT: RoundAttempt =
+        RoundAttempt { producer_id: i64::MAX, epoch: i16::MAX, started_at: i64::MAX, started_uptime: None };
 
-    fn largest(limits: Limits) -> Checkpoint {
-        let (cursor, count) = (1 << 61, u64::MAX / 2);
-        let layout = Layout::new(u32::MAX, i32::MAX, i32::MAX);
+    fn largest(limits: RoundLimits) -> Checkpoint {
+        let cursor = 1 << 61;
+        let count = u64::MAX / 2;
+        let topic = TopicPartitioning::new(u32::MAX, i32::MAX, i32::MAX);
         let round = Round {
-            stage: Stage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
+            stage: RoundStage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
             end: cursor + (1 << 32),
             missing: count,
-            dropped: 0,
+            dropped_in_flight: 0,
             is_counted: true,
             attempt: Some(ATTEMPT),
-            in_doubt: None,
+            whole_attempt_in_doubt: None,
             refused_probes: 0,
-            layouts: core::iter::repeat_n(layout, limits.topics).collect(),
+            topics: core::iter::repeat_n(topic, limits.topics).collect(),
             lanes: core::iter::repeat_n(Lane { topic: 63, partition: i32::MAX }, limits.lanes).collect(),
         };
-        let (cluster, [possible_duplicates, refused, dropped, damaged]) =
-            (Some(u32::MAX), [0, 1, 2, 3].map(|n| count - n));
-        Checkpoint { cursor, cluster, possible_duplicates, refused, dropped, damaged, round }
+        Checkpoint {
+            cursor,
+            cluster: Some(u32::MAX),
+            possible_duplicates: count,
+            refused: count - 1,
+            dropped: count - 2,
+            damaged: count - 3,
+            round,
+        }
     }
 
     #[test]
     fn a_checkpoint_fits_its_limit_and_no_prefix_is_valid() {
-        for checkpoint in [Checkpoint::NEW, largest(Limits::LARGE)] {
-            let mut bytes = vec![0; (Checkpoint::max_len(Limits::LARGE) - FRAME_LEN) as usize];
-            let (mut out, mut decoded) = (Writer::new(&mut bytes), Checkpoint::NEW);
+        for checkpoint in [Checkpoint::NEW, largest(RoundLimits::LARGE)] {
+            let mut bytes = vec![0; (Checkpoint::max_len(RoundLimits::LARGE) - FRAME_LEN) as usize];
+            let mut out = Writer::new(&mut bytes);
+            let mut decoded = Checkpoint::NEW;
             checkpoint.encode(&mut out);
             let len = out.len();
             assert!((0..len).step_by(7).all(|len| !decoded.decode(&bytes[..len]) && decoded == Checkpoint::NEW));
@@ -236,10 +285,10 @@ mod tests {
 
     #[test]
     fn the_attempt_of_the_waiting_lanes_fits_the_limit_and_is_optional() {
-        assert_eq!(Checkpoint::max_len(Limits::SMALL), 316);
-        for limits in [Limits::SMALL, Limits::LARGE] {
+        assert_eq!(Checkpoint::max_len(RoundLimits::SMALL), 316);
+        for limits in [RoundLimits::SMALL, RoundLimits::LARGE] {
             let mut checkpoint = largest(limits);
-            checkpoint.round.in_doubt = Some(ATTEMPT);
+            checkpoint.round.whole_attempt_in_doubt = Some(ATTEMPT);
             checkpoint.round.refused_probes = 8;
             let mut bytes = vec![0; (Checkpoint::max_len(limits) - FRAME_LEN) as usize];
             let mut out = Writer::new(&mut bytes);
@@ -261,7 +310,7 @@ mod tests {
         for bytes in [one_lane, two_lanes] {
             let mut decoded = Checkpoint::NEW;
             assert!(decoded.decode(bytes));
-            assert_eq!((decoded.round.refused_probes, decoded.round.in_doubt), (3, None));
+            assert_eq!((decoded.round.refused_probes, decoded.round.whole_attempt_in_doubt), (3, None));
             let mut encoded = vec![0; bytes.len()];
             decoded.encode(&mut Writer::new(&mut encoded));
             assert_eq!(encoded, bytes);
@@ -273,7 +322,7 @@ mod tests {
         let is_valid = [-1, 2, 3].map(|stage| {
             let mut bytes = [0; 100];
             let mut out = Writer::new(&mut bytes);
-            write_all(&[0, -1, 0, 0, 0, 0, stage, 5, 0, 0, 0, 5, -1, -1, -1, 1, 1, 7, 1, 0, 0, 0], &mut out);
+            write_varints(&[0, -1, 0, 0, 0, 0, stage, 5, 0, 0, 0, 5, -1, -1, -1, 1, 1, 7, 1, 0, 0, 0], &mut out);
             let mut decoded = Checkpoint::NEW;
             decoded.decode(&bytes)
         });

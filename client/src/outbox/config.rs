@@ -9,12 +9,12 @@ use crate::producer::ProducerConfig;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub struct OutboxConfig<'a> {
-    /// How to forward. It has to stay idempotent and without a delivery timeout. `linger_ms` is how long a record waits for
-    /// others before its round starts.
+    /// The producer that forwards the records. It has to stay idempotent and without a delivery timeout. `linger_ms` is how long
+    /// a record waits for other records before its round starts.
     pub producer: ProducerConfig<'a>,
     /// What `send` does when the storage is full. Default: it waits.
     pub when_full: WhenFull,
-    /// The bytes of the producer's `Memory` that go to reading and writing the storage. A record has to fit, with its topic
+    /// The bytes of the producer's `Memory` that are used for reading and writing the storage. A record has to fit, with its topic
     /// and about 40 bytes more. Default: 516 on microcontrollers, and on hosts 1,152 KiB, of which small records touch 128.
     pub buffer_len: usize,
 }
@@ -26,7 +26,7 @@ pub struct OutboxConfig<'a> {
 pub enum WhenFull {
     /// Backpressure: `send` waits, and `try_send` fails with [`Error::Full`].
     Wait,
-    /// The records of the oldest sector make room, and count as [dropped](super::Status::dropped).
+    /// The records of the oldest sector are discarded to make room, and count as [dropped](super::Status::dropped).
     DropOldest,
 }
 

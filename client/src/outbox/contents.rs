@@ -1,10 +1,10 @@
 //! Reads an outbox without changing it.
 
-use super::buffer::Buffer;
+use super::buffer::LogBuffer;
 use super::checkpoint::Checkpoint;
 use super::error::{LogError, OutboxError};
-use super::log::{Found, Log, Place};
-use super::record::{Body, StoredRecord};
+use super::log::{LoadedRecord, LogPosition, SectorLog};
+use super::record::StoredRecord;
 use super::recovery::recover;
 use super::status::Status;
 use super::storage::Storage;
@@ -14,36 +14,44 @@ use core::ops::Range;
 
 /// The waiting records of an outbox, for tools that inspect or rescue them. It never writes to the storage.
 pub struct Contents<'m, S: Storage> {
-    log: Log<'m, S>,
+    log: SectorLog<'m, S>,
     status: Status,
-    round: Range<u64>,
-    place: Place,
-    number: u64,
+    in_flight: Range<u64>,
+    /// A position at or before the next record.
+    position: LogPosition,
+    next_number: u64,
 }
 
 impl<'m, S: Storage> Contents<'m, S> {
-    /// Finds the records as a start would. A `buffer` of four bytes more than a sector suits any outbox.
+    /// Finds the records as an outbox does when it starts. A `buffer` of four bytes more than a sector suits any outbox.
     ///
     /// # Errors
     ///
-    /// The storage fails, or holds no outbox that this release can read. A blank one is an empty outbox.
+    /// The storage fails, or holds no outbox that this release can read. A blank storage is an empty outbox.
     pub async fn open(storage: S, buffer: &'m mut [u8]) -> Result<Self, OutboxError<S::Error>> {
         if !storage.geometry().is_valid() {
             return Err(Error::from(Invalid::Geometry).into());
         }
-        let (mut log, mut checkpoint) = (Log::new(Buffer::new(storage, buffer)), Checkpoint::NEW);
-        let (place, status) =
-            Self::locate(&mut log, &mut checkpoint).await.map_err(|fault| log.buffer.explain(fault))?;
-        let number = checkpoint.cursor;
-        Ok(Contents { log, status, round: number..checkpoint.round.end.max(number), place, number })
+        let mut log = SectorLog::new(LogBuffer::new(storage, buffer));
+        let mut checkpoint = Checkpoint::NEW;
+        let result = Self::find_oldest(&mut log, &mut checkpoint).await;
+        let (position, status) = result.map_err(|error| log.buffer.take_error(error))?;
+        let cursor = checkpoint.cursor;
+        let in_flight = cursor..checkpoint.round.end.max(cursor);
+        Ok(Contents { log, status, in_flight, position, next_number: cursor })
     }
 
-    async fn locate(log: &mut Log<'m, S>, checkpoint: &mut Checkpoint) -> Result<(Place, Status), LogError> {
+    /// Reads the storage, and returns the position of the oldest waiting record and the status.
+    async fn find_oldest(
+        log: &mut SectorLog<'m, S>,
+        checkpoint: &mut Checkpoint,
+    ) -> Result<(LogPosition, Status), LogError> {
         let discarded = recover(log, checkpoint).await?;
-        let place = log.find(Place::default(), checkpoint.cursor).await?.as_ref().map(Found::place);
-        log.release(place);
-        let place = place.unwrap_or_default();
-        Ok((place, Status::of(log, checkpoint, place, discarded)))
+        let oldest = log.find(LogPosition::default(), checkpoint.cursor).await?;
+        let position = oldest.as_ref().map(LoadedRecord::position);
+        log.release(position);
+        let position = position.unwrap_or_default();
+        Ok((position, Status::of(log, checkpoint, position, discarded)))
     }
 
     /// The status when the storage was opened. It has no age and no obstacle.
@@ -55,27 +63,25 @@ impl<'m, S: Storage> Contents<'m, S> {
     /// The numbers of the records that were being forwarded. The cluster may have some of them.
     #[must_use]
     pub fn in_flight(&self) -> Range<u64> {
-        self.round.clone()
+        self.in_flight.clone()
     }
 
-    /// The next waiting record. A gap in the [numbers](StoredRecord::number) stands for damaged records.
+    /// The next waiting record. A gap in the [numbers](StoredRecord::number) means that records are damaged.
     ///
     /// # Errors
     ///
     /// The storage fails, or the buffer is too small.
     pub async fn next_record(&mut self) -> Result<Option<StoredRecord<'_>>, OutboxError<S::Error>> {
         loop {
-            let found = self.log.find(self.place, self.number).await.map_err(|fault| self.log.buffer.explain(fault))?;
-            let Some(found) = found else { return Ok(None) };
-            (self.place, self.number) = (found.after(), found.number + 1);
-            if self.view(&found).is_some() {
-                return Ok(self.view(&found));
+            let result = self.log.find(self.position, self.next_number).await;
+            let Some(found) = result.map_err(|error| self.log.buffer.take_error(error))? else { return Ok(None) };
+            self.position = found.end_position();
+            self.next_number = found.number + 1;
+            // The borrow checker does not accept a conditional return of the first result.
+            if self.log.stored_record(&found).is_some() {
+                return Ok(self.log.stored_record(&found));
             }
         }
-    }
-
-    fn view(&self, found: &Found) -> Option<StoredRecord<'_>> {
-        Body::decode(self.log.body(found))?.view(found.number)
     }
 }
 

@@ -9,7 +9,7 @@ use core::fmt;
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum OutboxError<E> {
-    /// The storage failed. The next call reads it again, as after a start.
+    /// The storage failed. The next call reads it again, as after a restart.
     Storage(E),
     /// The storage holds something other than an outbox. Only `format` overwrites it.
     Foreign,
@@ -29,7 +29,7 @@ pub enum OutboxError<E> {
     },
     /// The records wait for something that an operator has to repair. They stay in the outbox.
     Held(Obstacle),
-    /// The cluster will never take these records. They have left the outbox through its handler, and all others are stored.
+    /// The cluster will never accept these records. They have left the outbox through its handler, and all others are stored.
     #[non_exhaustive]
     Refused {
         /// The number of records.
@@ -68,7 +68,7 @@ impl<E: fmt::Display> fmt::Display for OutboxError<E> {
 
 impl<E: fmt::Debug + fmt::Display> core::error::Error for OutboxError<E> {}
 
-/// An error on its way to the application. The details wait in the `Buffer`, which keeps futures and their code small.
+/// An [`OutboxError`] without its details, which wait in the `LogBuffer`. That keeps futures and their code small.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum LogError {
     Storage,
@@ -76,6 +76,9 @@ pub(super) enum LogError {
     NewerFormat,
     OtherGeometry,
     RolledBack,
-    /// An entry was written with a larger buffer.
-    Buffer,
+    Full,
+    /// An entry is too long for the buffer, for example because it was written with a larger one.
+    BufferTooSmall,
+    /// A bug may have corrupted the producer.
+    Internal,
 }

@@ -1,9 +1,9 @@
-//! The application's part in an outbox.
+//! The trait through which the application receives refused records, and keeps state of its own in the log.
 
 use super::record::StoredRecord;
 use crate::error::Error;
 
-/// Takes the records that the cluster refuses. A closure with the arguments of [`refused`](Self::refused) is a handler.
+/// Receives the records that the cluster refuses. A closure with the arguments of [`refused`](Self::refused) is a handler.
 ///
 /// A handler can also keep state in the log, which agrees with the records after any power cut, unless a note is damaged.
 /// The gateway keeps its clients' sequence numbers there. Such state changes only in [`apply`](Self::apply).
@@ -11,16 +11,16 @@ pub trait Handler {
     /// Whether the handler keeps state in the log. A quarter of each sector is then reserved for its summary.
     const KEEPS_NOTES: bool = false;
 
-    /// Takes a record that the cluster will never take, and returns whether it may leave the outbox. If not, it holds the
-    /// queue, and comes again each second. After a power cut, a record that has left can come once more.
+    /// Receives a record that the cluster will never accept, and returns whether the record may leave the outbox. If not, the
+    /// record blocks the queue, and is passed again each second. After a power cut, a record that has left can be passed once more.
     fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool;
 
-    /// Takes what has been appended to the log, in order. After a start or a failure, it gets the newest sector again.
+    /// Receives what is appended to the log, in order. After a start or a failure, the newest sector is replayed.
     fn apply(&mut self, logged: Logged<'_>) {
         let _ = logged;
     }
 
-    /// A note that leads from [`Logged::Start`] to the present state. Each new sector begins with it.
+    /// A note that restores the present state after [`Logged::Start`]. Each new sector begins with it.
     ///
     /// It must be no longer than a quarter of a sector, and fit into the outbox's buffer.
     fn summary(&mut self) -> &[u8] {

@@ -1,4 +1,4 @@
-//! The header of a sector, which stands at its start and again at its end.
+//! The header of a sector, which is stored at the sector's start and again at its end.
 
 use super::error::LogError;
 use super::storage::{Geometry, Medium};
@@ -16,25 +16,29 @@ const VERSION: u16 = 1;
 /// No outbox counts this far, and smaller numbers cannot overflow.
 const MAX_NUMBER: u64 = 1 << 62;
 
+/// The fields of a sector's header, except for the geometry.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(super) struct Header {
-    /// Counts the sectors that have been opened. The highest one has the latest checkpoint.
+pub(super) struct SectorHeader {
+    /// Counts the sectors that have been opened. The sector with the highest serial has the latest checkpoint.
     pub serial: u64,
-    /// The place of the sector in the log. The next generation is in the next sector of the ring.
+    /// The sector's order in the log. The next generation is in the next sector of the ring.
     pub generation: u64,
     /// The number of records before this sector.
-    pub first: u64,
+    pub first_record: u64,
     /// Random bits in each entry's checks, so that neither stale bytes nor the value of a record can pass for an entry.
     pub salt: u64,
+    /// The sector's index in the storage.
     pub index: u32,
-    /// How many generations before this one were in use when it was opened.
-    pub backlog: u32,
+    /// How many generations before this one were in use when the sector was opened.
+    pub earlier_generations: u32,
+    /// No entry of the sector is longer than this.
     pub max_entry_len: u32,
 }
 
+/// The stored bytes of a sector's header.
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout)]
 #[repr(C)]
-struct Fields {
+struct RawSectorHeader {
     magic: [u8; 4],
     version: U16,
     medium: u8,
@@ -45,22 +49,22 @@ struct Fields {
     max_entry_len: U32,
     serial: U64,
     generation: U64,
-    first: U64,
+    first_record: U64,
     salt: U64,
-    backlog: U32,
+    earlier_generations: U32,
     crc: U32,
 }
 
-impl Fields {
+impl RawSectorHeader {
     fn checksum(&self) -> u32 {
         crc32c(self.as_bytes().split_last_chunk::<4>().map_or(&[], |(covered, _)| covered))
     }
 }
 
-impl Header {
-    /// Reads the header at the front of `bytes`, with the geometry that it was written for.
+impl SectorHeader {
+    /// Reads the header at the front of `bytes`, and the geometry that the header was written for.
     pub fn decode(bytes: &[u8]) -> Result<Option<(Self, Geometry)>, LogError> {
-        let Ok((fields, _)) = Fields::ref_from_prefix(bytes) else { return Ok(None) };
+        let Ok((fields, _)) = RawSectorHeader::ref_from_prefix(bytes) else { return Ok(None) };
         if fields.magic != MAGIC || fields.crc.get() != fields.checksum() {
             return Ok(None);
         }
@@ -71,24 +75,26 @@ impl Header {
         };
         let unit_len = 1u32.checked_shl(fields.unit_log2.into()).unwrap_or(0);
         let geometry = Geometry::new(medium, fields.sectors.get(), fields.sector_len.get(), unit_len);
-        let header = Header {
+        let header = SectorHeader {
             serial: fields.serial.get(),
             generation: fields.generation.get(),
-            first: fields.first.get(),
+            first_record: fields.first_record.get(),
             salt: fields.salt.get(),
             index: fields.index.get(),
-            backlog: fields.backlog.get(),
+            earlier_generations: fields.earlier_generations.get(),
             max_entry_len: fields.max_entry_len.get(),
         };
-        let is_valid = header.serial | header.generation | header.first < MAX_NUMBER
-            && header.backlog < geometry.sectors
-            && u64::from(header.backlog) < header.generation;
+        let is_valid = header.serial.max(header.generation).max(header.first_record) < MAX_NUMBER
+            && header.earlier_generations < geometry.sectors
+            && u64::from(header.earlier_generations) < header.generation;
         Ok(is_valid.then_some((header, geometry)))
     }
 
     pub fn encode(&self, geometry: &Geometry, out: &mut [u8]) {
-        let Ok((fields, _)) = Fields::mut_from_prefix(out) else { return debug_assert!(false, "no room for a header") };
-        *fields = Fields {
+        let Ok((fields, _)) = RawSectorHeader::mut_from_prefix(out) else {
+            return debug_assert!(false, "no room for a header");
+        };
+        *fields = RawSectorHeader {
             magic: MAGIC,
             version: VERSION.into(),
             medium: geometry.medium as u8,
@@ -99,9 +105,9 @@ impl Header {
             max_entry_len: self.max_entry_len.into(),
             serial: self.serial.into(),
             generation: self.generation.into(),
-            first: self.first.into(),
+            first_record: self.first_record.into(),
             salt: self.salt.into(),
-            backlog: self.backlog.into(),
+            earlier_generations: self.earlier_generations.into(),
             crc: U32::ZERO,
         };
         fields.crc = fields.checksum().into();
@@ -110,21 +116,24 @@ impl Header {
 
 impl Geometry {
     /// Reads a sector's header at the front of `bytes`, to find an outbox in a file or a flash dump. Returns the outbox's
-    /// geometry and the sector's index, or the version if it is a later one. `None` means that the bytes are no header.
+    /// geometry and the sector's index, or the version if that is a later one. `None` means that the bytes are not a header.
     #[must_use]
     pub fn from_header(bytes: &[u8]) -> Option<Result<(Geometry, u32), u16>> {
-        match Header::decode(bytes) {
+        match SectorHeader::decode(bytes) {
             Ok(found) => {
                 let (header, geometry) = found?;
                 (geometry.is_valid() && header.index < geometry.sectors).then_some(Ok((geometry, header.index)))
             }
-            Err(_) => Some(Err(Fields::ref_from_prefix(bytes).ok()?.0.version.get())),
+            Err(_) => {
+                let (fields, _) = RawSectorHeader::ref_from_prefix(bytes).ok()?;
+                Some(Err(fields.version.get()))
+            }
         }
     }
 
     /// Whether a storage of this geometry can continue an outbox that was made for `stored`.
     ///
-    /// On flash, the unit depends on the driver. Readers skip any padding, so it matters only if it moves the headers.
+    /// On flash, the unit depends on the driver. Readers skip any padding, so the unit matters only if it moves the headers.
     pub(super) fn can_open(&self, stored: Geometry) -> bool {
         let unit_may_differ = self.medium == Medium::Flash && self.unit_len.max(stored.unit_len) <= HEADER_LEN;
         let unit_len = if unit_may_differ && stored.is_valid() { self.unit_len } else { stored.unit_len };
@@ -133,7 +142,7 @@ impl Geometry {
 
     /// The part of a sector between its headers.
     pub(super) fn entries(&self) -> Range<u32> {
-        let len = self.round_up(HEADER_LEN);
+        let len = self.align_up(HEADER_LEN);
         len..self.sector_len - len
     }
 }
@@ -143,8 +152,15 @@ mod tests {
     use super::*;
 
     const GEOMETRY: Geometry = Geometry::new(Medium::Flash, 8, 1024, 4);
-    const HEADER: Header =
-        Header { serial: 9, generation: 7, first: 300, salt: u64::MAX, index: 2, backlog: 3, max_entry_len: 500 };
+    const HEADER: SectorHeader = SectorHeader {
+        serial: 9,
+        generation: 7,
+        first_record: 300,
+        salt: u64::MAX,
+        index: 2,
+        earlier_generations: 3,
+        max_entry_len: 500,
+    };
 
     fn encoded() -> [u8; HEADER_LEN as usize] {
         let mut bytes = [0; HEADER_LEN as usize];
@@ -154,12 +170,12 @@ mod tests {
 
     #[test]
     fn no_flipped_bit_passes_or_looks_like_a_newer_format() {
-        assert_eq!(Header::decode(&encoded()), Ok(Some((HEADER, GEOMETRY))));
+        assert_eq!(SectorHeader::decode(&encoded()), Ok(Some((HEADER, GEOMETRY))));
         assert_eq!(Geometry::from_header(&encoded()), Some(Ok((GEOMETRY, 2))));
         for bit in 0..8 * HEADER_LEN as usize {
             let mut bytes = encoded();
             bytes[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(Header::decode(&bytes), Ok(None));
+            assert_eq!(SectorHeader::decode(&bytes), Ok(None));
         }
     }
 }

@@ -1,139 +1,144 @@
 //! The ring of sectors. Entries are appended at its *head*, and the oldest record that is still needed is in its *tail*.
 //!
-//! Records leave the last two free sectors to checkpoints. Once those are full, the head steps back and forth between
+//! Records leave the last two free sectors to checkpoints. Once those are full, the head moves back and forth between
 //! them. So a checkpoint can always be written, and a full outbox can always start and drain.
 
-use super::buffer::Buffer;
-use super::entry::{Entry, FRAME_LEN, Kind, Scan, Tally};
+use super::buffer::LogBuffer;
+use super::entry::{EntryKind, EntryScanner, FRAME_LEN, LogEntry, SectorTotals};
 use super::error::LogError;
-use super::header::{HEADER_LEN, Header};
-use super::reader::{body, next_entry, read_header, require_body};
+use super::header::{HEADER_LEN, SectorHeader};
+use super::reader::{loaded_body, next_entry, read_header, require_body};
+use super::record::{RecordBody, StoredRecord};
 use super::storage::{Geometry, Medium, Storage};
 use kafka_view::records::crc32c;
 
-/// The free sectors that take no records.
-const RESERVE: u32 = 2;
+/// The number of free sectors that are reserved for checkpoints.
+const RESERVED_SECTORS: u32 = 2;
 
 /// The most times that a copy reads the same bytes. A torn unit may return different bytes at every read.
 const MAX_COPY_READS: u32 = 8;
 
-pub(super) struct Log<'m, S: Storage> {
-    pub buffer: Buffer<'m, S>,
-    head: Head,
-    /// The generation from which on no sector may be erased.
+/// An append-only log of entries on a ring of sectors.
+pub(super) struct SectorLog<'m, S: Storage> {
+    pub buffer: LogBuffer<'m, S>,
+    head: HeadSector,
+    /// The oldest generation that must not be erased.
     tail: u64,
     /// The latest sector before the head that has been read, with the number at which its records end.
-    visited: Option<(Header, u64)>,
+    cached_sector: Option<(SectorHeader, u64)>,
     /// The number of records that have been synced.
     synced: u64,
     /// How far the log is known to be durable.
-    durable: Extent,
-    pending: Pending,
+    durable: WriteProgress,
+    pending: PendingSyncWork,
 }
 
-/// How far a log has been written. It only grows, also when the head steps back.
+/// How far a log has been written. Unlike a [`LogPosition`], it only grows, even when the head moves back.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
-pub(super) struct Extent {
+pub(super) struct WriteProgress {
     serial: u64,
     end: u32,
 }
 
-/// What the latest entries call for.
+/// What the next sync has to do for the latest entries.
 #[derive(Clone, Copy, PartialEq)]
-enum Pending {
+enum PendingSyncWork {
     Nothing,
-    /// They are synced, and their mark is still to be written.
+    /// The entries are synced, and their mark is still to be written.
     Mark,
     Sync,
-    /// On a disk, the mark tells damage from a torn tail. After a checkpoint, it shows if that gets damaged.
+    /// On a disk, the mark distinguishes damage from a torn write. After a checkpoint, it reveals damage to the checkpoint.
     SyncAndMark,
 }
 
-/// The sector that takes new entries.
+/// The sector to which entries are appended.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Head {
-    pub header: Header,
-    pub tally: Tally,
-    /// Whether its remaining bytes are fit for entries.
+pub(super) struct HeadSector {
+    pub header: SectorHeader,
+    pub totals: SectorTotals,
+    /// Whether entries may be written to the sector's remaining bytes.
     pub is_open: bool,
-    /// The highest serial of any sector, including those whose opening was cut off.
+    /// The highest serial of any sector, including sectors whose opening was interrupted.
     pub last_serial: u64,
 }
 
-/// A place in the log.
+/// A byte position in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, PartialOrd)]
-pub(super) struct Place {
+pub(super) struct LogPosition {
     generation: u64,
     offset: u32,
 }
 
-/// A record whose bytes are loaded, until the next call that reads or writes.
+/// A record whose bytes are in the buffer, until the next call that reads or writes.
 #[derive(Clone, Copy)]
-pub(super) struct Found {
+pub(super) struct LoadedRecord {
     pub number: u64,
     generation: u64,
     sector: u32,
-    entry: Entry,
+    entry: LogEntry,
 }
 
-/// Where an entry of the application can go.
+/// Where a record or a note can be appended.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Room {
-    Head,
+pub(super) enum AppendTarget {
+    HeadSector,
     NextSector,
-    None,
+    /// Nowhere, until sectors are released.
+    Full,
 }
 
-impl Extent {
-    pub const EMPTY: Self = Extent { serial: 0, end: 0 };
+impl WriteProgress {
+    pub const EMPTY: Self = WriteProgress { serial: 0, end: 0 };
 }
 
-impl Head {
-    pub fn extent(&self) -> Extent {
-        Extent { serial: self.header.serial, end: self.tally.end }
+impl HeadSector {
+    pub fn write_progress(&self) -> WriteProgress {
+        WriteProgress { serial: self.header.serial, end: self.totals.end }
     }
 }
 
-impl Found {
-    pub fn place(&self) -> Place {
-        Place { generation: self.generation, offset: self.entry.offset }
+impl LoadedRecord {
+    pub fn position(&self) -> LogPosition {
+        LogPosition { generation: self.generation, offset: self.entry.offset }
     }
 
-    pub fn after(&self) -> Place {
-        Place { generation: self.generation, offset: self.entry.end() }
+    pub fn end_position(&self) -> LogPosition {
+        LogPosition { generation: self.generation, offset: self.entry.end() }
     }
 }
 
-impl<'m, S: Storage> Log<'m, S> {
-    pub fn new(buffer: Buffer<'m, S>) -> Self {
-        Log {
+impl<'m, S: Storage> SectorLog<'m, S> {
+    pub fn new(buffer: LogBuffer<'m, S>) -> Self {
+        SectorLog {
             buffer,
-            head: Head::default(),
+            head: HeadSector::default(),
             tail: 0,
-            visited: None,
+            cached_sector: None,
             synced: 0,
-            durable: Extent::EMPTY,
-            pending: Pending::Nothing,
+            durable: WriteProgress::EMPTY,
+            pending: PendingSyncWork::Nothing,
         }
     }
 
-    /// Continues at a head that `recovery` has found. Without one, the first sector to be opened is generation 1.
-    /// With `lacks_mark`, the next sync appends one.
-    pub fn resume(&mut self, head: Head, lacks_mark: bool) {
-        // With an old checkpoint, the tail could otherwise lie so far back that the head steps back from its own records.
-        let most = self.geometry().sectors - 1 - if head.tally.records > 0 { RESERVE } else { 0 };
-        self.tail = head.header.generation.saturating_sub(head.header.backlog.min(most).into()).max(1);
-        (self.head, self.visited) = (head, None);
-        self.pending = if lacks_mark { Pending::Mark } else { Pending::Nothing };
+    /// Continues at a head that `recovery` has found. On a blank storage, the first sector to be opened is generation 1.
+    /// With `lacks_mark`, the next sync appends a mark.
+    pub fn resume(&mut self, head: HeadSector, lacks_mark: bool) {
+        // With an old checkpoint, the tail could otherwise lie so far back that the head moves back from its own records.
+        let reserved = if head.totals.records > 0 { RESERVED_SECTORS } else { 0 };
+        let earlier_generations = head.header.earlier_generations.min(self.geometry().sectors - 1 - reserved);
+        self.tail = head.header.generation.saturating_sub(earlier_generations.into()).max(1);
+        self.head = head;
+        self.cached_sector = None;
+        self.pending = if lacks_mark { PendingSyncWork::Mark } else { PendingSyncWork::Nothing };
         self.set_synced();
     }
 
     fn set_synced(&mut self) {
         self.synced = self.end();
-        self.durable = self.head.extent();
+        self.durable = self.head.write_progress();
     }
 
-    pub fn durable(&self) -> Extent {
+    pub fn durable(&self) -> WriteProgress {
         self.durable
     }
 
@@ -141,16 +146,16 @@ impl<'m, S: Storage> Log<'m, S> {
         self.buffer.geometry()
     }
 
-    pub fn head(&self) -> &Head {
+    pub fn head(&self) -> &HeadSector {
         &self.head
     }
 
     /// The number of records that have ever been appended.
     pub fn end(&self) -> u64 {
-        self.head.header.first + u64::from(self.head.tally.records)
+        self.head.header.first_record + u64::from(self.head.totals.records)
     }
 
-    /// The number of records at the end that a power cut may take.
+    /// The number of records at the end that a power cut may lose.
     pub fn unsynced(&self) -> u64 {
         self.end() - self.synced
     }
@@ -161,201 +166,235 @@ impl<'m, S: Storage> Log<'m, S> {
         self.geometry().sectors.saturating_sub(used)
     }
 
-    /// The bytes from a place to the end of the log.
-    pub fn len_from(&self, place: Place) -> u64 {
-        let sectors = self.head.header.generation.saturating_sub(place.generation.max(self.tail));
-        (sectors.wrapping_mul(self.geometry().sector_len.into()) + u64::from(self.head.tally.end))
-            .saturating_sub(place.offset.into())
+    /// The number of bytes from a position to the end of the log.
+    pub fn len_from(&self, position: LogPosition) -> u64 {
+        let sectors = self.head.header.generation.saturating_sub(position.generation.max(self.tail));
+        let from_sector_start =
+            sectors.wrapping_mul(self.geometry().sector_len.into()) + u64::from(self.head.totals.end);
+        from_sector_start.saturating_sub(position.offset.into())
     }
 
-    /// The bytes that can still take records.
+    /// The number of bytes that are still free for records.
     pub fn free_len(&self) -> u64 {
-        let (entries, Some(sectors)) = (self.geometry().entries(), self.free_sectors().checked_sub(RESERVE)) else {
-            return 0;
-        };
-        let in_head = if self.head.is_open { entries.end.saturating_sub(self.head.tally.end) } else { 0 };
+        let Some(sectors) = self.free_sectors().checked_sub(RESERVED_SECTORS) else { return 0 };
+        let entries = self.geometry().entries();
+        let in_head = if self.head.is_open { entries.end.saturating_sub(self.head.totals.end) } else { 0 };
         u64::from(sectors) * u64::from(entries.end - entries.start) + u64::from(in_head)
     }
 
     // Appending
 
-    /// The bytes that an entry takes at most, with its padding and the mark after it.
-    pub fn cost(&self, len: u32) -> u32 {
-        self.geometry().round_up(len) + self.geometry().round_up(FRAME_LEN)
+    /// The most bytes that an entry of `len` bytes occupies, with its padding and the mark after it.
+    pub fn space_needed(&self, len: u32) -> u32 {
+        self.geometry().align_up(len) + self.geometry().align_up(FRAME_LEN)
     }
 
-    /// Whether the head takes an entry of `len` bytes.
-    pub fn fits(&self, len: u32) -> bool {
-        let (geometry, head) = (self.geometry(), &self.head);
+    /// Whether an entry of `len` bytes can be appended to the head.
+    pub fn fits_in_head(&self, len: u32) -> bool {
+        let geometry = self.geometry();
+        let head = &self.head;
         head.is_open
             && len <= head.header.max_entry_len
-            && head.tally.records < u16::MAX
-            && geometry.round_up(head.tally.end) + self.cost(len) <= geometry.entries().end
+            && head.totals.records < u16::MAX
+            && geometry.align_up(head.totals.end) + self.space_needed(len) <= geometry.entries().end
     }
 
-    pub fn room(&self, len: u32) -> Room {
+    pub fn append_target(&self, len: u32) -> AppendTarget {
         match self.free_sectors() {
-            free if free >= RESERVE && self.fits(len) => Room::Head,
-            free if free > RESERVE => Room::NextSector,
-            _ => Room::None,
+            free if free >= RESERVED_SECTORS && self.fits_in_head(len) => AppendTarget::HeadSector,
+            free if free > RESERVED_SECTORS => AppendTarget::NextSector,
+            _ => AppendTarget::Full,
         }
     }
 
-    /// Appends an entry of `len` bytes, for which the buffer must not be full. `write` fills its body.
-    pub fn push(&mut self, kind: Kind, len: u32, write: &mut dyn FnMut(&mut [u8])) -> Place {
-        let Head { header, tally, .. } = &mut self.head;
-        let offset = self.buffer.next_offset(tally.end);
+    /// Appends an entry of `len` bytes, which must fit into the head and the buffer. `write` fills the entry's body.
+    pub fn push(&mut self, kind: EntryKind, len: u32, write: &mut dyn FnMut(&mut [u8])) -> LogPosition {
+        let HeadSector { header, totals, .. } = &mut self.head;
+        let offset = self.buffer.next_offset(totals.end);
         let is_disk = self.buffer.geometry().medium == Medium::Disk;
-        let follows_sync = is_disk && matches!(self.pending, Pending::Nothing | Pending::Mark);
-        let entry = Entry { kind, follows_sync, index: tally.records, checkpoints: tally.checkpoints, offset, len };
+        let follows_sync = is_disk && matches!(self.pending, PendingSyncWork::Nothing | PendingSyncWork::Mark);
+        let entry = LogEntry {
+            kind,
+            follows_sync,
+            records_before: totals.records,
+            checkpoints_before: totals.checkpoints,
+            offset,
+            len,
+        };
         debug_assert!(entry.end() <= self.buffer.geometry().entries().end, "the room was checked");
         let bytes = self.buffer.push(header.index, offset, len);
         write(bytes.get_mut(entry.body()).unwrap_or_default());
-        entry.seal(header, bytes);
-        *tally = entry.tally();
-        self.pending = if is_disk || kind == Kind::Checkpoint { Pending::SyncAndMark } else { Pending::Sync };
-        Place { generation: header.generation, offset }
+        entry.write_frame(header, bytes);
+        *totals = entry.totals();
+        self.pending =
+            if is_disk || kind == EntryKind::Checkpoint { PendingSyncWork::SyncAndMark } else { PendingSyncWork::Sync };
+        LogPosition { generation: header.generation, offset }
     }
 
     /// Makes all entries durable.
     pub async fn sync(&mut self) -> Result<(), LogError> {
-        if matches!(self.pending, Pending::Sync | Pending::SyncAndMark) {
+        if matches!(self.pending, PendingSyncWork::Sync | PendingSyncWork::SyncAndMark) {
             self.buffer.sync().await?;
             self.set_synced();
-            self.pending = if self.pending == Pending::Sync { Pending::Nothing } else { Pending::Mark };
+            self.pending =
+                if self.pending == PendingSyncWork::Sync { PendingSyncWork::Nothing } else { PendingSyncWork::Mark };
         }
-        if self.pending == Pending::Mark {
-            self.push(Kind::Mark, FRAME_LEN, &mut |_| {});
+        if self.pending == PendingSyncWork::Mark {
+            self.push(EntryKind::Mark, FRAME_LEN, &mut |_| {});
             self.buffer.flush().await?;
-            self.pending = Pending::Nothing;
+            self.pending = PendingSyncWork::Nothing;
         }
         Ok(())
     }
 
-    /// Moves the head to another sector. That counts after a start only once it has a checkpoint.
+    /// Moves the head to another sector. After a restart, that sector is the head only if it has a checkpoint.
     pub async fn open_sector(&mut self, salt: u64) -> Result<(), LogError> {
-        // Only the head can then have gaps.
+        // Syncing the old head first ensures that only the newest sector can have gaps.
         self.buffer.sync().await?;
-        let (geometry, old) = (self.geometry(), &self.head.header);
+        let geometry = self.geometry();
+        let old = &self.head.header;
         let (generation, index) = match self.free_sectors() {
             0 => (old.generation - 1, old.index.checked_sub(1).unwrap_or(geometry.sectors - 1)),
             _ => (old.generation + 1, if old.index + 1 < geometry.sectors { old.index + 1 } else { 0 }),
         };
-        let header = Header {
+        let header = SectorHeader {
             serial: self.head.last_serial + 1,
             generation,
-            first: self.end(),
+            first_record: self.end(),
             salt,
             index,
-            backlog: u32::try_from(generation.saturating_sub(self.tail)).unwrap_or(0),
+            earlier_generations: u32::try_from(generation.saturating_sub(self.tail)).unwrap_or(0),
             max_entry_len: self.buffer.max_entry_len(),
         };
         write_headers(&mut self.buffer, &header).await?;
-        // Any entry then proves both headers.
+        // After this sync, any entry in the sector proves that both headers were written.
         self.buffer.sync().await?;
-        let tally = Tally { end: geometry.entries().start, ..Tally::default() };
-        (self.head, self.visited) = (Head { header, tally, is_open: true, last_serial: header.serial }, None);
+        let totals = SectorTotals { end: geometry.entries().start, ..SectorTotals::default() };
+        self.head = HeadSector { header, totals, is_open: true, last_serial: header.serial };
+        self.cached_sector = None;
         Ok(())
     }
 
-    /// Allows erasing the sectors before a place, or all but the head. The checkpoint that passes them must be durable.
-    pub fn release(&mut self, place: Option<Place>) {
-        self.tail = self.tail.max(place.map_or(self.head.header.generation, |place| place.generation));
+    /// Allows erasing the sectors before a position, or with `None` all but the head. The checkpoint that passes those sectors
+    /// must be durable.
+    pub fn release(&mut self, position: Option<LogPosition>) {
+        self.tail = self.tail.max(position.map_or(self.head.header.generation, |position| position.generation));
     }
 
     // Reading
 
-    /// Whether erasing the tail would take a record.
-    pub fn is_in_tail(&self, found: &Found) -> bool {
+    /// Whether erasing the tail would destroy the record.
+    pub fn is_in_tail(&self, found: &LoadedRecord) -> bool {
         found.generation <= self.tail
     }
 
-    /// The first readable record from `number` on. The search starts at a place that is not after it.
-    pub async fn find(&mut self, from: Place, number: u64) -> Result<Option<Found>, LogError> {
+    /// Loads the first readable record from `number` on. The search starts at `from`, which must not be after that record.
+    pub async fn find(&mut self, from: LogPosition, number: u64) -> Result<Option<LoadedRecord>, LogError> {
         self.buffer.flush().await?;
-        let mut place = if from.generation < self.tail { Place { generation: self.tail, offset: 0 } } else { from };
-        while number < self.end() && place.generation <= self.head.header.generation {
-            if let Some((header, end)) = self.visit(place.generation).await?.filter(|(_, end)| number < *end) {
-                let entries = self.geometry().entries();
-                let limit =
-                    if header.generation == self.head.header.generation { self.head.tally.end } else { entries.end };
-                let mut scan = Scan::at(place.offset.max(entries.start));
-                while let Some(entry) = next_entry(&mut self.buffer, &header, limit, &mut scan).await? {
-                    let found = header.first + u64::from(entry.index);
-                    // The next sector says where this one ended. What follows was cut off by a start.
-                    if entry.kind == Kind::Record && found >= end {
+        let mut position =
+            if from.generation < self.tail { LogPosition { generation: self.tail, offset: 0 } } else { from };
+        while number < self.end() && position.generation <= self.head.header.generation {
+            let sector = self.read_sector(position.generation).await?;
+            if let Some((header, records_end)) = sector.filter(|(_, records_end)| number < *records_end) {
+                let limit = self.entries_end(header.generation);
+                let mut scanner = EntryScanner::at(position.offset.max(self.geometry().entries().start));
+                while let Some(entry) = next_entry(&mut self.buffer, &header, limit, &mut scanner).await? {
+                    if entry.kind != EntryKind::Record {
+                        continue;
+                    }
+                    let found = header.first_record + u64::from(entry.records_before);
+                    // The next sector says where this one ends. Any later records were discarded by a recovery.
+                    if found >= records_end {
                         break;
                     }
-                    if entry.kind == Kind::Record && found >= number {
+                    if found >= number {
                         require_body(&mut self.buffer, &entry)?;
-                        let Header { generation, index: sector, .. } = header;
-                        return Ok(Some(Found { number: found, generation, sector, entry }));
+                        return Ok(Some(LoadedRecord {
+                            number: found,
+                            generation: header.generation,
+                            sector: header.index,
+                            entry,
+                        }));
                     }
                 }
             }
-            place = Place { generation: place.generation + 1, offset: 0 };
+            position = LogPosition { generation: position.generation + 1, offset: 0 };
         }
         Ok(None)
     }
 
-    pub fn body(&self, found: &Found) -> &[u8] {
-        body(&self.buffer, found.sector, &found.entry)
+    /// The encoded body of the record that was found last.
+    pub fn body(&self, found: &LoadedRecord) -> &[u8] {
+        loaded_body(&self.buffer, found.sector, &found.entry)
     }
 
-    /// The header of a generation, unless it is damaged, and the number at which its records end.
-    async fn visit(&mut self, generation: u64) -> Result<Option<(Header, u64)>, LogError> {
+    /// Decodes the record that was found last. Returns `None` if the record is malformed.
+    pub fn stored_record(&self, found: &LoadedRecord) -> Option<StoredRecord<'_>> {
+        RecordBody::decode(self.body(found))?.to_stored_record(found.number)
+    }
+
+    /// The offset at which the entries of a generation end, at the latest.
+    fn entries_end(&self, generation: u64) -> u32 {
+        if generation == self.head.header.generation { self.head.totals.end } else { self.geometry().entries().end }
+    }
+
+    /// The header of a generation, unless it is damaged, and the number at which the generation's records end.
+    async fn read_sector(&mut self, generation: u64) -> Result<Option<(SectorHeader, u64)>, LogError> {
         if generation == self.head.header.generation {
             return Ok(Some((self.head.header, self.end())));
         }
-        if self.visited.is_none_or(|(header, _)| header.generation != generation) {
-            self.visited = None;
+        if self.cached_sector.is_none_or(|(header, _)| header.generation != generation) {
+            self.cached_sector = None;
             for next in generation..self.head.header.generation {
                 let index = self.index_of(next);
                 let header = read_header(&mut self.buffer, index).await?.filter(|header| header.generation == next);
-                match (header, &mut self.visited) {
+                match (header, &mut self.cached_sector) {
+                    // This is the requested generation.
                     (None, None) => break,
+                    (Some(header), None) => self.cached_sector = Some((header, self.head.header.first_record)),
+                    // The next generation with a valid header says where the records end.
                     (None, Some(_)) => {}
-                    (Some(header), None) => self.visited = Some((header, self.head.header.first)),
-                    (Some(header), Some((_, end))) => {
-                        *end = header.first.min(*end);
+                    (Some(header), Some((_, records_end))) => {
+                        *records_end = header.first_record.min(*records_end);
                         break;
                     }
                 }
             }
         }
-        Ok(self.visited)
+        Ok(self.cached_sector)
     }
 
     /// The sector of a generation between the tail and the head.
     fn index_of(&self, generation: u64) -> u32 {
-        let Header { generation: newest, index, .. } = self.head.header;
+        let SectorHeader { generation: newest, index, .. } = self.head.header;
         let distance = u32::try_from(newest - generation).unwrap_or(0);
         if distance <= index { index - distance } else { (index + self.geometry().sectors).wrapping_sub(distance) }
     }
 
     // The whole storage
 
-    /// Whether a ring of this many sectors can take those in use, with its reserve.
+    /// Whether a ring of this many sectors has room for the sectors in use and the reserved ones.
     pub fn fits_into(&self, sectors: u32) -> bool {
-        self.geometry().sectors - self.free_sectors() + RESERVE <= sectors
+        self.geometry().sectors - self.free_sectors() + RESERVED_SECTORS <= sectors
     }
 
     /// Copies the sectors in use to a blank storage into which they fit. Entries do not depend on their sector's index.
-    pub async fn copy_to(&mut self, target: &mut Buffer<'_, impl Storage>) -> Result<(), LogError> {
+    pub async fn copy_to(&mut self, target: &mut LogBuffer<'_, impl Storage>) -> Result<(), LogError> {
         if !target.accept_geometry(Geometry { sectors: target.geometry().sectors, ..self.buffer.stored_geometry() }) {
             return Err(LogError::OtherGeometry);
         }
-        for (generation, backlog) in (self.tail..=self.head.header.generation).zip(0..) {
-            let Some((header, _)) = self.visit(generation).await? else { continue };
+        for (generation, target_index) in (self.tail..=self.head.header.generation).zip(0..) {
+            let Some((header, _)) = self.read_sector(generation).await? else { continue };
             let entries = self.geometry().entries();
-            let end = if generation == self.head.header.generation { self.head.tally.end } else { entries.end };
-            write_headers(target, &Header { index: backlog, backlog, ..header }).await?;
+            let end = self.entries_end(generation);
+            write_headers(target, &SectorHeader { index: target_index, earlier_generations: target_index, ..header })
+                .await?;
             let mut offset = entries.start;
             while offset < end {
-                self.load_repeatably(header.index, offset, end.min(offset + target.capacity())).await?;
+                self.load_until_stable(header.index, offset, end.min(offset + target.capacity())).await?;
                 let bytes = self.buffer.loaded(header.index, offset);
                 let len = u32::try_from(bytes.len()).unwrap_or(u32::MAX).min(target.capacity());
-                crate::bytes::copy(target.push(backlog, offset, len), bytes);
+                crate::bytes::copy(target.push(target_index, offset, len), bytes);
                 target.flush().await?;
                 offset += len;
             }
@@ -364,21 +403,22 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 
     /// Loads bytes until two reads in a row agree. A wrong read would otherwise become damage in the copy.
-    async fn load_repeatably(&mut self, sector: u32, offset: u32, limit: u32) -> Result<(), LogError> {
+    async fn load_until_stable(&mut self, sector: u32, offset: u32, limit: u32) -> Result<(), LogError> {
         let mut previous = None;
         for _ in 0..MAX_COPY_READS {
             self.buffer.load(sector, offset, 1, limit).await?;
             let crc = crc32c(self.buffer.loaded(sector, offset));
-            if previous.replace(crc) == Some(crc) {
+            if previous == Some(crc) {
                 break;
             }
+            previous = Some(crc);
         }
         Ok(())
     }
 
     /// Makes the storage blank.
     pub async fn wipe(&mut self) -> Result<(), LogError> {
-        self.durable = Extent::EMPTY;
+        self.durable = WriteProgress::EMPTY;
         let buffer = &mut self.buffer;
         let geometry = buffer.geometry();
         buffer.reset();
@@ -399,7 +439,8 @@ impl<'m, S: Storage> Log<'m, S> {
     }
 }
 
-async fn write_headers(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(), LogError> {
+/// Writes both copies of a sector's header. On flash, it erases the sector first.
+async fn write_headers(buffer: &mut LogBuffer<'_, impl Storage>, header: &SectorHeader) -> Result<(), LogError> {
     let geometry = buffer.geometry();
     if geometry.medium == Medium::Flash {
         buffer.erase(header.index).await?;

@@ -1,20 +1,20 @@
-//! What keeps an outbox's records from moving.
+//! What keeps an outbox from forwarding its records.
 
 use crate::error::Error;
 use core::fmt;
 
-/// Why the records of an outbox do not move. It keeps trying in each case.
+/// Why an outbox cannot forward its records. The outbox keeps trying in each case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
 pub enum Obstacle {
-    /// The link or a broker is down, which passes by itself.
+    /// The link or a broker is down, which needs no operator.
     Outage(Error),
     /// An operator has to repair something, such as a password, a permission, or a missing topic or partition.
     Fault(Error),
     /// The bootstrap list leads to another cluster than the one that the outbox is bound to. See `Outbox::bind`.
     OtherCluster,
-    /// The handler does not take a record that the cluster has refused with this error.
+    /// The handler has declined a record that the cluster has refused with this error.
     Handler(Error),
     /// The application has paused the outbox. See `Outbox::set_paused`.
     Paused,

@@ -1,13 +1,13 @@
-//! Reads headers and entries. A checksum vouches for those that are valid. Other bytes are read again before they count
-//! as damage, because a single read can be wrong.
+//! Reads headers and entries from the storage. Bytes with a matching checksum are trusted at once. Other bytes are read again
+//! before they count as damage, because a single read can be wrong.
 
-use super::buffer::Buffer;
-use super::entry::{Candidate, Entry, FRAME_LEN, PADDING, Scan, Step};
+use super::buffer::LogBuffer;
+use super::entry::{EntryScanner, FRAME_LEN, LogEntry, PADDING, ScanOutcome, UnverifiedEntry};
 use super::error::LogError;
-use super::header::{HEADER_LEN, Header};
+use super::header::{HEADER_LEN, SectorHeader};
 use super::storage::{Medium, Storage};
 
-/// How many searches in a row must agree before bytes count as damaged. Blank bytes need one less.
+/// How many searches in a row must agree before bytes count as damaged. Blank bytes need one search fewer.
 const AGREEING_SEARCHES: u32 = 3;
 
 /// The most searches for one entry. That leaves room to start over after a wrong read in the last agreeing search.
@@ -21,14 +21,18 @@ pub(super) fn is_blank(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| matches!(*byte, 0 | PADDING))
 }
 
-/// The later of a sector's two headers. They differ only if its opening was cut off.
-pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u32) -> Result<Option<Header>, LogError> {
-    let mut latest: Option<Header> = None;
+/// Reads the later of a sector's two headers. They differ only if the sector's opening was interrupted.
+pub(super) async fn read_header(
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    index: u32,
+) -> Result<Option<SectorHeader>, LogError> {
+    let mut latest: Option<SectorHeader> = None;
     for offset in [0, buffer.geometry().entries().end] {
+        // A header that is neither valid nor blank is read a second time.
         for _ in 0..2 {
             buffer.load(index, offset, HEADER_LEN, offset + HEADER_LEN).await?;
             let bytes = buffer.loaded(index, offset);
-            let Some((header, geometry)) = Header::decode(bytes)? else {
+            let Some((header, geometry)) = SectorHeader::decode(bytes)? else {
                 if is_blank(bytes) {
                     break;
                 }
@@ -46,53 +50,54 @@ pub(super) async fn read_header(buffer: &mut Buffer<'_, impl Storage>, index: u3
     Ok(latest)
 }
 
-/// Finds the next entry of a scan, and loads it if it fits into the buffer.
+/// Finds the scanner's next entry, and loads the entry if it fits into the buffer.
 ///
 /// A search that skips more than padding is repeated with new reads, until several in a row agree.
 pub(super) async fn next_entry(
-    buffer: &mut Buffer<'_, impl Storage>,
-    sector: &Header,
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    sector: &SectorHeader,
     limit: u32,
-    scan: &mut Scan,
-) -> Result<Option<Entry>, LogError> {
-    let start = scan.offset;
-    let next_unit = buffer.geometry().round_up(start);
+    scanner: &mut EntryScanner,
+) -> Result<Option<LogEntry>, LogError> {
+    let start = scanner.offset;
+    let next_unit = buffer.geometry().align_up(start);
     let mut last_start = limit;
     let mut previous_offset = u32::MAX;
     let mut searches = 0;
     let mut agreeing = 0;
     loop {
-        *scan = Scan::at(start);
+        *scanner = EntryScanner::at(start);
         let found = loop {
-            match scan.step(sector, last_start, limit, buffer.loaded(sector.index, scan.offset)) {
-                Step::Found(entry) => break Some(entry),
-                Step::End => break None,
-                Step::NeedsFrame => buffer.load(sector.index, scan.offset, FRAME_LEN, limit).await?,
-                Step::NeedsBody(Candidate { entry, .. }) if buffer.can_load(entry.offset, entry.len) => {
+            match scanner.find_next(sector, last_start, limit, buffer.loaded(sector.index, scanner.offset)) {
+                ScanOutcome::Valid(entry) => break Some(entry),
+                ScanOutcome::End => break None,
+                ScanOutcome::NeedsFrame => buffer.load(sector.index, scanner.offset, FRAME_LEN, limit).await?,
+                ScanOutcome::NeedsBody(UnverifiedEntry { entry, .. }) if buffer.can_load(entry.offset, entry.len) => {
                     buffer.load(sector.index, entry.offset, entry.len, limit).await?;
                 }
-                Step::NeedsBody(mut candidate) => {
-                    while let Some(offset) = candidate.next_offset() {
+                ScanOutcome::NeedsBody(mut candidate) => {
+                    while let Some(offset) = candidate.next_chunk_offset() {
                         buffer.load(sector.index, offset, 1, limit).await?;
-                        candidate.check(buffer.loaded(sector.index, offset));
+                        candidate.add_chunk(buffer.loaded(sector.index, offset));
                     }
-                    if scan.pass(&candidate) {
+                    let is_valid = scanner.skip_verified(&candidate);
+                    if is_valid {
                         break Some(candidate.entry);
                     }
                 }
             }
         };
         let offset = found.map_or(limit, |entry| entry.offset);
-        let skipped_nothing = offset < start + FRAME_LEN || offset <= next_unit && !scan.has_garbage;
+        let skipped_nothing = offset < start + FRAME_LEN || offset <= next_unit && !scanner.has_garbage;
         searches += 1;
         agreeing = if offset == previous_offset { agreeing + 1 } else { 1 };
-        let needed = if scan.has_garbage { AGREEING_SEARCHES } else { AGREEING_SEARCHES - 1 };
+        let needed = if scanner.has_garbage { AGREEING_SEARCHES } else { AGREEING_SEARCHES - 1 };
         if skipped_nothing || agreeing >= needed || searches == MAX_SEARCHES {
             return Ok(found);
         }
         // Recovery searches the unused rest of the head sector. Reading all of it twice would double the cost of a start.
         last_start = match found {
-            None if scan.is_blank_from(next_unit) => next_unit,
+            None if scanner.is_blank_from(next_unit) => next_unit,
             None if buffer.geometry().medium == Medium::Disk => next_unit + STALE_RECHECK_LEN,
             _ => limit,
         };
@@ -102,11 +107,11 @@ pub(super) async fn next_entry(
 }
 
 /// Fails if the entry that was found last is too long for the buffer.
-pub(super) fn require_body(buffer: &mut Buffer<'_, impl Storage>, entry: &Entry) -> Result<(), LogError> {
-    if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.too_small(entry.len)) }
+pub(super) fn require_body(buffer: &mut LogBuffer<'_, impl Storage>, entry: &LogEntry) -> Result<(), LogError> {
+    if buffer.can_load(entry.offset, entry.len) { Ok(()) } else { Err(buffer.fail_too_small(entry.len)) }
 }
 
 /// The body of the entry that was found last, after [`require_body`].
-pub(super) fn body<'b>(buffer: &'b Buffer<'_, impl Storage>, sector: u32, entry: &Entry) -> &'b [u8] {
+pub(super) fn loaded_body<'b>(buffer: &'b LogBuffer<'_, impl Storage>, sector: u32, entry: &LogEntry) -> &'b [u8] {
     buffer.loaded(sector, entry.offset).get(entry.body()).unwrap_or_default()
 }

@@ -4,6 +4,9 @@ use crate::bytes::{Writer, take_varint};
 use crate::producer::Record;
 use kafka_view::records::{self, RecordHeaders, RecordPrefix};
 
+/// The most bytes in an encoded [`RecordPrefix`].
+const MAX_PREFIX_LEN: usize = 21;
+
 /// A record in an outbox.
 #[derive(Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -32,25 +35,26 @@ impl core::fmt::Debug for StoredRecord<'_> {
     }
 }
 
-/// What forwarding needs of a record. Its key, value and headers stay encoded.
-pub(super) struct Body<'a> {
+/// The body of a record's entry, decoded as far as forwarding needs. The key, value and headers stay encoded.
+pub(super) struct RecordBody<'a> {
     pub topic: &'a str,
     pub partition: Option<i32>,
     pub timestamp: i64,
-    /// -1 without a clock.
+    /// Milliseconds since 1970, or -1 without a clock.
     pub accepted_at: i64,
+    /// The encoded key, value and headers.
     pub content: &'a [u8],
-    /// With the prefix.
+    /// The whole record in Kafka's encoding: its prefix and its content.
     record: &'a [u8],
 }
 
-impl<'a> Body<'a> {
+impl<'a> RecordBody<'a> {
     pub fn decode(mut bytes: &'a [u8]) -> Option<Self> {
         let topic_len = take_varint(&mut bytes)?.try_into().ok()?;
         let (topic, mut record) = bytes.split_at_checked(topic_len)?;
         let accepted_at = take_varint(&mut record)?;
         let (prefix, len) = RecordPrefix::read(record)?;
-        Some(Body {
+        Some(RecordBody {
             topic: core::str::from_utf8(topic).ok()?,
             partition: Some(prefix.offset_delta).filter(|partition| *partition >= 0),
             timestamp: accepted_at.wrapping_add(prefix.timestamp_delta),
@@ -66,9 +70,10 @@ impl<'a> Body<'a> {
         content.get(..len)
     }
 
-    pub fn view(&self, number: u64) -> Option<StoredRecord<'a>> {
+    /// Decodes the key, value and headers. Returns `None` if they are malformed.
+    pub fn to_stored_record(&self, number: u64) -> Option<StoredRecord<'a>> {
         let (records::Record { key, value, headers, .. }, _) = records::Record::decode_prefix(self.record).ok()?;
-        let Body { topic, partition, timestamp, accepted_at, .. } = *self;
+        let RecordBody { topic, partition, timestamp, accepted_at, .. } = *self;
         let accepted_at = Some(accepted_at).filter(|time| *time >= 0);
         Some(StoredRecord { number, topic, partition, timestamp, accepted_at, key, value, headers })
     }
@@ -81,8 +86,8 @@ pub(super) fn encode(record: &Record<'_>, accepted_at: i64, out: &mut Writer<'_>
     out.varint(accepted_at);
     let content_len = record.content_len();
     let timestamp_delta = record.timestamp.map_or(0, |timestamp| timestamp.wrapping_sub(accepted_at));
-    let (prefix, mut bytes) =
-        (RecordPrefix { timestamp_delta, offset_delta: record.partition.unwrap_or(-1), content_len }, [0; 21]);
+    let prefix = RecordPrefix { timestamp_delta, offset_delta: record.partition.unwrap_or(-1), content_len };
+    let mut bytes = [0; MAX_PREFIX_LEN];
     let len = prefix.write(&mut bytes);
     out.bytes(len.and_then(|len| bytes.get(..len)).unwrap_or_default());
     record.write_content(out);
@@ -102,8 +107,8 @@ mod tests {
             let mut out = Writer::new(&mut bytes);
             encode(&record, accepted_at, &mut out);
             let len = out.len();
-            let body = Body::decode(&bytes[..len]).unwrap();
-            let stored = body.view(7).unwrap();
+            let body = RecordBody::decode(&bytes[..len]).unwrap();
+            let stored = body.to_stored_record(7).unwrap();
             assert_eq!((stored.topic, stored.partition, stored.timestamp), ("t", record.partition, timestamp));
             assert_eq!((stored.key, body.key()), (record.key, record.key));
             assert_eq!(stored.value.is_some(), stored.headers.iter().eq(headers));

@@ -1,6 +1,6 @@
-//! Finds the end of the log and the latest checkpoint, after a start or a failure. It writes nothing.
+//! Finds the end of the log and the latest checkpoint, after a restart or a failure. It writes nothing.
 //!
-//! It reads all headers and the newest sector. A *gap* there is a run of bytes that are not an entry:
+//! Recovery reads all headers and the newest sector. A *gap* there is a run of bytes that are not an entry:
 //!
 //! | the gap is followed by | on flash | on a disk |
 //! |---|---|---|
@@ -8,144 +8,175 @@
 //! | entries | damage | writes that overtook others; the log ends at the gap, and the sector is closed |
 //! | an entry that was written after a sync | damage | damage |
 
-use super::buffer::Buffer;
+use super::buffer::LogBuffer;
 use super::checkpoint::Checkpoint;
-use super::entry::{Entry, Kind, Scan, Tally};
+use super::entry::{EntryKind, EntryScanner, LogEntry, SectorTotals};
 use super::error::LogError;
 use super::handler::{Handler, Logged};
-use super::header::Header;
-use super::log::{Extent, Head, Log};
-use super::reader::{body, is_blank, next_entry, read_header, require_body};
+use super::header::SectorHeader;
+use super::log::{HeadSector, SectorLog, WriteProgress};
+use super::reader::{is_blank, loaded_body, next_entry, read_header, require_body};
 use super::storage::{Medium, Storage};
 
 /// The sector that is opened first. Only it may hold the remains of a torn write in a storage without any header.
 /// Other users of flash start with the first or the last sector.
 const FIRST_SECTOR: u32 = 1;
 
-/// A disk is too large to read whole. Beyond its first sector, this much of each has to be blank.
+/// A disk is too large to read whole. Beyond its first sector, this many bytes of each sector have to be blank.
 const SAMPLE_LEN: u32 = 4096;
 
 /// How many sectors' headers are read while flash may be busy. That takes about 2 seconds on an SPI bus of 80 MHz.
 const BUSY_POLLS: u32 = 1 << 17;
 
-/// The entries of a sector, up to some point.
+/// What the entries of a sector say, up to some entry.
 #[derive(Clone, Copy, Default)]
-struct Survey {
-    tally: Tally,
-    /// Whether there is more than the start of an opening that was cut off.
+struct ScannedSector {
+    totals: SectorTotals,
+    /// Whether the sector has an entry other than a summary. If not, its opening was interrupted.
     is_used: bool,
-    /// Whether the last entry is a mark.
-    is_marked: bool,
-    /// The offset of the last checkpoint.
-    checkpoint: Option<u32>,
-    /// If a later one is damaged: the number of records before it, at most.
-    before_damage: Option<u16>,
-    /// The records after that point, if it is a gap.
+    ends_with_mark: bool,
+    /// The offset of the last valid checkpoint.
+    checkpoint_offset: Option<u32>,
+    /// If a later checkpoint is damaged: the most records that can precede the damaged one.
+    records_before_lost_checkpoint: Option<u16>,
+    /// The number of records that are discarded because they follow a gap.
     discarded: u16,
+    /// Whether new entries can follow the last one.
+    can_append: bool,
 }
 
-impl Survey {
-    fn add(&mut self, entry: &Entry) {
-        if entry.kind == Kind::Checkpoint {
-            (self.checkpoint, self.before_damage) = (Some(entry.offset), None);
-        } else if entry.checkpoints != self.tally.checkpoints {
-            self.before_damage = Some(entry.index);
+impl ScannedSector {
+    fn add(&mut self, entry: &LogEntry) {
+        if entry.kind == EntryKind::Checkpoint {
+            self.checkpoint_offset = Some(entry.offset);
+            self.records_before_lost_checkpoint = None;
+        } else if entry.checkpoints_before != self.totals.checkpoints {
+            self.records_before_lost_checkpoint = Some(entry.records_before);
         }
-        // A number is never given out twice, whatever the entries say.
-        let records = entry.tally().records.max(self.tally.records);
-        (self.tally, self.is_marked) = (Tally { records, ..entry.tally() }, entry.kind == Kind::Mark);
-        self.is_used |= entry.kind != Kind::Summary;
+        // A record number is never used twice, whatever the entries say.
+        let records = entry.totals().records.max(self.totals.records);
+        self.totals = SectorTotals { records, ..entry.totals() };
+        self.ends_with_mark = entry.kind == EntryKind::Mark;
+        self.is_used |= entry.kind != EntryKind::Summary;
     }
 }
 
-/// Sets up the log and the checkpoint from the storage. Returns the number of records that it discards after a gap.
-pub(super) async fn recover(log: &mut Log<'_, impl Storage>, checkpoint: &mut Checkpoint) -> Result<u16, LogError> {
+/// Restores the log and the checkpoint from the storage. Returns the number of records that are discarded after a gap.
+pub(super) async fn recover(
+    log: &mut SectorLog<'_, impl Storage>,
+    checkpoint: &mut Checkpoint,
+) -> Result<u16, LogError> {
     let durable = log.durable();
     let buffer = &mut log.buffer;
-    let (is_flash, is_torn) = (buffer.geometry().medium == Medium::Flash, buffer.reset());
-    // What a crashed process has left in a cache must not be taken for durable.
+    let is_flash = buffer.geometry().medium == Medium::Flash;
+    buffer.reset();
+    // Bytes that a crashed process has left in a cache must not be mistaken for durable ones.
     buffer.sync().await?;
-    // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
-    let is_known = durable != Extent::EMPTY;
-    if !has_header(buffer, if is_known && is_flash { BUSY_POLLS } else { 0 }).await? {
-        if is_known {
-            return Err(LogError::RolledBack);
-        }
-        // The flash may become idle in the middle of the check.
-        if !is_storage_blank(buffer).await? && !has_header(buffer, 0).await? {
-            return Err(LogError::Foreign);
-        }
-    }
-    let (mut head, mut last_serial, mut below) = (None::<Head>, 0, u64::MAX);
+    check_is_outbox_or_blank(buffer, durable).await?;
+
+    // Visit the sectors from the newest to the oldest. The first used one is the head, and the first checkpoint ends the search.
+    let mut head: Option<HeadSector> = None;
+    let mut last_serial = 0;
+    let mut previous_serial = u64::MAX;
     // The records before this number may have been sent under a checkpoint that is damaged.
-    let (mut unaccounted, mut lacks_mark, mut discarded) = (0, false, 0);
+    let mut maybe_sent_end = 0;
+    let mut lacks_mark = false;
+    let mut discarded = 0;
     checkpoint.clear();
-    while let Some(header) = newest_below(buffer, below).await? {
-        (last_serial, below) = (last_serial.max(header.serial), header.serial);
-        let (survey, is_clean) = survey(buffer, &header).await?;
+    while let Some(header) = newest_header_before(buffer, previous_serial).await? {
+        last_serial = last_serial.max(header.serial);
+        previous_serial = header.serial;
+        let sector = scan_sector(buffer, &header).await?;
         if head.is_none() {
-            if !survey.is_used {
+            if !sector.is_used {
                 continue;
             }
-            // A torn entry in a later sector could become readable, and make that the head.
-            let is_open = is_clean && header.serial == last_serial && !(is_flash && is_torn);
-            head = Some(Head { header, tally: survey.tally, is_open, last_serial });
-            discarded = survey.discarded;
-            lacks_mark = is_open && !is_flash && !survey.is_marked;
-            unaccounted = survey.before_damage.map_or(0, |records| header.first + u64::from(records));
+            // A torn entry in a later sector could become readable, and make that sector the head.
+            let is_newest = header.serial == last_serial;
+            let has_torn_unit = is_flash && buffer.is_torn();
+            let is_open = sector.can_append && is_newest && !has_torn_unit;
+            head = Some(HeadSector { header, totals: sector.totals, is_open, last_serial });
+            discarded = sector.discarded;
+            lacks_mark = is_open && !is_flash && !sector.ends_with_mark;
+            maybe_sent_end =
+                sector.records_before_lost_checkpoint.map_or(0, |records| header.first_record + u64::from(records));
         }
-        if let Some(offset) = survey.checkpoint {
-            let entry = next_entry(buffer, &header, survey.tally.end, &mut Scan::at(offset)).await?;
+        if let Some(offset) = sector.checkpoint_offset {
+            let entry = next_entry(buffer, &header, sector.totals.end, &mut EntryScanner::at(offset)).await?;
             if let Some(entry) = entry.filter(|entry| entry.offset == offset) {
                 require_body(buffer, &entry)?;
-                if checkpoint.decode(body(buffer, header.index, &entry)) {
-                    // It knows of no records after itself, such as those that will follow this start.
-                    checkpoint.reconcile(header.first + u64::from(entry.index), 0);
+                let is_valid = checkpoint.decode(loaded_body(buffer, header.index, &entry));
+                if is_valid {
+                    // A checkpoint cannot refer to later records, such as the ones that will follow this recovery.
+                    checkpoint.reconcile(header.first_record + u64::from(entry.records_before), 0);
                     break;
                 }
             }
-            unaccounted = u64::MAX;
+            maybe_sent_end = u64::MAX;
         }
         // The records before the oldest sector have been forwarded.
-        checkpoint.cursor = header.first;
+        checkpoint.cursor = header.first_record;
     }
-    let mut head = head.unwrap_or(Head { last_serial, ..Head::default() });
-    // Another driver has padded its last write to its own unit.
+
+    let mut head = head.unwrap_or(HeadSector { last_serial, ..HeadSector::default() });
+    // A driver with a larger unit has padded the last write to that unit.
     if buffer.stored_geometry().unit_len > buffer.geometry().unit_len {
-        head.tally.end = buffer.stored_geometry().round_up(head.tally.end);
+        head.totals.end = buffer.stored_geometry().align_up(head.totals.end);
     }
-    if head.extent() < durable {
+    if head.write_progress() < durable {
         return Err(LogError::RolledBack);
     }
     log.resume(head, lacks_mark);
-    checkpoint.reconcile(log.end(), unaccounted);
+    checkpoint.reconcile(log.end(), maybe_sent_end);
     if discarded > 0 {
         warn!("the outbox discards its last {} records: their sync did not end, or the disk is damaged", discarded);
     }
     Ok(discarded)
 }
 
-/// Passes the head's notes and records to a handler, which its summary brings up to date.
-pub(super) async fn recall(log: &mut Log<'_, impl Storage>, handler: &mut impl Handler) -> Result<(), LogError> {
+/// Fails unless the storage has a header, or is blank and nothing is known to be `durable` in it.
+async fn check_is_outbox_or_blank(
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    durable: WriteProgress,
+) -> Result<(), LogError> {
+    // Busy flash reads as blank, until its canceled write or erase has ended. So read nothing else until a header appears.
+    let expects_header = durable != WriteProgress::EMPTY;
+    let polls = if expects_header && buffer.geometry().medium == Medium::Flash { BUSY_POLLS } else { 0 };
+    if has_header(buffer, polls).await? {
+        return Ok(());
+    }
+    if expects_header {
+        return Err(LogError::RolledBack);
+    }
+    // The flash may become idle in the middle of the check, so look for a header once more.
+    if is_storage_blank(buffer).await? || has_header(buffer, 0).await? { Ok(()) } else { Err(LogError::Foreign) }
+}
+
+/// Passes the head's summary, notes and records to a handler, which restores the handler's state.
+pub(super) async fn replay_head_sector(
+    log: &mut SectorLog<'_, impl Storage>,
+    handler: &mut impl Handler,
+) -> Result<(), LogError> {
     handler.apply(Logged::Start);
-    let (Head { header, tally, .. }, mut scan) = (*log.head(), Scan::at(log.geometry().entries().start));
+    let HeadSector { header, totals, .. } = *log.head();
+    let mut scanner = EntryScanner::at(log.geometry().entries().start);
     let mut records = 0;
-    while let Some(entry) = next_entry(&mut log.buffer, &header, tally.end, &mut scan).await? {
+    while let Some(entry) = next_entry(&mut log.buffer, &header, totals.end, &mut scanner).await? {
         // The count includes the records that are damaged.
-        while records < entry.tally().records {
+        while records < entry.totals().records {
             handler.apply(Logged::Record);
             records += 1;
         }
-        if matches!(entry.kind, Kind::Note | Kind::Summary) {
+        if matches!(entry.kind, EntryKind::Note | EntryKind::Summary) {
             require_body(&mut log.buffer, &entry)?;
-            handler.apply(Logged::Note(body(&log.buffer, header.index, &entry)));
+            handler.apply(Logged::Note(loaded_body(&log.buffer, header.index, &entry)));
         }
     }
     Ok(())
 }
 
-/// Whether any sector has a header. It tries every sector once, and goes on around the ring until it has tried `polls`.
-async fn has_header(buffer: &mut Buffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
+/// Whether any sector has a header. It tries every sector once, and continues around the ring until it has tried `polls` sectors.
+async fn has_header(buffer: &mut LogBuffer<'_, impl Storage>, polls: u32) -> Result<bool, LogError> {
     let sectors = buffer.geometry().sectors;
     for poll in 0..polls.max(sectors) {
         let index = poll.checked_rem(sectors).unwrap_or(0);
@@ -157,8 +188,12 @@ async fn has_header(buffer: &mut Buffer<'_, impl Storage>, polls: u32) -> Result
     Ok(false)
 }
 
-async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Result<Option<Header>, LogError> {
-    let mut newest: Option<Header> = None;
+/// The header with the highest serial below `serial`.
+async fn newest_header_before(
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    serial: u64,
+) -> Result<Option<SectorHeader>, LogError> {
+    let mut newest: Option<SectorHeader> = None;
     for index in 0..buffer.geometry().sectors {
         if let Some(header) = read_header(buffer, index).await? {
             if header.serial < serial && newest.is_none_or(|other| other.serial < header.serial) {
@@ -169,21 +204,31 @@ async fn newest_below(buffer: &mut Buffer<'_, impl Storage>, serial: u64) -> Res
     Ok(newest)
 }
 
-/// The entries of a sector that count, and whether new ones can follow them.
-async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Result<(Survey, bool), LogError> {
+/// Reads all entries of a sector, and returns what they say up to the last one that counts.
+async fn scan_sector(
+    buffer: &mut LogBuffer<'_, impl Storage>,
+    header: &SectorHeader,
+) -> Result<ScannedSector, LogError> {
     let geometry = buffer.geometry();
-    let (is_flash, entries) = (geometry.medium == Medium::Flash, geometry.entries());
-    let mut all = Survey { tally: Tally { end: entries.start, ..Tally::default() }, ..Survey::default() };
-    let (mut counted, mut has_gap) = (all, false);
+    let is_flash = geometry.medium == Medium::Flash;
+    let entries = geometry.entries();
+    let mut all = ScannedSector {
+        totals: SectorTotals { end: entries.start, ..SectorTotals::default() },
+        ..ScannedSector::default()
+    };
+    let mut counted = all;
+    let mut has_gap = false;
     loop {
-        let mut scan = Scan::at(all.tally.end);
-        let Some(entry) = next_entry(buffer, header, entries.end, &mut scan).await? else {
-            counted.discarded = all.tally.records - counted.tally.records;
-            let is_clean = if is_flash { scan.is_blank_from(geometry.round_up(all.tally.end)) } else { !has_gap };
-            return Ok((counted, is_clean));
+        let mut scanner = EntryScanner::at(all.totals.end);
+        let Some(entry) = next_entry(buffer, header, entries.end, &mut scanner).await? else {
+            counted.discarded = all.totals.records - counted.totals.records;
+            counted.can_append =
+                if is_flash { scanner.is_blank_from(geometry.align_up(all.totals.end)) } else { !has_gap };
+            return Ok(counted);
         };
         // The padding itself may be missing, if a write has failed after its last entry.
-        let follows_gap = entry.offset > geometry.round_up(all.tally.end) || entry.index != all.tally.records;
+        let follows_gap =
+            entry.offset > geometry.align_up(all.totals.end) || entry.records_before != all.totals.records;
         all.add(&entry);
         has_gap = (has_gap || follows_gap) && !is_flash && !entry.follows_sync;
         if !has_gap {
@@ -192,11 +237,13 @@ async fn survey(buffer: &mut Buffer<'_, impl Storage>, header: &Header) -> Resul
     }
 }
 
-async fn is_storage_blank(buffer: &mut Buffer<'_, impl Storage>) -> Result<bool, LogError> {
+/// Whether all sectors but [`FIRST_SECTOR`] are blank. Other bytes are read a second time before they count.
+async fn is_storage_blank(buffer: &mut LogBuffer<'_, impl Storage>) -> Result<bool, LogError> {
     let geometry = buffer.geometry();
     for sector in (0..geometry.sectors).filter(|sector| *sector != FIRST_SECTOR) {
         let is_sampled = geometry.medium == Medium::Disk && sector > 0;
-        let (mut offset, end) = (0, geometry.sector_len.min(if is_sampled { SAMPLE_LEN } else { u32::MAX }));
+        let end = if is_sampled { geometry.sector_len.min(SAMPLE_LEN) } else { geometry.sector_len };
+        let mut offset = 0;
         let mut is_second_read = false;
         while offset < end {
             buffer.load(sector, offset, 1, end).await?;

@@ -1,22 +1,22 @@
 //! The rules of forwarding.
 //!
-//! A *round* is the next records of the log, with one batch for each of their partitions, its *lanes*. Every *attempt* at it
-//! has an epoch of its own, in which each batch has the sequence number 0. A checkpoint with the round and the attempt
-//! is durable before anything is sent. After a start, the same batches are built again, and brokers recognize those that
-//! they have.
+//! A *round* is the next records of the log, with one batch for each of their partitions. Those partitions are the round's
+//! *lanes*. Every *attempt* at a round has a producer epoch of its own, in which each batch has the sequence number 0. A
+//! checkpoint with the round and the attempt is durable before anything is sent. After a restart, the same batches are built
+//! again, and brokers recognize the batches that they already have.
 //!
-//! A broker confirms a batch with known numbers without looking at its records. So the lane of a record depends on nothing
-//! but itself and the round's `Layout`s: if one is damaged, no other takes its place.
+//! A broker confirms a batch with a known producer ID, epoch and sequence range without looking at its records. So a record's lane
+//! depends only on the record and the round's [`TopicPartitioning`]s: if a record is damaged, no other record takes its place.
 //!
-//! A lane whose batch is refused is *repaired* after the others are stored: its records are sent in pieces, which halve
-//! until the culprit is alone. If a round has several lanes, all are refused and none is in doubt, the round is halved instead.
+//! A lane whose batch is refused is *repaired* after the other lanes are stored: its records are sent in *pieces*, which halve
+//! until the bad record is alone. If a round has several lanes, all are refused and none is in doubt, the round is halved instead.
 //!
 //! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
-//! A broker that remembers the producer takes only one batch with these numbers. So if it accepts the piece, it has not
-//! stored the original, and will refuse the original if that arrives late. Any other outcome of the piece proves nothing, and the
-//! round is counted as possible duplicates, unless the piece is a [probe](super::probe). The pieces of an epoch all start with
-//! the same record, so an equal count means the same records. Dropped or damaged records would break that rule, so they end
-//! the epoch.
+//! A broker that remembers the producer accepts only one batch with the sequence number 0 in this epoch. So if the broker accepts
+//! the piece, it has not stored the original batch, and will refuse the original if that arrives late. Any other outcome of the
+//! piece proves nothing, and the round is *counted* as possible duplicates, unless the piece is a [probe](super::probe). The pieces
+//! of an epoch all start with the same record, so an equal count means the same records. Dropped or damaged records would break
+//! that rule, so they end the epoch.
 
 use crate::platform::IS_HOST;
 use crate::producer::Numbers;
@@ -24,52 +24,55 @@ use crate::slot::TopicSlot;
 use core::ops::Range;
 use heapless::Vec;
 
-/// The most topics and lanes in a round. A record beyond them starts the next one.
+/// The most topics and lanes in a round. A record that would exceed them starts the next round.
 #[derive(Clone, Copy)]
-pub(super) struct Limits {
+pub(super) struct RoundLimits {
     pub topics: usize,
     pub lanes: usize,
 }
 
-impl Limits {
-    pub const SMALL: Self = Limits { topics: 4, lanes: 16 };
-    pub const LARGE: Self = if IS_HOST { Limits { topics: 64, lanes: 1024 } } else { Self::SMALL };
+impl RoundLimits {
+    pub const SMALL: Self = RoundLimits { topics: 4, lanes: 16 };
+    pub const LARGE: Self = if IS_HOST { RoundLimits { topics: 64, lanes: 1024 } } else { Self::SMALL };
 }
 
-/// It starts at the checkpoint's cursor.
+/// A range of records whose batches share a checkpoint. It starts at the checkpoint's cursor.
 #[derive(Debug, PartialEq)]
 pub(super) struct Round {
-    pub stage: Stage,
-    /// The number of the first record after it.
+    pub stage: RoundStage,
+    /// The number of the first record after the round.
     pub end: u64,
-    /// How many of its records could not be read.
+    /// How many of the round's records could not be read.
     pub missing: u64,
-    /// How many records before the cursor its batches still have, because they were dropped in flight. It is not stored.
-    pub dropped: u64,
-    /// Whether its records have been counted as possible duplicates.
+    /// How many records before the cursor are still in the batches, because they were dropped in flight. It is not stored.
+    pub dropped_in_flight: u64,
+    /// Whether the round's records have been counted as possible duplicates.
     pub is_counted: bool,
-    /// What may have been sent, and has no outcome yet.
-    pub attempt: Option<Attempt>,
+    /// The attempt that may have been sent, and has no outcome yet.
+    pub attempt: Option<RoundAttempt>,
     /// The attempt at the whole round, if it may have stored lanes that wait for their repair.
-    pub in_doubt: Option<Attempt>,
+    pub whole_attempt_in_doubt: Option<RoundAttempt>,
     /// How often a probe for the attempt's piece was out of order.
     pub refused_probes: u8,
-    pub layouts: Vec<Layout, { Limits::LARGE.topics }>,
-    /// The lanes to repair. The last one comes first.
-    pub lanes: Vec<Lane, { Limits::LARGE.lanes }>,
+    pub topics: Vec<TopicPartitioning, { RoundLimits::LARGE.topics }>,
+    /// The lanes to repair. The last one is repaired first.
+    pub lanes: Vec<Lane, { RoundLimits::LARGE.lanes }>,
 }
 
+/// Which of a round's records are being sent.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Stage {
+pub(super) enum RoundStage {
+    /// No round is open.
     Closed,
-    /// The attempt has all lanes.
+    /// The attempt has a batch for each lane.
     Whole,
-    /// The attempt, if any, has these records of the last lane. Its earlier ones are settled.
+    /// The attempt, if any, has the last lane's records in this range. The lane's earlier records are stored or refused.
     Repair(Range<u64>),
 }
 
+/// The producer ID and epoch with which batches were sealed, and when that was.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Attempt {
+pub(super) struct RoundAttempt {
     pub producer_id: i64,
     pub epoch: i16,
     /// Milliseconds since 1970, or -1 without a clock.
@@ -78,99 +81,109 @@ pub(super) struct Attempt {
     pub started_uptime: Option<u64>,
 }
 
-/// What decides the partitions of a topic's records.
+/// How a round assigns a topic's records to partitions. The assignment stays the same throughout the round.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Layout {
-    /// The CRC-32C of the name.
-    pub hash: u32,
-    pub partitions: i32,
+pub(super) struct TopicPartitioning {
+    /// The CRC-32C of the topic's name.
+    pub name_hash: u32,
+    pub partition_count: i32,
     /// The partition for records without a key.
-    pub keyless: i32,
-    /// The producer's slot for the topic, once a record has shown its name.
+    pub keyless_partition: i32,
+    /// The producer's slot for the topic, once a record has supplied the name. It is not stored.
     pub slot: Option<TopicSlot>,
     /// The highest partition that the outbox has chosen for a record of the attempt, or -1. It is not stored.
     pub highest_chosen: i32,
 }
 
-impl Layout {
-    pub const fn new(hash: u32, partitions: i32, keyless: i32) -> Self {
-        Layout { hash, partitions, keyless, slot: None, highest_chosen: -1 }
+impl TopicPartitioning {
+    pub const fn new(name_hash: u32, partition_count: i32, keyless_partition: i32) -> Self {
+        TopicPartitioning { name_hash, partition_count, keyless_partition, slot: None, highest_chosen: -1 }
     }
 }
 
+/// One partition of one of the round's topics.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Lane {
-    /// The index of the topic's layout.
+    /// The topic's index in [`Round::topics`].
     pub topic: u8,
     pub partition: i32,
 }
 
 impl Round {
     pub const CLOSED: Self = Round {
-        stage: Stage::Closed,
+        stage: RoundStage::Closed,
         end: 0,
         missing: 0,
-        dropped: 0,
+        dropped_in_flight: 0,
         is_counted: false,
         attempt: None,
-        in_doubt: None,
+        whole_attempt_in_doubt: None,
         refused_probes: 0,
-        layouts: Vec::new(),
+        topics: Vec::new(),
         lanes: Vec::new(),
     };
 
     pub fn is_open(&self) -> bool {
-        self.stage != Stage::Closed
+        self.stage != RoundStage::Closed
     }
 
-    /// The same as assigning `CLOSED`, without its bytes on the stack.
+    /// Has the same effect as assigning `CLOSED`, without a copy of that large value on the stack.
     pub fn close(&mut self) {
-        (self.stage, self.end, self.missing, self.is_counted, self.attempt) = (Stage::Closed, 0, 0, false, None);
-        self.dropped = 0;
-        self.in_doubt = None;
+        self.stage = RoundStage::Closed;
+        self.end = 0;
+        self.missing = 0;
+        self.dropped_in_flight = 0;
+        self.is_counted = false;
+        self.attempt = None;
+        self.whole_attempt_in_doubt = None;
         self.refused_probes = 0;
-        self.layouts.clear();
+        self.topics.clear();
         self.lanes.clear();
     }
 
-    /// The number of the first record after those that the attempt has, or that the next one may take.
+    /// The number of the first record after the current attempt, or the limit for the next attempt.
     pub fn attempt_end(&self) -> u64 {
         match &self.stage {
-            Stage::Closed | Stage::Whole => self.end,
-            Stage::Repair(piece) => piece.end.min(self.end),
+            RoundStage::Closed | RoundStage::Whole => self.end,
+            RoundStage::Repair(piece) => piece.end.min(self.end),
         }
     }
 
-    /// Whether a record in a lane belongs to the attempt, or may belong to the next one.
-    pub fn wants(&self, number: u64, lane: Lane) -> bool {
+    /// Whether a record in a lane belongs to the current attempt, or may belong to the next one.
+    pub fn is_in_attempt(&self, number: u64, lane: Lane) -> bool {
         match &self.stage {
-            Stage::Closed | Stage::Whole => true,
-            Stage::Repair(piece) => piece.contains(&number) && self.lanes.last() == Some(&lane),
+            RoundStage::Closed | RoundStage::Whole => true,
+            RoundStage::Repair(piece) => piece.contains(&number) && self.lanes.last() == Some(&lane),
         }
     }
 
-    /// Notes a refused batch of the whole round.
-    pub fn add_repair(&mut self, topic: TopicSlot, partition: i32) {
-        let topic = (0..).zip(&self.layouts).find(|(_, layout)| layout.slot == Some(topic)).map(|(index, _)| index);
-        let is_added = topic.is_some_and(|topic| self.lanes.push(Lane { topic, partition }).is_ok());
+    /// Adds the lane of a batch that has failed in the attempt at the whole round.
+    pub fn add_lane_to_repair(&mut self, slot: TopicSlot, partition: i32) {
+        let index = self.topics.iter().position(|topic| topic.slot == Some(slot));
+        let is_added = match index.map(u8::try_from) {
+            Some(Ok(topic)) => self.lanes.push(Lane { topic, partition }).is_ok(),
+            _ => false,
+        };
         debug_assert!(is_added, "a round has room for all of its lanes");
     }
 
-    /// Goes on with the last lane from a record, in a new epoch.
+    /// Continues the repair of the last lane from a record, in a new epoch.
     pub fn repair_from(&mut self, number: u64) {
-        (self.stage, self.attempt) = (Stage::Repair(number..self.end), None);
+        self.stage = RoundStage::Repair(number..self.end);
+        self.attempt = None;
         self.refused_probes = 0;
     }
 
-    /// Starts the repair of the last lane.
-    pub fn repair_lane(&mut self, cursor: u64) {
+    /// Starts the repair of the last lane. Its first piece keeps the epoch of the whole round, if that attempt is in doubt.
+    pub fn start_lane_repair(&mut self, cursor: u64) {
         self.repair_from(cursor);
-        self.attempt = self.in_doubt;
+        self.attempt = self.whole_attempt_in_doubt;
     }
 }
 
-impl Attempt {
-    pub fn numbers(&self) -> Numbers {
+impl RoundAttempt {
+    /// The producer ID, epoch and base sequence of each batch of the attempt.
+    pub fn batch_numbers(&self) -> Numbers {
         Numbers { producer_id: self.producer_id, epoch: self.epoch, sequence: 0 }
     }
 }

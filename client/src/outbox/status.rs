@@ -1,7 +1,7 @@
-//! What an outbox says about itself.
+//! The backlog and the counters that an outbox reports.
 
 use super::checkpoint::Checkpoint;
-use super::log::{Log, Place};
+use super::log::{LogPosition, SectorLog};
 use super::obstacle::Obstacle;
 use super::storage::Storage;
 
@@ -12,13 +12,13 @@ use super::storage::Storage;
 pub struct Status {
     /// The records that wait, including those that are being forwarded.
     pub records: u64,
-    /// The bytes of storage from the oldest of them to the end of the log.
+    /// The bytes of storage from the oldest waiting record to the end of the log.
     pub bytes: u64,
-    /// The bytes of storage that can still take records.
+    /// The bytes of storage that are still free for records.
     pub free_bytes: u64,
-    /// How long ago the oldest of them was accepted, if the date was known then and is known now.
+    /// How long ago the oldest waiting record was accepted, if the date was known then and is known now.
     pub age_ms: Option<u64>,
-    /// Why they do not move, if they do not.
+    /// Why the waiting records cannot be forwarded, if they cannot.
     pub obstacle: Option<Obstacle>,
     /// The records that were ever accepted. It is also the [number](super::StoredRecord::number) of the next one.
     pub accepted: u64,
@@ -26,16 +26,17 @@ pub struct Status {
     ///
     /// - Their outcome was unknown, and the broker may have forgotten the producer: their timestamps are older than about 22
     ///   hours, or there is no wall clock. With `log_append_time`, the time since they were first sent counts instead.
-    /// - Their outcome was unknown, then their batch was refused or could not be built again, and the broker did not take its
+    /// - Their outcome was unknown, then their batch was refused or could not be built again, and the broker did not accept its
     ///   first part either.
     /// - Their topic had fewer partitions than before, so they were partitioned again.
     /// - The storage is damaged where it may have said what was sent.
     pub possible_duplicates: u64,
-    /// The records that the cluster would never take.
+    /// The records that the cluster would never accept.
     pub refused: u64,
-    /// The records that made room with [`WhenFull::DropOldest`](super::WhenFull::DropOldest). Those in flight may be stored.
+    /// The records that [`WhenFull::DropOldest`](super::WhenFull::DropOldest) has discarded. The cluster may have any that
+    /// were in flight.
     pub dropped: u64,
-    /// The records that could not be read when their turn came.
+    /// The records that could not be read when they were due to be forwarded.
     pub damaged: u64,
     /// The records at the end of a disk's log that the latest start has discarded, because an entry before them was torn.
     /// They were not confirmed, unless the disk is damaged there. This number is not stored.
@@ -43,12 +44,17 @@ pub struct Status {
 }
 
 impl Status {
-    /// The status of a log whose oldest waiting record is at `place`.
-    pub(super) fn of(log: &Log<'_, impl Storage>, checkpoint: &Checkpoint, place: Place, discarded: u16) -> Self {
+    /// The status of a log whose oldest waiting record is at `position`.
+    pub(super) fn of(
+        log: &SectorLog<'_, impl Storage>,
+        checkpoint: &Checkpoint,
+        position: LogPosition,
+        discarded: u16,
+    ) -> Self {
         let records = log.end().saturating_sub(checkpoint.cursor);
         Status {
             records,
-            bytes: if records > 0 { log.len_from(place) } else { 0 },
+            bytes: if records > 0 { log.len_from(position) } else { 0 },
             free_bytes: log.free_len(),
             age_ms: None,
             obstacle: None,

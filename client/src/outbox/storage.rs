@@ -88,15 +88,17 @@ impl Geometry {
             && (1 << 10..=1 << 24).contains(&self.sector_len)
             && self.unit_len.is_power_of_two()
             && self.unit_len <= self.sector_len / 8
-            && self.round_down(self.sector_len) == self.sector_len
+            && self.align_down(self.sector_len) == self.sector_len
     }
 
-    pub(super) fn round_down(&self, offset: u32) -> u32 {
+    /// The start of the unit that contains `offset`.
+    pub(super) fn align_down(&self, offset: u32) -> u32 {
         offset & !(self.unit_len - 1)
     }
 
-    pub(super) fn round_up(&self, offset: u32) -> u32 {
-        self.round_down(offset + (self.unit_len - 1))
+    /// The first unit boundary at or after `offset`.
+    pub(super) fn align_up(&self, offset: u32) -> u32 {
+        self.align_down(offset + (self.unit_len - 1))
     }
 }
 

@@ -32,6 +32,7 @@ extern "C" fn main() -> i32 {
         connection::cluster();
         producer::producer();
         outbox::outbox();
+        outbox::appender();
         outbox::contents();
         consumers::partitions();
         consumers::group();

@@ -1,4 +1,4 @@
-//! `Outbox` and `Contents`, on a storage that may return anything and may keep any call waiting.
+//! `Outbox`, `Appender` and `Contents`, on a storage that may return anything and may keep any call waiting.
 
 use crate::{display, drive, now, unknown};
 use core::future::poll_fn;
@@ -7,7 +7,8 @@ use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{
-    Contents, Geometry, Handler, Logged, Medium, Obstacle, Outbox, OutboxConfig, OutboxError, Storage, StoredRecord,
+    Appender, Contents, Geometry, Handler, Logged, Medium, Obstacle, Outbox, OutboxConfig, OutboxError, Storage,
+    StoredRecord,
 };
 use kafka_view_client::producer::{Memory, Record};
 
@@ -39,6 +40,13 @@ pub fn outbox() {
     black_box((outbox.storage(), outbox.error_message(), outbox.login_failure()));
     black_box((outbox.handler(), outbox.accepts_cluster(unknown())));
     black_box(outbox.handler_mut());
+}
+
+pub fn appender() {
+    let Ok(mut appender) = Appender::new(Any, unknown(), unknown()) else { return };
+    let record = Record::new(unknown(), unknown());
+    let _ = finish(black_box(&mut appender).append(black_box(&record), unknown()));
+    let _ = finish(black_box(&mut appender).sync());
 }
 
 pub fn contents() {

@@ -1,0 +1,307 @@
+//! Builds the batches of an attempt.
+//!
+//! The outbox calls `begin_attempt`, then `offer_record` for each readable record until one does not fit, and finally
+//! `seal_attempt`. The sealed batches wait in the producer until the checkpoint with the attempt is durable.
+
+use super::{Forwarder, ForwarderPhase, InFlightAttempt, RepairResumePoint, SendPermission};
+use crate::error::Error;
+use crate::outbox::log::LogPosition;
+use crate::outbox::probe::RepairPieceKind;
+use crate::outbox::record::RecordBody;
+use crate::outbox::round::{Lane, RoundAttempt, RoundStage, TopicPartitioning};
+use crate::producer::{Fit, OutboxProducer};
+use crate::time::Time;
+use core::ops::ControlFlow;
+use kafka_view::records::{crc32c, partition_for_key};
+
+/// The progress of one pass over a round's records, which fills the batches of an attempt.
+pub(in crate::outbox) struct AttemptBuilder {
+    kind: AttemptKind,
+    /// If set, the first record that would be added is refused with this error instead.
+    requested_refusal: Option<Error>,
+    /// The number of readable records from the cursor up to the current one.
+    readable_count: u64,
+    /// The number of the first record that was added, or that could not be added.
+    first_record: u64,
+    added_count: usize,
+    /// Why a record that the attempt needs could not be added.
+    error: Option<Error>,
+}
+
+/// Which records an attempt sends, and in which epoch.
+#[derive(Clone, Copy, PartialEq)]
+enum AttemptKind {
+    /// The first attempt at a new round, in a new epoch.
+    NewRound,
+    /// The next piece of a repair, in a new epoch.
+    NextPiece,
+    /// An attempt in doubt, in its old epoch. It is rebuilt after a restart, or to split its piece.
+    Repeat(RoundAttempt),
+}
+
+impl Forwarder<'_> {
+    /// Begins the next attempt, if records before `log_end` are waiting and the cluster is ready for them.
+    pub fn begin_attempt(&mut self, log_end: u64, now: Time) -> Option<AttemptBuilder> {
+        if !matches!(self.phase, ForwarderPhase::Idle | ForwarderPhase::Waiting(_)) {
+            return None;
+        }
+        // If the refusal cannot be carried out now, it must not hit another record later.
+        let requested_refusal = self.requested_refusal.take();
+        let has_settled = self.is_settling && !self.checkpoint.round.is_open();
+        if self.checkpoint.cursor >= log_end || self.is_paused || has_settled {
+            self.phase = ForwarderPhase::Idle;
+            return None;
+        }
+        self.phase = ForwarderPhase::Waiting(None);
+        let brokers = &mut self.producer.cluster.brokers;
+        brokers.expire_partition_counts(now.uptime());
+        let Some(cluster) = brokers.cluster_id() else {
+            brokers.refresh();
+            return None;
+        };
+        if !self.checkpoint.accepts_cluster(cluster) {
+            return None;
+        }
+
+        let round = &mut self.checkpoint.round;
+        let kind = match round.attempt {
+            Some(attempt) => AttemptKind::Repeat(attempt),
+            None if !self.producer.has_id() => return None,
+            None if round.is_open() => AttemptKind::NextPiece,
+            None => {
+                round.end = log_end;
+                AttemptKind::NewRound
+            }
+        };
+        if round.attempt.is_none() {
+            self.piece_kind = RepairPieceKind::Ordinary;
+        }
+        for topic in &mut round.topics {
+            topic.slot = None;
+            topic.highest_chosen = -1;
+        }
+        self.resume_point = match &round.stage {
+            RoundStage::Repair(piece) => self.resume_point.filter(|point| point.number <= piece.start),
+            RoundStage::Closed | RoundStage::Whole => None,
+        };
+        let readable_count = self.resume_point.map_or(0, |point| point.readable_before);
+        Some(AttemptBuilder { kind, requested_refusal, readable_count, first_record: 0, added_count: 0, error: None })
+    }
+
+    /// Offers the next readable record before the [attempt's end](crate::outbox::round::Round::attempt_end). Breaks if the
+    /// record cannot be added.
+    pub fn offer_record(
+        &mut self,
+        builder: &mut AttemptBuilder,
+        number: u64,
+        position: LogPosition,
+        body: &RecordBody<'_>,
+    ) -> ControlFlow<()> {
+        if matches!(&self.checkpoint.round.stage, RoundStage::Repair(piece) if number <= piece.start) {
+            self.resume_point = Some(RepairResumePoint { number, position, readable_before: builder.readable_count });
+        }
+        let Err(error) = self.add_record(builder, number, body) else { return ControlFlow::Continue(()) };
+        if builder.added_count == 0 {
+            builder.first_record = number;
+        }
+        let round = &mut self.checkpoint.round;
+        match (builder.kind, &mut round.stage) {
+            // A repeated round needs all of its records, and any attempt needs at least one.
+            (AttemptKind::Repeat(_), RoundStage::Whole) => builder.error = Some(error),
+            _ if builder.added_count == 0 => builder.error = Some(error),
+            // Otherwise the attempt ends before this record.
+            (_, RoundStage::Repair(piece)) => piece.end = number,
+            _ => round.end = number,
+        }
+        ControlFlow::Break(())
+    }
+
+    /// Adds a record to its lane's batch, unless the record is outside the piece that is being repaired.
+    fn add_record(&mut self, builder: &mut AttemptBuilder, number: u64, body: &RecordBody<'_>) -> Result<(), Error> {
+        // If the round lacks the record's topic, the record was unreadable when the round began.
+        let Some(lane) = self.choose_lane(builder.kind, number, body)? else { return Ok(()) };
+        let round = &mut self.checkpoint.round;
+        let is_repair = matches!(round.stage, RoundStage::Repair(_));
+        let max_records = if is_repair { self.max_piece_records } else { self.max_round_records };
+        let is_in_attempt = round.is_in_attempt(number, lane);
+        if let Some(topic) = round.topics.get_mut(usize::from(lane.topic)).filter(|_| is_in_attempt) {
+            let fit = match builder.kind {
+                _ if builder.added_count >= max_records => return Err(Error::Full),
+                AttemptKind::Repeat(_) => self.piece_kind.batch_limit(),
+                _ if builder.requested_refusal.is_some() => return Err(Error::Full),
+                _ => Fit::New(self.limits.lanes),
+            };
+            let slot = self.producer.topic(body.topic)?;
+            topic.slot = Some(slot);
+            self.producer.add(slot, lane.partition, body.timestamp, body.content, fit)?;
+            if body.partition != Some(lane.partition) {
+                topic.highest_chosen = topic.highest_chosen.max(lane.partition);
+            }
+            if builder.added_count == 0 {
+                builder.first_record = number;
+            }
+            builder.added_count += 1;
+        }
+        builder.readable_count += 1;
+        Ok(())
+    }
+
+    /// Chooses a record's topic and partition. Returns `None` if the round does not have the topic.
+    fn choose_lane(&mut self, kind: AttemptKind, number: u64, body: &RecordBody<'_>) -> Result<Option<Lane>, Error> {
+        let name_hash = crc32c(body.topic.as_bytes());
+        let topics = &self.checkpoint.round.topics;
+        let index = topics.iter().position(|topic| topic.name_hash == name_hash).unwrap_or(topics.len());
+        if kind == AttemptKind::NewRound {
+            self.add_topic_to_round(index, body.topic, name_hash)?;
+        }
+        let round = &self.checkpoint.round;
+        let Some(topic) = round.topics.get(index) else { return Ok(None) };
+        let Ok(topic_index) = u8::try_from(index) else { return Ok(None) };
+
+        // `repartition_end` is not stored, so a record's lane must not depend on it. It only admits the record to a round.
+        // If the round has unreadable records, this record may never have been admitted.
+        let explicit = body.partition.filter(|partition| *partition < topic.partition_count);
+        let names_missing_partition = explicit != body.partition;
+        let needs_admission = kind == AttemptKind::NewRound || round.missing > 0;
+        if names_missing_partition && needs_admission && number >= self.repartition_end {
+            return Err(OutboxProducer::NO_SUCH_PARTITION);
+        }
+        let by_key = || partition_for_key(body.key()?, topic.partition_count as usize);
+        let partition = explicit.or_else(by_key).unwrap_or(topic.keyless_partition);
+        Ok(Some(Lane { topic: topic_index, partition }))
+    }
+
+    /// Makes sure that a new round has the topic at `index`, which is the end of the list for a topic that it lacks.
+    fn add_topic_to_round(&mut self, index: usize, name: &str, name_hash: u32) -> Result<(), Error> {
+        let slot = self.producer.topic(name)?;
+        let topics = &mut self.checkpoint.round.topics;
+        match topics.get(index) {
+            Some(topic) if topic.slot == Some(slot) => Ok(()),
+            None if index < self.limits.topics => {
+                let (partition_count, keyless_partition) = self.producer.layout(slot)?;
+                let mut topic = TopicPartitioning::new(name_hash, partition_count, keyless_partition);
+                topic.slot = Some(slot);
+                topics.push(topic).map_err(|_| Error::Full)
+            }
+            // The round has reached its limit of topics, or has another topic with the same hash.
+            _ => Err(Error::Full),
+        }
+    }
+
+    /// Seals the batches, which then wait for the checkpoint to be saved.
+    pub fn seal_attempt(&mut self, builder: &AttemptBuilder, log_end: u64, now: Time) {
+        if let Some(error) = builder.error {
+            return self.cancel_attempt(builder, error);
+        }
+        let unreadable_count = self.count_unreadable_records(builder);
+        let round = &self.checkpoint.round;
+        let is_empty = builder.added_count == 0;
+        match builder.kind {
+            // The piece's records are gone, so it can no longer show whether the records after it are stored.
+            AttemptKind::Repeat(_) if is_empty && round.attempt_end() < round.end => {
+                self.checkpoint.count_round_as_duplicates();
+                self.work_due_at = 0;
+            }
+            _ if is_empty => self.work_due_at = 0,
+            // The piece may start with another record than before, so it cannot keep its epoch.
+            AttemptKind::Repeat(_) if unreadable_count > 0 && round.stage != RoundStage::Whole => {
+                self.discard_batches();
+                self.abandon_attempt();
+                return self.return_unsent_records();
+            }
+            AttemptKind::Repeat(attempt) => self.seal_in_old_epoch(&attempt, now),
+            AttemptKind::NewRound | AttemptKind::NextPiece => {
+                if let Err(error) = self.seal_in_new_epoch(now) {
+                    return self.cancel_attempt(builder, error);
+                }
+            }
+        }
+        // The checkpoint is also saved before a repeat, because a torn checkpoint can be readable now and not later.
+        if !is_empty {
+            self.is_checkpoint_saved = false;
+        }
+        let round = &self.checkpoint.round;
+        let has_more_records = round.end < log_end || round.stage != RoundStage::Whole;
+        let linger_ms = self.producer.config().linger_ms;
+        self.phase = ForwarderPhase::Sending(InFlightAttempt {
+            permission: SendPermission::Nothing,
+            is_repeat: matches!(builder.kind, AttemptKind::Repeat(_)),
+            first_record: builder.first_record,
+            record_count: builder.added_count,
+            records_to_split: 0,
+            probed_batch_end: self.piece_kind.probed_batch_end(&self.checkpoint),
+            last_failure: None,
+            blocking_error: None,
+            next_attempt_at: if has_more_records { 0 } else { now.uptime() + u64::from(linger_ms) },
+        });
+    }
+
+    /// Returns how many records before the attempt's end were unreadable, and keeps the highest count in the round.
+    fn count_unreadable_records(&mut self, builder: &AttemptBuilder) -> u64 {
+        let round = &mut self.checkpoint.round;
+        let count = round.attempt_end().saturating_sub(self.checkpoint.cursor + builder.readable_count);
+        if count > round.missing {
+            warn!("{} records of the outbox are damaged, and are skipped", count - round.missing);
+            round.missing = count;
+        }
+        count
+    }
+
+    fn seal_in_old_epoch(&mut self, attempt: &RoundAttempt, now: Time) {
+        self.producer.seal_as_before(attempt.batch_numbers(), attempt.started_at, attempt.started_uptime, now);
+        if self.piece_kind == RepairPieceKind::Restored {
+            self.producer.rule_out_probes();
+        }
+        if self.producer.may_duplicate(now) {
+            self.checkpoint.count_round_as_duplicates();
+        }
+    }
+
+    /// Seals the batches, and puts the attempt into the checkpoint. Fails if the batches need another producer ID.
+    fn seal_in_new_epoch(&mut self, now: Time) -> Result<(), Error> {
+        let numbers = self.producer.seal(now).ok_or(Error::Full)?;
+        let round = &mut self.checkpoint.round;
+        round.attempt = Some(RoundAttempt {
+            producer_id: numbers.producer_id,
+            epoch: numbers.epoch,
+            started_at: now.unix_ms.unwrap_or(-1),
+            started_uptime: Some(now.uptime()),
+        });
+        if !round.is_open() {
+            round.stage = RoundStage::Whole;
+        }
+        self.checkpoint.cluster = self.producer.cluster.brokers.cluster_id();
+        Ok(())
+    }
+
+    /// Discards an attempt that cannot be built or sealed.
+    fn cancel_attempt(&mut self, builder: &AttemptBuilder, error: Error) {
+        self.discard_batches();
+        // A round's partition counts cannot change, so only a new round can wait for the partition.
+        if error == OutboxProducer::NO_SUCH_PARTITION && self.checkpoint.round.is_open() {
+            return self.abandon_round();
+        }
+        if matches!(builder.kind, AttemptKind::Repeat(_)) {
+            warn!("the outbox cannot build the batches that it has sent before its start: {}", error);
+            self.abandon_attempt();
+        } else if builder.added_count > 0 {
+            // The records wait for a producer ID.
+        } else if let Some(cause) = builder.requested_refusal {
+            self.phase = ForwarderPhase::Refusing { number: builder.first_record, cause, was_declined: false };
+            self.work_due_at = 0;
+        } else {
+            self.phase = ForwarderPhase::Waiting(Some(error).filter(|error| *error != Error::Full));
+            self.producer.cluster.brokers.refresh();
+        }
+        self.return_unsent_records();
+    }
+
+    /// Leaves the records of an attempt that was never sent to the next attempt.
+    fn return_unsent_records(&mut self) {
+        let round = &mut self.checkpoint.round;
+        match &round.stage {
+            RoundStage::Repair(piece) => round.repair_from(piece.start),
+            RoundStage::Closed | RoundStage::Whole => round.close(),
+        }
+    }
+}

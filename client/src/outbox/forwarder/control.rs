@@ -1,0 +1,96 @@
+//! The application's commands to the forwarder: pausing, settling, dropping, binding, repartitioning and refusing.
+
+use super::{Forwarder, ForwarderPhase, InFlightAttempt};
+use crate::outbox::checkpoint::Checkpoint;
+use crate::outbox::obstacle::Obstacle;
+use crate::outbox::round::RoundStage;
+use crate::producer::Failure;
+
+impl Forwarder<'_> {
+    pub fn set_paused(&mut self, is_paused: bool) {
+        if self.is_paused == is_paused {
+            return;
+        }
+        self.is_paused = is_paused;
+        self.work_due_at = 0;
+        // A repeated batch's age was computed from the wall clock, which may have been corrected during the pause.
+        let is_repeat = matches!(self.phase, ForwarderPhase::Sending(InFlightAttempt { is_repeat: true, .. }));
+        let may_have_wrong_age = is_repeat && self.producer.config().log_append_time && !self.producer.is_empty();
+        if !is_paused && may_have_wrong_age {
+            self.restart();
+        }
+    }
+
+    pub fn set_settling(&mut self, is_settling: bool) {
+        if self.is_settling != is_settling {
+            self.is_settling = is_settling;
+            self.work_due_at = 0;
+        }
+    }
+
+    /// Drops the records before `number`, to make room in a full outbox.
+    pub fn drop_before(&mut self, number: u64) {
+        // All pieces of an attempt must start with the same record.
+        let round = &self.checkpoint.round;
+        let cuts_piece =
+            matches!(&round.stage, RoundStage::Repair(piece) if piece.start < number && number < round.end);
+        if cuts_piece && round.attempt.is_some() {
+            self.abandon_attempt();
+        }
+        let Checkpoint { cursor, dropped, round, .. } = &mut self.checkpoint;
+        let count = number - *cursor;
+        warn!("the outbox is full, and drops {} records", count);
+        round.dropped_in_flight += count;
+        *dropped = dropped.wrapping_add(count);
+        *cursor = number;
+        self.resume_point = None;
+        self.is_checkpoint_saved = false;
+        if number >= round.end {
+            round.close();
+            self.restart();
+        }
+    }
+
+    /// Forwards only to the cluster whose ID has this hash, or with `None` to the next cluster that answers.
+    pub fn bind(&mut self, cluster: Option<u32>) {
+        if self.checkpoint.cluster != cluster {
+            // In the other cluster, the round's producer ID may belong to another producer.
+            self.abandon_round();
+            self.checkpoint.cluster = cluster;
+            self.rebootstrap_at = None;
+        }
+    }
+
+    /// Allows the records before `number` to be partitioned again if they name a partition that their topic lacks.
+    pub fn repartition_before(&mut self, number: u64) {
+        self.repartition_end = number;
+        self.work_due_at = 0;
+    }
+
+    /// Schedules the refusal of the record that a fault blocks. Returns whether there is a fault that belongs to a record.
+    pub fn refuse_next(&mut self) -> bool {
+        let cause = match self.phase {
+            ForwarderPhase::Waiting(Some(cause)) => cause,
+            ForwarderPhase::Sending(InFlightAttempt { blocking_error: Some(cause), .. }) => cause,
+            _ => return false,
+        };
+        if self.obstacle() != Some(Obstacle::Fault(cause)) {
+            return false;
+        }
+        if let ForwarderPhase::Sending(in_flight) = &mut self.phase {
+            // The blocked batches are withdrawn last, because the lane that fails last is repaired first.
+            let mut on_failure = |failure: &Failure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
+            self.producer.clear_unless(Some(cause), &mut on_failure);
+            self.producer.clear(&mut on_failure);
+            // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
+            let round = &self.checkpoint.round;
+            if round.whole_attempt_in_doubt.is_some() && round.stage == RoundStage::Whole {
+                self.checkpoint.count_round_as_duplicates();
+                self.checkpoint.round.whole_attempt_in_doubt = None;
+            }
+        }
+        self.requested_refusal = Some(cause);
+        self.work_due_at = 0;
+        true
+    }
+}

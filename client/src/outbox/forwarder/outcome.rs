@@ -1,0 +1,131 @@
+//! Decides what follows an attempt whose batches have all ended: the next round, the next piece of a repair, or the refusal
+//! of a record.
+
+use super::{Forwarder, ForwarderPhase, HandlerOutcome, InFlightAttempt};
+use crate::error::Error;
+use crate::outbox::checkpoint::Checkpoint;
+use crate::outbox::probe::RepairPieceKind;
+use crate::outbox::round::RoundStage;
+use crate::producer::{Failure, Reason};
+use crate::time::{NEVER, Time};
+
+/// How long to wait before a refused record is passed again to a handler that has declined it.
+const HANDLER_RETRY_MS: u64 = 1000;
+
+impl Forwarder<'_> {
+    /// Clears the work deadline, and finishes the attempt if all of its batches have ended. Returns whether that completes
+    /// the round, which moves the cursor.
+    pub fn finish_attempt(&mut self) -> bool {
+        self.work_due_at = NEVER;
+        let ForwarderPhase::Sending(attempt) = self.phase else { return false };
+        if !self.producer.is_empty() {
+            return false;
+        }
+        self.phase = ForwarderPhase::Idle;
+        self.is_checkpoint_saved = false;
+
+        // A repair reads the round once for each lane, and sends one lane at a time. A smaller round costs less.
+        let round = &mut self.checkpoint.round;
+        let are_all_too_large = attempt.records_to_split == attempt.record_count;
+        if round.stage == RoundStage::Whole && round.lanes.len() > 1 && are_all_too_large {
+            self.max_round_records = attempt.record_count / 2;
+            round.close();
+            return false;
+        }
+        self.max_round_records = usize::MAX;
+        self.resize_piece_or_refuse(&attempt);
+
+        self.piece_kind = RepairPieceKind::Ordinary;
+        let round = &mut self.checkpoint.round;
+        if let (RoundStage::Repair(piece), Some(end)) = (&mut round.stage, attempt.batch_end_to_restore()) {
+            // The broker probably has the original batch, and can only confirm it as a whole.
+            piece.end = end;
+            round.refused_probes += 1;
+            self.max_piece_records = usize::MAX;
+            self.piece_kind = RepairPieceKind::Restored;
+            return false;
+        }
+        self.select_next_piece(attempt.last_failure);
+
+        let Checkpoint { cursor, round, damaged, .. } = &mut self.checkpoint;
+        if !round.lanes.is_empty() {
+            return false;
+        }
+        *cursor = round.end;
+        *damaged = damaged.wrapping_add(round.missing);
+        round.close();
+        true
+    }
+
+    /// Halves the next piece if the broker has refused records, and doubles it otherwise. A record that was refused alone
+    /// during a repair goes to the handler.
+    fn resize_piece_or_refuse(&mut self, attempt: &InFlightAttempt) {
+        let is_whole_round = self.checkpoint.round.stage == RoundStage::Whole;
+        match attempt.last_failure {
+            Some(Failure { count: 1, reason: Reason::Records(cause), .. }) if !is_whole_round => {
+                self.phase = ForwarderPhase::Refusing { number: attempt.first_record, cause, was_declined: false };
+            }
+            Some(Failure { count, reason: Reason::Records(_), .. }) => self.max_piece_records = count.div_ceil(2),
+            _ => self.max_piece_records = self.max_piece_records.saturating_mul(2),
+        }
+    }
+
+    /// Moves the round to the records that have to be sent next. If there are none, the round is left without lanes.
+    fn select_next_piece(&mut self, failure: Option<Failure>) {
+        let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
+        let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
+        match failure {
+            Some(Failure { reason: Reason::ExceedsWindow, .. }) => {
+                self.piece_kind = RepairPieceKind::ProbeFor(piece.end);
+            }
+            // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
+            Some(failure) if failure.is_in_doubt && !round.is_counted => {}
+            Some(_) => round.repair_from(piece.start),
+            None if piece.end < round.end => round.repair_from(piece.end),
+            None => {
+                round.lanes.pop();
+                round.start_lane_repair(*cursor);
+            }
+        }
+    }
+
+    /// The number of the record that has to be passed to the handler, and why it was refused.
+    pub fn pending_refusal(&self) -> Option<(u64, Error)> {
+        match self.phase {
+            ForwarderPhase::Refusing { number, cause, .. } => Some((number, cause)),
+            _ => None,
+        }
+    }
+
+    /// Moves past the refused record, or schedules another try if the handler has declined it.
+    pub fn on_handler_outcome(&mut self, outcome: HandlerOutcome, now: Time) {
+        let ForwarderPhase::Refusing { number, cause, was_declined } = &mut self.phase else { return };
+        if outcome == HandlerOutcome::Declined {
+            *was_declined = true;
+            self.work_due_at = now.uptime() + HANDLER_RETRY_MS;
+            return;
+        }
+        if outcome == HandlerOutcome::Accepted {
+            warn!("record {} leaves the outbox, because it is refused: {}", *number, *cause);
+            let Checkpoint { cursor, round, refused, damaged, .. } = &mut self.checkpoint;
+            *refused = refused.wrapping_add(1);
+            if round.is_open() {
+                round.repair_from(*number + 1);
+            } else {
+                // Any records between the cursor and the refused one were unreadable.
+                *damaged = damaged.wrapping_add(*number - *cursor);
+                *cursor = *number + 1;
+            }
+        }
+        self.phase = ForwarderPhase::Idle;
+        self.is_checkpoint_saved = false;
+    }
+}
+
+impl InFlightAttempt {
+    /// The end of the original batch, if the attempt was a probe for that batch and was out of order.
+    fn batch_end_to_restore(&self) -> Option<u64> {
+        let is_out_of_order = self.last_failure.is_some_and(|failure| failure.reason == Reason::OutOfOrder);
+        self.probed_batch_end.filter(|_| is_out_of_order)
+    }
+}

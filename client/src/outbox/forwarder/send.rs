@@ -1,0 +1,112 @@
+//! The forwarder's work on the network: it sends the batches of an attempt, and records which of them fail.
+
+use super::{Forwarder, ForwarderPhase, InFlightAttempt, SendPermission};
+use crate::error::ProtocolError;
+use crate::outbox::checkpoint::Checkpoint;
+use crate::outbox::round::RoundStage;
+use crate::producer::{Failure, Reason};
+use crate::time::Time;
+
+impl Forwarder<'_> {
+    /// Runs one step, and returns the uptime at which the next step or the work on the storage is due.
+    pub fn advance(&mut self, now: Time) -> u64 {
+        let has_new_metadata_or_id = self.producer.begin(now);
+        if !self.is_paused && !matches!(self.phase, ForwarderPhase::Idle) {
+            let is_right_cluster = self.verify_cluster();
+            if is_right_cluster {
+                self.producer.request_id();
+            }
+        }
+        match self.phase {
+            ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
+            _ => self.advance_attempt(now),
+        }
+        self.producer.cluster.end().min(self.work_due_at)
+    }
+
+    /// Collects the outcomes of the attempt in flight, and sends its remaining batches if the stored checkpoint allows that.
+    fn advance_attempt(&mut self, now: Time) {
+        let ForwarderPhase::Sending(in_flight) = &mut self.phase else { return };
+        if in_flight.permission == SendPermission::Nothing {
+            return;
+        }
+        let mut on_failure = |failure: &Failure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
+        in_flight.blocking_error = self.producer.review(&mut on_failure);
+        let InFlightAttempt { permission, blocking_error, next_attempt_at, .. } = *in_flight;
+
+        if self.producer.is_empty() {
+            // No round follows while the outbox settles, so there is nothing to linger for.
+            self.schedule_work(if self.is_settling { 0 } else { next_attempt_at });
+        } else if self.is_paused {
+            // The clock may be wrong during a pause, so it cannot tell yet whether the round counts as possible duplicates.
+        } else if blocking_error.is_some() && self.should_repartition_round() {
+            warn!("a topic has fewer partitions than before, so its waiting records are partitioned again");
+            self.abandon_round();
+        } else if permission == SendPermission::WithoutDuplicates && self.producer.may_duplicate(now) {
+            self.checkpoint.count_round_as_duplicates();
+            self.is_checkpoint_saved = false;
+            self.work_due_at = 0;
+        } else if self.rebootstrap_at.is_none() {
+            self.producer.send_batches();
+        }
+    }
+
+    /// Whether the attempt waits for a missing partition that the outbox may have chosen itself, or is allowed to replace.
+    fn should_repartition_round(&self) -> bool {
+        let can_replace_any = self.checkpoint.cursor < self.repartition_end;
+        self.checkpoint.round.topics.iter().any(|topic| {
+            let highest = if can_replace_any { i32::MAX } else { topic.highest_chosen };
+            topic.slot.is_some_and(|slot| self.producer.waits_for_missing_partition(slot, highest))
+        })
+    }
+
+    /// Returns whether the known brokers belong to the cluster that the outbox is bound to. While they belong to another
+    /// cluster, it bootstraps again at intervals.
+    fn verify_cluster(&mut self) -> bool {
+        let brokers = &mut self.producer.cluster.brokers;
+        let Some(found) = brokers.cluster_id() else { return false };
+        if self.checkpoint.accepts_cluster(found) {
+            self.rebootstrap_at = None;
+            return true;
+        }
+        if self.rebootstrap_at.is_none() {
+            warn!("the outbox holds its records, because the bootstrap list leads to another cluster");
+        }
+        if brokers.context.poll_timer(self.rebootstrap_at.unwrap_or(0)).is_ready() {
+            self.rebootstrap_at = Some(brokers.context.after(brokers.context.config().request_timeout_ms));
+            brokers.rebootstrap(ProtocolError::OtherCluster.into());
+            brokers.context.wake();
+        }
+        false
+    }
+}
+
+impl InFlightAttempt {
+    /// Records a failed batch. A batch in doubt is either split within its epoch, or its round counts as possible duplicates.
+    pub(super) fn on_batch_failed(&mut self, checkpoint: &mut Checkpoint, failure: &Failure) {
+        self.last_failure = Some(*failure);
+        let round = &mut checkpoint.round;
+        let is_whole_round = round.stage == RoundStage::Whole;
+        if is_whole_round {
+            round.add_lane_to_repair(failure.topic, failure.partition);
+        }
+        if !failure.is_in_doubt {
+            // A single record cannot be split, so a smaller round would not help it.
+            if failure.is_too_large() && failure.count > 1 {
+                self.records_to_split += failure.count;
+            }
+            return;
+        }
+        let keeps_epoch = match failure.reason {
+            Reason::Records(_) => failure.count > 1 && !round.is_counted,
+            Reason::ExceedsWindow => true,
+            Reason::OutOfOrder => self.probed_batch_end.is_some(),
+            Reason::Producer | Reason::Withdrawn => false,
+        };
+        if !keeps_epoch {
+            checkpoint.count_round_as_duplicates();
+        } else if is_whole_round {
+            round.whole_attempt_in_doubt = round.attempt;
+        }
+    }
+}
