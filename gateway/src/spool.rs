@@ -1,38 +1,41 @@
 //! Listeners that store records on disk, and forward them when the cluster is reachable.
 //!
-//! A session of such a listener talks to a `broker` in this process. That passes each batch to its `topic`, whose `worker`
-//! has a thread and an outbox of its own:
+//! A session of such a listener talks to a `broker` in this process. The broker passes each batch to the `worker` of the batch's
+//! topic, which has a thread and an outbox of its own:
 //!
 //! | file | job |
 //! |---|---|
-//! | `registry.rs` | starts and retires workers as the configuration changes |
+//! | `registry.rs`, `worker_config.rs` | start, reconfigure and retire workers as the configuration changes |
 //! | `broker.rs`, `requests.rs`, `produce.rs` | answer a connection's requests |
-//! | `intake.rs` | checks a batch, and appends it |
-//! | `ledger.rs`, `sequences.rs` | what the outbox's notes say: the topic's settings and codec, and the clients' sequence numbers |
-//! | `linger.rs`, `codec.rs` | when records leave, and with which codec |
-//! | `trouble.rs`, `report.rs`, `backoff.rs` | why a backlog does not move, what the operator sees of that, and when to try again |
-//! | `folder.rs`, `refused.rs` | the files |
+//! | `topic.rs`, `queue.rs`, `refusal.rs` | carry batches to a worker, and its results back |
+//! | `append.rs` | validates a batch, and appends it |
+//! | `notes.rs`, `sequences.rs` | what the outbox's notes store: the topic's settings and codec, and the clients' sequence numbers |
+//! | `pending_retries.rs` | keeps batches in order while a refused one is being retried |
+//! | `linger.rs`, `codec.rs` | when records are forwarded, and with which codec |
+//! | `problem.rs`, `report.rs`, `backoff.rs` | why a backlog is stuck, what the operator sees of that, and when to try again |
+//! | `folder.rs`, `refused.rs`, `resize.rs` | the files |
 
+mod append;
 mod backoff;
 mod broker;
 mod codec;
 mod folder;
-mod intake;
-mod ledger;
 mod linger;
-mod plan;
+mod notes;
+mod pending_retries;
+mod problem;
 mod produce;
 mod queue;
+mod refusal;
 mod refused;
 mod registry;
 mod report;
 mod requests;
+mod resize;
 mod sequences;
-mod stragglers;
 mod topic;
-mod trouble;
-mod verdict;
 mod worker;
+mod worker_config;
 
 pub use broker::LocalBroker;
 pub use folder::{DiskError, check_disks};

@@ -1,6 +1,6 @@
-//! Pauses the forwarding while only an operator can help, because an outbox would try again every second.
+//! Pauses forwarding while only an operator can help, because an outbox would otherwise retry every second.
 
-use super::trouble::Trouble;
+use super::problem::ForwardingProblem;
 use crate::upstream::Upstream;
 use kafka_view_client::outbox::Obstacle;
 use std::time::Duration;
@@ -11,38 +11,41 @@ const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// A pause is the fault's age divided by this, so an early repair is noticed soon.
 const PAUSE_DIVISOR: u32 = 4;
 
-/// How long the outbox runs between two pauses on a fast link. That covers its own backoff.
+/// How long the outbox runs between two pauses on a fast link. That is longer than the outbox's own backoff.
 const MIN_TRIAL: Duration = Duration::from_millis(1500);
 
 /// How long a leader may be unreachable before that counts as a fault. An election takes less.
-const LEADER_PATIENCE: Duration = Duration::from_secs(60);
+const LEADER_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
+/// Alternates short trials with pauses that grow with the age of a fault.
 #[derive(Default)]
-pub struct Backoff {
+pub struct ForwardingBackoff {
     /// When the present fault began.
-    since: Option<Instant>,
-    phase: Phase,
+    fault_since: Option<Instant>,
+    phase: BackoffPhase,
 }
 
+/// Whether the outbox is running normally, on trial or paused.
 #[derive(Clone, Copy, Default, PartialEq)]
-enum Phase {
+enum BackoffPhase {
     #[default]
     Running,
-    /// The outbox runs until then, even if it still shows the fault.
+    /// The outbox runs until this time, even if it still shows the fault.
     Trying(Instant),
+    /// The outbox does not run until this time.
     Paused(Instant),
 }
 
 /// Whether the outbox may run.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Turn {
+pub enum BackoffDecision {
     Run,
-    /// The first turn after a pause.
+    /// The outbox runs for the first time after a pause.
     Retry,
     Pause,
 }
 
-/// When to retry after a trouble.
+/// When to retry after a forwarding problem.
 #[derive(Clone, Copy)]
 pub enum RetryPolicy {
     /// The cluster refuses the login, or lacks the topic. Discovery notices the repair.
@@ -56,64 +59,64 @@ pub enum RetryPolicy {
 }
 
 impl RetryPolicy {
-    pub fn of(trouble: &Trouble, topic: &str, upstream: &Upstream) -> Option<Self> {
-        match trouble {
+    pub fn of(problem: &ForwardingProblem, topic: &str, upstream: &Upstream) -> Option<Self> {
+        match problem {
             // Trying again costs nothing on the link.
-            Trouble::Obstacle(Obstacle::Handler(_)) => None,
-            _ if trouble.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
-            _ if trouble.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
-            _ if trouble.needs_operator() => Some(RetryPolicy::BackOff),
+            ForwardingProblem::Obstacle(Obstacle::Handler(_)) => None,
+            _ if problem.is_link_down() && upstream.needs_operator() => Some(RetryPolicy::AfterDiscovery),
+            _ if problem.needs_operator() && upstream.spooled.is_missing(topic) => Some(RetryPolicy::AfterDiscovery),
+            _ if problem.needs_operator() => Some(RetryPolicy::BackOff),
             _ if upstream.is_down(None) => Some(RetryPolicy::Immediately),
-            Trouble::Unanswered(_) => Some(RetryPolicy::BackOffAfterGracePeriod),
-            Trouble::Obstacle(_) => None,
+            ForwardingProblem::Unanswered(_) => Some(RetryPolicy::BackOffAfterGracePeriod),
+            ForwardingProblem::Obstacle(_) => None,
         }
     }
 }
 
-impl Backoff {
-    /// Starts over, because records have left or the plan has changed.
+impl ForwardingBackoff {
+    /// Starts over, because records have left or the worker's configuration has changed.
     pub fn reset(&mut self) {
-        *self = Backoff::default();
+        *self = ForwardingBackoff::default();
     }
 
-    /// `latency` is how long it takes to connect, log in and get an answer.
-    pub fn turn(&mut self, policy: Option<RetryPolicy>, latency: Duration) -> Turn {
+    /// Decides whether the outbox may run now. `latency` is how long it takes to connect, log in and get an answer.
+    pub fn decide(&mut self, policy: Option<RetryPolicy>, latency: Duration) -> BackoffDecision {
         let now = Instant::now();
-        let patience = match policy {
+        let grace_period = match policy {
             Some(RetryPolicy::AfterDiscovery) => {
-                self.since = None;
-                self.phase = Phase::Paused(now);
-                return Turn::Pause;
+                self.fault_since = None;
+                self.phase = BackoffPhase::Paused(now);
+                return BackoffDecision::Pause;
             }
             Some(RetryPolicy::Immediately) => {
                 self.reset();
-                return Turn::Run;
+                return BackoffDecision::Run;
             }
-            Some(RetryPolicy::BackOffAfterGracePeriod) => Some(LEADER_PATIENCE),
+            Some(RetryPolicy::BackOffAfterGracePeriod) => Some(LEADER_GRACE_PERIOD),
             Some(RetryPolicy::BackOff) => Some(Duration::ZERO),
             None => None,
         };
-        let trial = Phase::Trying(now + MIN_TRIAL + latency * 2);
-        match (self.phase, patience) {
-            (Phase::Paused(until), Some(_)) if now < until => return Turn::Pause,
-            (Phase::Paused(_), _) => {
+        let trial = BackoffPhase::Trying(now + MIN_TRIAL + latency * 2);
+        match (self.phase, grace_period) {
+            (BackoffPhase::Paused(until), Some(_)) if now < until => return BackoffDecision::Pause,
+            (BackoffPhase::Paused(_), _) => {
                 self.phase = trial;
-                return Turn::Retry;
+                return BackoffDecision::Retry;
             }
-            (Phase::Running, Some(_)) => {
-                self.since = Some(now);
+            (BackoffPhase::Running, Some(_)) => {
+                self.fault_since = Some(now);
                 self.phase = trial;
             }
-            (Phase::Trying(until), Some(patience)) if now >= until => {
-                let age = now - *self.since.get_or_insert(now);
-                if age >= patience {
-                    self.phase = Phase::Paused(now + (age / PAUSE_DIVISOR).min(MAX_PAUSE));
-                    return Turn::Pause;
+            (BackoffPhase::Trying(until), Some(grace_period)) if now >= until => {
+                let age = now - *self.fault_since.get_or_insert(now);
+                if age >= grace_period {
+                    self.phase = BackoffPhase::Paused(now + (age / PAUSE_DIVISOR).min(MAX_PAUSE));
+                    return BackoffDecision::Pause;
                 }
             }
-            (Phase::Running | Phase::Trying(_), _) => {}
+            (BackoffPhase::Running | BackoffPhase::Trying(_), _) => {}
         }
-        Turn::Run
+        BackoffDecision::Run
     }
 }
 
@@ -123,10 +126,10 @@ mod tests {
     use tokio::time::advance;
 
     /// The seconds in which the outbox runs.
-    async fn running(backoff: &mut Backoff, policy: RetryPolicy, seconds: u64) -> Vec<u64> {
+    async fn running(backoff: &mut ForwardingBackoff, policy: RetryPolicy, seconds: u64) -> Vec<u64> {
         let mut running = Vec::new();
         for second in 0..seconds {
-            if backoff.turn(Some(policy), Duration::ZERO) != Turn::Pause {
+            if backoff.decide(Some(policy), Duration::ZERO) != BackoffDecision::Pause {
                 running.push(second);
             }
             advance(Duration::from_secs(1)).await;
@@ -137,7 +140,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn pauses_grow_to_five_minutes_and_a_reset_ends_them() {
         for policy in [RetryPolicy::BackOff, RetryPolicy::BackOffAfterGracePeriod] {
-            let mut backoff = Backoff::default();
+            let mut backoff = ForwardingBackoff::default();
             let seconds = running(&mut backoff, policy, 3000).await;
             assert!(seconds.windows(2).all(|pair| pair[1] - pair[0] <= (pair[0] / 4 + 3).min(301)));
             assert_eq!(running(&mut backoff, policy, 3020).await.len(), 20);
@@ -148,7 +151,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn neither_an_outage_nor_an_election_causes_a_pause() {
-        let mut backoff = Backoff::default();
+        let mut backoff = ForwardingBackoff::default();
         for (policy, seconds) in [
             (RetryPolicy::BackOffAfterGracePeriod, 60),
             (RetryPolicy::Immediately, 1000),
@@ -160,7 +163,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_outbox_pauses_until_discovery_notices_the_repair() {
-        let mut backoff = Backoff::default();
+        let mut backoff = ForwardingBackoff::default();
         assert_eq!(running(&mut backoff, RetryPolicy::AfterDiscovery, 1000).await, [0; 0]);
         // The outbox shows its old fault until it has run.
         assert_eq!(running(&mut backoff, RetryPolicy::BackOff, 2).await, [0, 1]);

@@ -1,8 +1,8 @@
 //! The broker that a session of a spooling listener talks to. It serves one connection, and is the only node of its cluster.
 
-use super::produce::{self, Receipt};
-use super::registry::{Spools, Topics};
-use super::requests::{Requests, WINDOW_LEN};
+use super::produce::{self, PendingProduceResponse};
+use super::registry::{ListenerTopics, Spools};
+use super::requests::{RequestReader, WINDOW_LEN};
 use crate::config::{Address, Limits};
 use crate::failure::{Failure, Side, Violation};
 use crate::transport::connection::{Connection, wrapped};
@@ -24,26 +24,26 @@ use tracing::{Instrument, warn};
 
 const NODE: i32 = 1;
 
-/// It never changes, because some clients stop when it does.
+/// The cluster ID never changes, because some clients stop when it does.
 const CLUSTER_ID: &str = "kafka-view-gateway-spool";
 
 /// The endpoint types of DescribeCluster.
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-/// The bytes on their way in each direction.
+/// The capacity of the pipe between the session and the broker, in each direction.
 const PIPE_LEN: usize = 32 << 10;
 
-/// The requests that may wait for their sync. Kafka's clients send at most 5 at once.
+/// The most requests that may wait for their sync. Kafka's clients send at most 5 at once.
 const PIPELINE_LEN: usize = 16;
 
-/// A larger answer takes its memory from the pool while it waits.
-const SMALL_ANSWER_LEN: usize = 8 << 10;
+/// A larger response reserves its memory in the pool while it waits.
+const SMALL_RESPONSE_LEN: usize = 8 << 10;
 
-/// Later versions have topic IDs instead of names. Those are unknown without the cluster.
+/// Later versions have topic IDs instead of names. Topic IDs are unknown without the cluster.
 const MAX_VERSION_WITH_NAMES: i16 = 12;
 
-/// What a connection's broker needs to know.
+/// The in-process broker for one connection.
 pub struct LocalBroker {
     pub spools: Arc<Spools>,
     pub listener: SocketAddr,
@@ -55,9 +55,9 @@ pub struct LocalBroker {
 }
 
 /// A response that may still wait for a sync.
-enum Answer {
+enum PendingResponse {
     Frame(Vec<u8>),
-    Produce(Receipt),
+    Produce(PendingProduceResponse),
 }
 
 impl LocalBroker {
@@ -69,37 +69,40 @@ impl LocalBroker {
     }
 
     async fn serve(self, stream: DuplexStream) {
-        let ((from, to), (answers, queue)) = (split(stream), mpsc::channel(PIPELINE_LEN));
+        let (from, to) = split(stream);
+        let (responses, queue) = mpsc::channel(PIPELINE_LEN);
         let mut memory = vec![0; WINDOW_LEN];
-        let requests = Requests::new(from, &mut memory, self.limits, self.pool.clone());
-        // Requests that have been read get their responses, also if a later one is invalid.
+        let requests = RequestReader::new(from, &mut memory, self.limits, self.pool.clone());
+        // Requests that have been read get their responses, even if a later one is invalid.
         let read = async {
-            self.report(self.read(requests, answers).await);
+            self.log_failure(self.read_requests(requests, responses).await);
             std::future::pending().await
         };
         tokio::select! {
             () = read => {}
-            result = write(queue, to, self.limits.stall()) => self.report(result),
+            result = write_responses(queue, to, self.limits.stall()) => self.log_failure(result),
         }
     }
 
-    fn report(&self, result: Result<(), Failure>) {
+    fn log_failure(&self, result: Result<(), Failure>) {
         match result {
             Ok(()) | Err(Failure::Cut(_)) => {}
             Err(failure) => warn!(listener = %self.listener, "the spool closes a connection: {failure}"),
         }
     }
 
-    async fn read(
+    /// Handles each request, and queues its response.
+    async fn read_requests(
         &self,
-        mut requests: Requests<'_>,
-        answers: mpsc::Sender<(Answer, Option<Share>)>,
+        mut requests: RequestReader<'_>,
+        responses: mpsc::Sender<(PendingResponse, Option<Share>)>,
     ) -> Result<(), Failure> {
         while let Some(request) = requests.next().await? {
-            let (topics, version) = (self.spools.topics(self.listener), request.api_version);
-            let answer = match request.api_key {
+            let topics = self.spools.topics(self.listener);
+            let version = request.api_version;
+            let response = match request.api_key {
                 ApiKey::PRODUCE if (3..=MAX_VERSION_WITH_NAMES).contains(&version) => {
-                    Answer::Produce(produce::submit(&mut requests, request, &topics).await?)
+                    PendingResponse::Produce(produce::submit(&mut requests, request, &topics).await?)
                 }
                 ApiKey::API_VERSIONS => requests.body().await.and_then(|_| api_versions(request))?,
                 ApiKey::INIT_PRODUCER_ID => init_producer_id(request, &requests.body().await?.bytes)?,
@@ -107,20 +110,25 @@ impl LocalBroker {
                 ApiKey::METADATA => self.metadata(request, &requests.body().await?.bytes, &topics).await?,
                 _ => return Err(Violation::Version(request).into()),
             };
-            let len = match &answer {
-                Answer::Frame(frame) => frame.len(),
-                Answer::Produce(receipt) => receipt.len,
+            let len = match &response {
+                PendingResponse::Frame(frame) => frame.len(),
+                PendingResponse::Produce(pending) => pending.len,
             };
             let share =
-                if len > SMALL_ANSWER_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
-            if answers.send((answer, share)).await.is_err() {
+                if len > SMALL_RESPONSE_LEN { Some(self.pool.take(len.min(self.pool.bytes)).await?) } else { None };
+            if responses.send((response, share)).await.is_err() {
                 break;
             }
         }
         Ok(())
     }
 
-    async fn metadata(&self, request: RequestPreamble, body: &[u8], topics: &Topics) -> Result<Answer, Failure> {
+    async fn metadata(
+        &self,
+        request: RequestPreamble,
+        body: &[u8],
+        topics: &ListenerTopics,
+    ) -> Result<PendingResponse, Failure> {
         let (view, _) = MetadataRequestView::decode_prefix(body, request.api_version)?;
         let mut names: Vec<Option<Str<'_>>> = match view.topics {
             Some(asked) if request.api_version > 0 || !asked.is_empty() => {
@@ -131,9 +139,9 @@ impl LocalBroker {
         // A name that is repeated must not multiply the partitions in the response.
         names.sort_by_key(|name| name.map(|name| name.as_bytes()));
         names.dedup();
-        let mut found = Vec::new();
+        let mut partition_counts = Vec::new();
         for name in &names {
-            found.push(match name.map(|name| produce::find(topics, name)) {
+            partition_counts.push(match name.map(|name| produce::find_topic(topics, name)) {
                 Some(Ok(topic)) => topic.partitions().await.ok_or(ErrorCode::LEADER_NOT_AVAILABLE),
                 Some(Err(refusal)) => Err(refusal.code),
                 None => Err(ErrorCode::UNKNOWN_TOPIC_ID),
@@ -147,8 +155,9 @@ impl LocalBroker {
             isr_nodes: nodes.into(),
             ..Default::default()
         };
-        let partitions: Vec<_> = (0..found.iter().flatten().copied().max().unwrap_or(0)).map(partition).collect();
-        let topics: Vec<_> = (names.iter().zip(&found))
+        let partitions: Vec<_> =
+            (0..partition_counts.iter().flatten().copied().max().unwrap_or(0)).map(partition).collect();
+        let topics: Vec<_> = (names.iter().zip(&partition_counts))
             .map(|(name, count)| MetadataResponseTopic {
                 error_code: count.err().unwrap_or_default(),
                 name: name.or((request.api_version < 12).then(Str::default)),
@@ -156,7 +165,8 @@ impl LocalBroker {
                 ..Default::default()
             })
             .collect();
-        let (host, port) = (self.advertised.host.as_str().into(), self.advertised.port.into());
+        let host = self.advertised.host.as_str().into();
+        let port = self.advertised.port.into();
         let brokers = [MetadataResponseBroker { node_id: NODE, host, port, ..Default::default() }];
         let response = MetadataResponse {
             brokers: (&brokers).into(),
@@ -165,11 +175,11 @@ impl LocalBroker {
             topics: topics.as_slice().into(),
             ..Default::default()
         };
-        answer(request, &response)
+        encode_response(request, &response)
     }
 
     /// Kafka Connect does not start without the cluster's ID.
-    fn describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<Answer, Failure> {
+    fn describe_cluster(&self, request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
         let (view, _) = DescribeClusterRequestView::decode_prefix(body, request.api_version)?;
         if view.endpoint_type != BROKERS {
             let error_code = match view.endpoint_type {
@@ -177,7 +187,10 @@ impl LocalBroker {
                 _ => ErrorCode::UNSUPPORTED_ENDPOINT_TYPE,
             };
             let error_message = Some("The gateway's spool is a broker.".into());
-            return answer(request, &DescribeClusterResponse { error_code, error_message, ..Default::default() });
+            return encode_response(
+                request,
+                &DescribeClusterResponse { error_code, error_message, ..Default::default() },
+            );
         }
         let host = self.advertised.host.as_str().into();
         let port = self.advertised.port.into();
@@ -188,29 +201,29 @@ impl LocalBroker {
             controller_id: NODE,
             ..Default::default()
         };
-        answer(request, &response)
+        encode_response(request, &response)
     }
 }
 
 /// Sends the responses in the order of their requests.
-async fn write(
-    mut answers: mpsc::Receiver<(Answer, Option<Share>)>,
+async fn write_responses(
+    mut responses: mpsc::Receiver<(PendingResponse, Option<Share>)>,
     mut to: WriteHalf<DuplexStream>,
-    patience: Duration,
+    stall_timeout: Duration,
 ) -> Result<(), Failure> {
-    while let Some((answer, share)) = answers.recv().await {
-        let frame = match answer {
-            Answer::Frame(frame) => frame,
-            Answer::Produce(receipt) => receipt.response().await?,
+    while let Some((response, share)) = responses.recv().await {
+        let frame = match response {
+            PendingResponse::Frame(frame) => frame,
+            PendingResponse::Produce(pending) => pending.into_frame().await?,
         };
-        transfer(Side::Client, patience, share.as_ref(), to.write_all(&frame)).await?;
+        transfer(Side::Client, stall_timeout, share.as_ref(), to.write_all(&frame)).await?;
     }
     Ok(())
 }
 
-/// It also lists the APIs that the listener refuses. librdkafka takes them as signs of what a broker can do with records, and
-/// other clients then show the refusal's reason.
-fn api_versions(request: RequestPreamble) -> Result<Answer, Failure> {
+/// The response also lists the APIs that the listener refuses. librdkafka infers from them which record formats and codecs a
+/// broker supports, and other clients then show the refusal's reason.
+fn api_versions(request: RequestPreamble) -> Result<PendingResponse, Failure> {
     let offer = |&api_key: &ApiKey| {
         let (min_version, max_version) = match (api_key, api_key.versions()?.into_inner()) {
             // Clients would send these by themselves.
@@ -223,25 +236,28 @@ fn api_versions(request: RequestPreamble) -> Result<Answer, Failure> {
         Some(ApiVersion { api_key, min_version, max_version, ..Default::default() })
     };
     let api_keys: Vec<_> = ApiKey::ALL.iter().filter_map(offer).collect();
-    answer(request, &ApiVersionsResponse { api_keys: api_keys.as_slice().into(), ..Default::default() })
+    encode_response(request, &ApiVersionsResponse { api_keys: api_keys.as_slice().into(), ..Default::default() })
 }
 
-fn init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<Answer, Failure> {
+fn init_producer_id(request: RequestPreamble, body: &[u8]) -> Result<PendingResponse, Failure> {
     if InitProducerIdRequestView::decode_prefix(body, request.api_version)?.0.transactional_id.is_some() {
         warn!("the spool refuses a transactional producer");
         let error_code = produce::NO_TRANSACTIONS.code;
-        return answer(request, &InitProducerIdResponse { error_code, producer_epoch: -1, ..Default::default() });
+        return encode_response(
+            request,
+            &InitProducerIdResponse { error_code, producer_epoch: -1, ..Default::default() },
+        );
     }
-    // A counter would repeat after a restore, and the spool would take new records for retries.
+    // A counter would repeat after a restore, and the spool would mistake new records for retries.
     let random = ring::rand::generate(&SystemRandom::new());
     let random = random.map_err(|_| Failure::Io(Side::Gateway, io::Error::other("the system has no entropy")))?;
     // JavaScript's numbers are exact up to 2^53.
     let producer_id = i64::from_le_bytes(random.expose()) & ((1 << 53) - 1);
-    answer(request, &InitProducerIdResponse { producer_id, ..Default::default() })
+    encode_response(request, &InitProducerIdResponse { producer_id, ..Default::default() })
 }
 
-fn answer(request: RequestPreamble, response: &impl Response) -> Result<Answer, Failure> {
+fn encode_response(request: RequestPreamble, response: &impl Response) -> Result<PendingResponse, Failure> {
     let mut bytes = Vec::new();
     frame::append_response(response, request.api_version, request.correlation_id, &mut bytes)?;
-    Ok(Answer::Frame(bytes))
+    Ok(PendingResponse::Frame(bytes))
 }

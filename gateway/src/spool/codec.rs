@@ -5,26 +5,28 @@ use kafka_view_client::producer::Compression;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a codec stays after its latest batch. A change costs new connections, so producers that differ must not take turns.
-const PATIENCE: Duration = Duration::from_secs(3600);
+/// How long a codec stays after its latest batch. A change costs new connections, so the codec must not alternate
+/// between producers that use different ones.
+const CODEC_RETENTION: Duration = Duration::from_secs(3600);
 
+/// Decides when a topic switches to the codec of an incoming batch.
 #[derive(Default)]
-pub struct CodecChoice {
-    /// When the latest batch with the chosen codec was taken, if that was after the start.
+pub struct CodecSelector {
+    /// When the latest batch with the chosen codec was accepted, if any has been since the gateway started.
     used_at: Option<Instant>,
 }
 
-impl CodecChoice {
-    /// The codec that follows the `chosen` one if a batch with the codec `sent` is taken.
+impl CodecSelector {
+    /// The topic's codec after it accepts a batch with the codec `sent`. Its present codec is `chosen`.
     pub fn next(&self, chosen: Codec, sent: Codec, has_backlog: bool) -> Codec {
-        let is_in_use = chosen != Codec::None && self.used_at.is_some_and(|at| at.elapsed() < PATIENCE);
+        let is_in_use = chosen != Codec::None && self.used_at.is_some_and(|at| at.elapsed() < CODEC_RETENTION);
         // A waiting record may be within the topic's limit only with the codec that it was admitted with.
         let is_needed = chosen != Codec::None && has_backlog;
         if is_in_use || is_needed { chosen } else { sent }
     }
 
-    /// Notes that a batch with the chosen codec has been taken.
-    pub fn mark_used(&mut self) {
+    /// Records that a batch with the chosen codec has been accepted.
+    pub fn on_codec_used(&mut self) {
         self.used_at = Some(Instant::now());
     }
 }
@@ -46,15 +48,15 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_codec_stays_until_it_has_been_unused_for_an_hour() {
-        let mut choice = CodecChoice::default();
-        choice.mark_used();
-        assert_eq!(choice.next(Codec::None, Codec::Gzip, true), Codec::Gzip);
-        advance(PATIENCE - Duration::from_secs(1)).await;
-        assert_eq!([Codec::None, Codec::Lz4].map(|sent| choice.next(Codec::Gzip, sent, false)), [Codec::Gzip; 2]);
+        let mut selector = CodecSelector::default();
+        selector.on_codec_used();
+        assert_eq!(selector.next(Codec::None, Codec::Gzip, true), Codec::Gzip);
+        advance(CODEC_RETENTION - Duration::from_secs(1)).await;
+        assert_eq!([Codec::None, Codec::Lz4].map(|sent| selector.next(Codec::Gzip, sent, false)), [Codec::Gzip; 2]);
         advance(Duration::from_secs(1)).await;
         for sent in [Codec::None, Codec::Lz4] {
-            assert_eq!(choice.next(Codec::Gzip, sent, true), Codec::Gzip);
-            assert_eq!(choice.next(Codec::Gzip, sent, false), sent);
+            assert_eq!(selector.next(Codec::Gzip, sent, true), Codec::Gzip);
+            assert_eq!(selector.next(Codec::Gzip, sent, false), sent);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The files of a topic, and the room for them.
+//! The paths and files of a topic's folder, and the check that the disk has room for them.
 
 use crate::config::{Config, SpoolTopic, is_topic_name};
 use bytesize::ByteSize;
@@ -12,9 +12,9 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 use tracing::warn;
 
-/// The folder of a topic. Its name is the topic's in the cluster.
+/// The folder of a topic. It is named after the topic's name in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Folder(PathBuf);
+pub struct TopicFolder(PathBuf);
 
 #[derive(Debug, thiserror::Error)]
 pub enum DiskError {
@@ -29,16 +29,16 @@ pub enum DiskError {
     Unexpanded(PathBuf),
 }
 
-impl Folder {
+impl TopicFolder {
     pub fn new(dir: &Path, topic: &str) -> Self {
-        Folder(dir.join(topic))
+        TopicFolder(dir.join(topic))
     }
 
     /// The topics that have an outbox in a spool's `dir`.
     pub fn topics_in(dir: &Path) -> impl Iterator<Item = String> {
         let names =
             fs::read_dir(dir).into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        names.filter(move |name| is_topic_name(name) && Folder::new(dir, name).has_outbox())
+        names.filter(move |name| is_topic_name(name) && TopicFolder::new(dir, name).has_outbox())
     }
 
     pub fn path(&self) -> &Path {
@@ -50,44 +50,45 @@ impl Folder {
         self.0.parent().unwrap_or(&self.0)
     }
 
-    pub fn refused(&self) -> PathBuf {
+    pub fn refused_path(&self) -> PathBuf {
         self.0.join("refused")
     }
 
-    fn outbox(&self) -> PathBuf {
+    fn outbox_path(&self) -> PathBuf {
         self.0.join("outbox")
     }
 
     /// The outbox's file, which is elsewhere if the operator has made `outbox` a symbolic link.
-    fn target(&self) -> PathBuf {
-        fs::canonicalize(self.outbox()).unwrap_or_else(|_| self.outbox())
+    fn resolved_outbox_path(&self) -> PathBuf {
+        fs::canonicalize(self.outbox_path()).unwrap_or_else(|_| self.outbox_path())
     }
 
-    fn draft(&self) -> PathBuf {
-        let mut path = self.target().into_os_string();
+    /// The file to which the outbox is copied when its size changes.
+    fn resized_path(&self) -> PathBuf {
+        let mut path = self.resolved_outbox_path().into_os_string();
         path.push(".resized");
         path.into()
     }
 
     pub fn has_outbox(&self) -> bool {
-        FileStorage::is_created(self.outbox())
+        FileStorage::is_created(self.outbox_path())
     }
 
-    /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow its next write.
+    /// Whether the outbox has been deleted, moved or emptied. Asking only for the size does not slow the file's next write.
     pub fn has_lost_outbox(&self) -> bool {
         #[cfg(target_os = "linux")]
         {
             use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
-            if let Ok(file) = statx(CWD, self.outbox(), AtFlags::empty(), StatxFlags::SIZE) {
+            if let Ok(file) = statx(CWD, self.outbox_path(), AtFlags::empty(), StatxFlags::SIZE) {
                 return file.stx_size == 0;
             }
         }
         !self.has_outbox()
     }
 
-    /// Whether the backlog is that of another topic, as in `readings.bak`. Forwarding it would repeat those records.
+    /// Whether the backlog belongs to another topic, as in a folder `readings.bak`. Forwarding it would repeat those records.
     pub fn is_copy_of_another(&self, topic: &str) -> bool {
-        let Ok(storage) = FileStorage::open(self.outbox(), SpoolTopic::MIN_SIZE) else { return false };
+        let Ok(storage) = FileStorage::open(self.outbox_path(), SpoolTopic::MIN_SIZE) else { return false };
         let mut buffer = vec![0; FileStorage::SECTOR_LEN as usize];
         let Ok(mut contents) = block_on(Contents::open(storage, &mut buffer)) else { return false };
         block_on(contents.next_record()).is_ok_and(|first| first.is_some_and(|record| record.topic != topic))
@@ -95,11 +96,15 @@ impl Folder {
 
     /// The bytes that a crash during the outbox's creation has left. The next attempt uses them again.
     fn leftover_len(&self) -> u64 {
-        [self.outbox(), self.old_leftover()].iter().flat_map(fs::metadata).map(|file| file.blocks() * 512).sum()
+        [self.outbox_path(), self.legacy_leftover_path()]
+            .iter()
+            .flat_map(fs::metadata)
+            .map(|file| file.blocks() * 512)
+            .sum()
     }
 
     /// The file in which release `c303e06` creates an outbox.
-    fn old_leftover(&self) -> PathBuf {
+    fn legacy_leftover_path(&self) -> PathBuf {
         self.0.join("outbox.creating")
     }
 
@@ -107,37 +112,37 @@ impl Folder {
     pub fn open(&self, size: u64) -> io::Result<FileStorage> {
         create_durably(&self.0)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", self.0.display())))?;
-        remove_if_present(&self.old_leftover())?;
-        FileStorage::open(self.outbox(), size)
+        remove_if_present(&self.legacy_leftover_path())?;
+        FileStorage::open(self.outbox_path(), size)
     }
 
-    /// Creates a blank file that is to replace the outbox, with the same owner and mode. The caller has the outbox's lock.
-    pub fn open_draft(&self, size: u64) -> io::Result<FileStorage> {
-        self.remove_draft()?;
-        let free = free_bytes(&self.target())?;
+    /// Creates a blank file that is to replace the outbox, with the same owner and mode. The caller holds the outbox's lock.
+    pub fn create_resized(&self, size: u64) -> io::Result<FileStorage> {
+        self.remove_resized()?;
+        let free = free_bytes(&self.resolved_outbox_path())?;
         if free < size {
             let message = format!("the copy needs {}, and {} are free", ByteSize(size), ByteSize(free));
             return Err(io::Error::new(ErrorKind::StorageFull, message));
         }
-        create_like(&self.draft(), &self.outbox().metadata()?)?;
-        FileStorage::open(self.draft(), size)
+        create_like(&self.resized_path(), &self.outbox_path().metadata()?)?;
+        FileStorage::open(self.resized_path(), size)
     }
 
-    pub fn remove_draft(&self) -> io::Result<()> {
-        // A crash of release `c303e06` can leave this one.
+    pub fn remove_resized(&self) -> io::Result<()> {
+        // A crash of release `c303e06` can leave this file.
         remove_if_present(&self.0.join("outbox.resized.creating"))?;
-        remove_if_present(&self.draft())
+        remove_if_present(&self.resized_path())
     }
 
-    /// Puts the draft in the outbox's place.
-    pub fn adopt_draft(&self) -> io::Result<()> {
-        fs::rename(self.draft(), self.target())?;
+    /// Renames the resized copy over the outbox.
+    pub fn replace_outbox_with_resized(&self) -> io::Result<()> {
+        fs::rename(self.resized_path(), self.resolved_outbox_path())?;
         self.sync()
     }
 
     /// Makes the name of the outbox's file durable.
     pub fn sync(&self) -> io::Result<()> {
-        File::open(self.target().parent().unwrap_or(&self.0))?.sync_all()
+        File::open(self.resolved_outbox_path().parent().unwrap_or(&self.0))?.sync_all()
     }
 }
 
@@ -153,7 +158,7 @@ fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let own = file.metadata()?;
     if (own.uid(), own.gid()) != (other.uid(), other.gid()) {
-        // Only root can give a file away, but a member of the group can keep that.
+        // Only root can give a file away, but a member of the group can keep the group.
         let group = fchown(&file, None, Some(other.gid()));
         let owner = fchown(&file, Some(other.uid()), None);
         if let Err(error) = group.and(owner) {
@@ -167,25 +172,26 @@ fn create_like(path: &Path, other: &fs::Metadata) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates a folder and those above it. A power cut must not take a folder with confirmed records.
+/// Creates a folder and its parents, and syncs them. A power cut must not lose a folder with confirmed records.
 fn create_durably(path: &Path) -> io::Result<()> {
     let Some(parent) = path.parent().filter(|_| !path.is_dir()) else { return Ok(()) };
     let parent = if parent.as_os_str().is_empty() { Path::new(".") } else { parent };
     create_durably(parent)?;
-    // The worker of another topic may be creating the same one.
+    // The worker of another topic may be creating the same folder.
     DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     File::open(parent)?.sync_all()
 }
 
 /// Checks that the gateway can write to the spools' folders, and that their disks have room for the files that are missing.
 pub fn check_disks(config: &Config) -> Result<(), DiskError> {
-    let (mut needed_by_disk, mut seen) = (BTreeMap::<u64, u64>::new(), BTreeSet::new());
+    let mut needed_by_disk = BTreeMap::<u64, u64>::new();
+    let mut seen = BTreeSet::new();
     for listener in &config.listeners {
         let Some(spool) = &listener.spool else { continue };
         let dir = spool.path();
         if spool.expects_expansion() {
-            // Release `c303e06` takes such a name literally, and its backlog has to drain.
-            if Folder::topics_in(&dir).next().is_none() {
+            // Release `c303e06` uses such a name literally, and its backlog has to drain.
+            if TopicFolder::topics_in(&dir).next().is_none() {
                 return Err(DiskError::Unexpanded(spool.dir.clone()));
             }
             let path = std::path::absolute(&dir).map_err(|error| DiskError::Io(dir.clone(), error))?;
@@ -195,14 +201,18 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
             );
         }
         let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
-        let (disk, free) = inspect(existing).map_err(|error| DiskError::Io(dir.clone(), error))?;
+        let (disk, free) = device_and_free_bytes(existing).map_err(|error| DiskError::Io(dir.clone(), error))?;
         let needed = needed_by_disk.entry(disk).or_default();
         for (name, &SpoolTopic { size, refused_size, .. }) in listener.spooled_topics() {
-            let folder = Folder::new(&dir, &name);
+            let folder = TopicFolder::new(&dir, &name);
             // A full disk is no reason to refuse the start that could drain a backlog.
-            if !folder.has_outbox() && seen.insert(folder.clone()) {
-                *needed =
-                    needed.saturating_add(size.saturating_sub(folder.leftover_len())).saturating_add(refused_size);
+            if folder.has_outbox() {
+                continue;
+            }
+            let missing_len = size.saturating_sub(folder.leftover_len());
+            let is_new = seen.insert(folder);
+            if is_new {
+                *needed = needed.saturating_add(missing_len).saturating_add(refused_size);
             }
         }
         if *needed > free {
@@ -212,8 +222,8 @@ pub fn check_disks(config: &Config) -> Result<(), DiskError> {
     Ok(())
 }
 
-/// The disk of a writable folder, and its free bytes.
-fn inspect(folder: &Path) -> io::Result<(u64, u64)> {
+/// Checks that a folder is writable, and returns its device ID and free bytes.
+fn device_and_free_bytes(folder: &Path) -> io::Result<(u64, u64)> {
     let metadata = folder.metadata()?;
     if !metadata.is_dir() {
         return Err(io::Error::new(ErrorKind::NotADirectory, format!("{} is not a folder", folder.display())));
@@ -235,9 +245,10 @@ mod tests {
     #[test]
     fn a_new_size_keeps_the_link_the_owner_and_the_mode() {
         let dir = std::env::temp_dir().join(format!("kafka-view-linked-spool-{}", std::process::id()));
-        let (folder, target) = (Folder::new(&dir, "readings"), dir.join("elsewhere"));
+        let folder = TopicFolder::new(&dir, "readings");
+        let target = dir.join("elsewhere");
         fs::create_dir_all(folder.path()).unwrap();
-        symlink(&target, folder.outbox()).unwrap();
+        symlink(&target, folder.outbox_path()).unwrap();
         let file = File::create(&target).unwrap();
         file.set_permissions(PermissionsExt::from_mode(0o640)).unwrap();
         // Only root can give a file away.
@@ -250,9 +261,9 @@ mod tests {
 
         let _old = folder.open(FileStorage::MIN_LEN).unwrap();
         let new_size = FileStorage::MIN_LEN + FileStorage::SECTOR_LEN;
-        folder.open_draft(new_size).unwrap();
-        folder.adopt_draft().unwrap();
-        assert!(folder.outbox().is_symlink() && folder.has_outbox());
+        folder.create_resized(new_size).unwrap();
+        folder.replace_outbox_with_resized().unwrap();
+        assert!(folder.outbox_path().is_symlink() && folder.has_outbox());
         assert_eq!((target.metadata().unwrap().len(), access()), (new_size, prepared));
         fs::remove_dir_all(dir).unwrap();
     }

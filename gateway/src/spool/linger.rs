@@ -1,4 +1,4 @@
-//! Lets a topic's records gather, so that they share one request and compress well.
+//! Lets a topic's records accumulate, so that they share one request and compress well.
 //!
 //! The outbox's `linger_ms` does not suit this, because it also delays the end of a round. If it were minutes long, records
 //! that the cluster has stored would still count as backlog, and a power cut would always find a round in doubt.
@@ -8,35 +8,37 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A backlog of this many bytes is about a full round, so waiting saves nothing more.
-const MAX_GATHERED_LEN: u64 = 1 << 20;
+const MAX_LINGERING_LEN: u64 = 1 << 20;
 
+/// Tracks which records have waited long enough to be forwarded.
 pub struct Linger {
     /// The records before this number have waited long enough.
     due_end: u64,
     /// When the first of the later records arrived.
-    since: Option<Instant>,
+    lingering_since: Option<Instant>,
 }
 
 impl Linger {
-    /// The present backlog is due at once, and only later records wait.
+    /// Makes the present backlog due at once, so that only later records linger.
     pub fn after(status: &Status) -> Self {
-        Linger { due_end: status.accepted, since: None }
+        Linger { due_end: status.accepted, lingering_since: None }
     }
 
     /// Whether some records were not due at the latest call of [`remaining`](Self::remaining).
-    pub fn is_gathering(&self) -> bool {
-        self.since.is_some()
+    pub fn has_lingering_records(&self) -> bool {
+        self.lingering_since.is_some()
     }
 
     /// How much longer the backlog waits, or `None` if a round may start.
     pub fn remaining(&mut self, linger: Duration, status: &Status) -> Option<Duration> {
         let cursor = status.accepted - status.records;
         if status.accepted <= self.due_end.max(cursor) {
-            self.since = None;
+            self.lingering_since = None;
             return None;
         }
-        let remaining = linger.saturating_sub(self.since.get_or_insert_with(Instant::now).elapsed());
-        if remaining.is_zero() || status.bytes >= MAX_GATHERED_LEN {
+        let lingering_since = *self.lingering_since.get_or_insert_with(Instant::now);
+        let remaining = linger.saturating_sub(lingering_since.elapsed());
+        if remaining.is_zero() || status.bytes >= MAX_LINGERING_LEN {
             *self = Linger::after(status);
         }
         (cursor >= self.due_end).then_some(remaining)

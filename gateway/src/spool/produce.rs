@@ -1,11 +1,11 @@
-//! Passes the batches of a Produce request to their topics as they arrive, and answers when all have their verdicts.
+//! Passes the batches of a Produce request to their topics as they arrive, and responds once each batch has its result.
 
-use super::intake::stamp;
-use super::queue::Job;
-use super::registry::Topics;
-use super::requests::Requests;
-use super::topic::Topic;
-use super::verdict::{Refusal, Verdict};
+use super::append::read_batch_sequence;
+use super::queue::AppendRequest;
+use super::refusal::{AppendResult, Refusal};
+use super::registry::ListenerTopics;
+use super::requests::RequestReader;
+use super::topic::TopicHandle;
 use crate::failure::{Failure, RefusalError, Violation};
 use kafka_view::events::{ChunkedEvents, Next};
 use kafka_view::messages::header::RequestPreamble;
@@ -24,24 +24,42 @@ const OTHER_TOPIC: Refusal =
 
 const BAD_ACKS: Refusal = Refusal::new(ErrorCode::INVALID_REQUIRED_ACKS, "acks must be 0, 1 or -1.");
 
-/// The memory for the names and verdicts of one request, and what each topic or partition counts besides a name.
-const RECEIPT_LEN: usize = 2 << 20;
+/// The most memory for the topic names and results of one request.
+const MAX_PENDING_LEN: usize = 2 << 20;
+
+/// The memory that each topic or partition is assumed to need, besides its name.
 const PART_LEN: usize = 128;
 
-/// The verdicts that a request waits for.
-pub struct Receipt {
+/// A Produce response that waits for the results of its batches.
+pub struct PendingProduceResponse {
     request: RequestPreamble,
     acks: i16,
-    /// About the bytes that it and its response take.
+    /// An estimate of the memory that this value and the encoded response need.
     pub len: usize,
-    /// The name and the partitions of each topic.
-    topics: Vec<(Vec<u8>, Vec<Pending>)>,
+    topics: Vec<PendingTopic>,
 }
 
-/// A partition's index, and the verdict on its batch.
-type Pending = (i32, oneshot::Receiver<Verdict>);
+/// A topic of a Produce request, with the partitions whose results are awaited.
+struct PendingTopic {
+    name: Vec<u8>,
+    partitions: Vec<PendingPartition>,
+}
 
-pub fn find<'t>(topics: &'t Topics, name: Str<'_>) -> Result<&'t Topic, Refusal> {
+/// A partition of a Produce request, with the channel on which its result arrives.
+struct PendingPartition {
+    index: i32,
+    result: oneshot::Receiver<AppendResult>,
+}
+
+/// The result for one partition of a Produce request.
+struct PartitionResult {
+    index: i32,
+    /// The error code and message, unless the batch is confirmed.
+    error: Option<(ErrorCode, String)>,
+}
+
+/// Looks up a topic of the listener, and logs a warning if there is none.
+pub fn find_topic<'t>(topics: &'t ListenerTopics, name: Str<'_>) -> Result<&'t TopicHandle, Refusal> {
     str::from_utf8(name.as_bytes()).ok().and_then(|name| topics.get(name)).ok_or_else(|| {
         // Clients can ask for any number of names, so the log counts all of them as one cause.
         warn!(topic = ?shortened(name.as_bytes()), "a client asks for a topic that spool.topics does not have");
@@ -49,14 +67,14 @@ pub fn find<'t>(topics: &'t Topics, name: Str<'_>) -> Result<&'t Topic, Refusal>
     })
 }
 
-/// A name for the log. No valid one is cut.
+/// Shortens a topic name for the log. A valid name is never shortened.
 fn shortened(name: &[u8]) -> Str<'_> {
     name.get(..250).unwrap_or(name).into()
 }
 
 /// The log counts repeats by their message, so one topic or kind of refusal does not hide another.
 fn log_refusal(topic: &[u8], partition: i32, refusal: &Refusal) {
-    // `find` has logged it.
+    // `find_topic` has logged this refusal.
     if *refusal == OTHER_TOPIC {
         return;
     }
@@ -65,101 +83,104 @@ fn log_refusal(topic: &[u8], partition: i32, refusal: &Refusal) {
     warn!(partition, detail, "the spool refuses a batch for {} with {code}: {reason}", shortened(topic));
 }
 
-/// Reads the body of a request.
+/// Reads the body of a Produce request, and queues each batch for its topic's worker.
 pub async fn submit(
-    requests: &mut Requests<'_>,
+    requests: &mut RequestReader<'_>,
     request: RequestPreamble,
-    topics: &Topics,
-) -> Result<Receipt, Failure> {
+    topics: &ListenerTopics,
+) -> Result<PendingProduceResponse, Failure> {
     let events = ChunkedEvents::<ProduceRequestView<'static>>::new(requests.body_len, request.api_version)?;
     let mut events = events.allow_trailing_bytes();
-    let mut receipt = Receipt { request, acks: -1, len: 0, topics: Vec::new() };
-    let (mut whole, mut topic) = (Ok(()), Err(OTHER_TOPIC));
+    let mut pending = PendingProduceResponse { request, acks: -1, len: 0, topics: Vec::new() };
+    let mut request_check = Ok(());
+    let mut topic = Err(OTHER_TOPIC);
     loop {
-        let (used, partition) = match events.next_part(&mut requests.window) {
+        match events.next_part(&mut requests.window) {
             Ok((Next::Event(ProduceRequestEvent::ProduceRequest(part)), _)) if part.is_start() => {
-                receipt.acks = part.acks().unwrap_or(receipt.acks);
+                pending.acks = part.acks().unwrap_or(pending.acks);
                 if part.transactional_id().flatten().is_some() {
-                    whole = Err(NO_TRANSACTIONS);
-                } else if !(-1..=1).contains(&receipt.acks) {
-                    whole = Err(BAD_ACKS);
+                    request_check = Err(NO_TRANSACTIONS);
+                } else if !(-1..=1).contains(&pending.acks) {
+                    request_check = Err(BAD_ACKS);
                 }
-                continue;
             }
             Ok((Next::Event(ProduceRequestEvent::TopicProduceData(part)), _)) if part.is_start() => {
                 let name = part.name().unwrap_or_default();
-                topic = find(topics, name).and_then(|topic| whole.clone().map(|()| topic));
-                receipt.topics.push((name.as_bytes().into(), Vec::new()));
-                (name.as_bytes().len() + PART_LEN, None)
+                topic = find_topic(topics, name).and_then(|topic| request_check.clone().map(|()| topic));
+                pending.topics.push(PendingTopic { name: name.as_bytes().into(), partitions: Vec::new() });
+                pending.add_len(name.as_bytes().len() + PART_LEN)?;
             }
             Ok((Next::Event(ProduceRequestEvent::PartitionProduceData(part)), len)) if part.is_start() => {
-                (PART_LEN, part.index().map(|index| (index, len)))
+                pending.add_len(PART_LEN)?;
+                if let (Some(index), Some(pending_topic)) = (part.index(), pending.topics.last_mut()) {
+                    let result = submit_batch(requests, &topic, index, len).await?;
+                    pending_topic.partitions.push(PendingPartition { index, result });
+                }
             }
-            Ok((Next::More, _)) => {
-                requests.more().await?;
-                continue;
-            }
-            Ok((Next::End, _)) => return requests.skip(events.left()).await.map(|()| receipt),
-            Ok(_) => continue,
+            Ok((Next::More, _)) => requests.read_more().await?,
+            Ok((Next::End, _)) => return requests.skip(events.left()).await.map(|()| pending),
+            Ok(_) => {}
             Err(error) => return Err(RefusalError::Read(error).into()),
-        };
-        receipt.len = Some(receipt.len + used).filter(|len| *len <= RECEIPT_LEN).ok_or(RefusalError::TooLarge)?;
-        if let (Some((index, len)), Some((_, partitions))) = (partition, receipt.topics.last_mut()) {
-            partitions.push((index, submit_batch(requests, &topic, index, len).await?));
         }
     }
 }
 
+/// Reads a partition's `len` bytes of records, and queues them. Returns the channel on which the result arrives.
 async fn submit_batch(
-    requests: &mut Requests<'_>,
-    topic: &Result<&Topic, Refusal>,
+    requests: &mut RequestReader<'_>,
+    topic: &Result<&TopicHandle, Refusal>,
     partition: i32,
     len: usize,
-) -> Result<oneshot::Receiver<Verdict>, Failure> {
-    let (reply, verdict) = oneshot::channel();
+) -> Result<oneshot::Receiver<AppendResult>, Failure> {
+    let (reply, result) = oneshot::channel();
     match topic {
         Ok(topic) => {
-            // The header of an oversized batch still says which one must not be passed.
+            // The header of an oversized batch still has the sequence numbers that later batches must not skip.
             let kept_len = if len > requests.limits.buffer { HEADER_LEN } else { len };
-            let kept = requests.take(kept_len).await?;
+            let kept = requests.read_bytes(kept_len).await?;
             requests.skip(len - kept_len).await?;
-            let (stamp, batch) = (stamp(&kept.bytes, partition), (kept_len == len).then_some(kept));
-            topic.jobs.send(Job { partition, stamp, batch, reply }).await;
+            let sequence = read_batch_sequence(&kept.bytes, partition);
+            let batch = (kept_len == len).then_some(kept);
+            topic.queue.send(AppendRequest { partition, sequence, batch, reply }).await;
         }
         Err(refusal) => {
             requests.skip(len).await?;
             let _ = reply.send(Err(refusal.clone()));
         }
     }
-    Ok(verdict)
+    Ok(result)
 }
 
-impl Receipt {
-    /// Waits for the verdicts, and returns the response's frame, which is empty with acks=0.
-    pub async fn response(self) -> Result<Vec<u8>, Failure> {
+impl PendingProduceResponse {
+    /// Accounts for `len` more bytes of memory, and fails if the request needs too many.
+    fn add_len(&mut self, len: usize) -> Result<(), RefusalError> {
+        self.len += len;
+        if self.len > MAX_PENDING_LEN { Err(RefusalError::TooLarge) } else { Ok(()) }
+    }
+
+    /// Waits for the results, and returns the response's frame, which is empty with acks=0.
+    pub async fn into_frame(self) -> Result<Vec<u8>, Failure> {
         let mut topics = Vec::new();
-        for (name, partitions) in self.topics {
-            let mut refusals = Vec::new();
-            for (index, verdict) in partitions {
-                let refusal = verdict.await.unwrap_or(Err(Refusal::STORAGE)).err();
+        for PendingTopic { name, partitions } in self.topics {
+            let mut results = Vec::new();
+            for PendingPartition { index, result } in partitions {
+                let refusal = result.await.unwrap_or(Err(Refusal::STORAGE)).err();
                 if let Some(refusal) = &refusal {
                     log_refusal(&name, index, refusal);
                 }
-                refusals.push((index, refusal.map(|refusal| (refusal.code, refusal.message()))));
+                results
+                    .push(PartitionResult { index, error: refusal.map(|refusal| (refusal.code, refusal.message())) });
             }
-            topics.push((name, refusals));
+            topics.push((name, results));
         }
         let mut bytes = Vec::new();
         if self.acks == 0 {
-            let refused =
-                topics.iter().flat_map(|(_, partitions)| partitions).find_map(|(_, refusal)| refusal.as_ref());
-            return refused.map_or(Ok(bytes), |(code, _)| Err(Violation::RefusedOneWay(*code).into()));
+            let first_error = topics.iter().flat_map(|(_, results)| results).find_map(|result| result.error.as_ref());
+            return first_error.map_or(Ok(bytes), |(code, _)| Err(Violation::RefusedOneWay(*code).into()));
         }
         let version = self.request.api_version;
         let partitions: Vec<Vec<_>> = (topics.iter())
-            .map(|(_, partitions)| {
-                partitions.iter().map(|(index, refusal)| result(*index, refusal.as_ref(), version)).collect()
-            })
+            .map(|(_, results)| results.iter().map(|result| partition_response(result, version)).collect())
             .collect();
         let responses: Vec<_> = (topics.iter().zip(&partitions))
             .map(|((name, _), partitions)| TopicProduceResponse {
@@ -174,12 +195,13 @@ impl Receipt {
     }
 }
 
-fn result(index: i32, refusal: Option<&(ErrorCode, String)>, version: i16) -> PartitionProduceResponse<'_> {
-    let error_code = match refusal.map_or(ErrorCode::NONE, |(code, _)| *code) {
-        // Clients of version 3 do not know it, so Kafka replaces it too.
+fn partition_response(result: &PartitionResult, version: i16) -> PartitionProduceResponse<'_> {
+    let error = result.error.as_ref();
+    let error_code = match error.map_or(ErrorCode::NONE, |(code, _)| *code) {
+        // Clients of version 3 do not know this code, so Kafka replaces it too.
         ErrorCode::KAFKA_STORAGE_ERROR if version < 4 => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         code => code,
     };
-    let error_message = refusal.map(|(_, message)| message.as_str().into());
-    PartitionProduceResponse { index, error_code, base_offset: -1, error_message, ..Default::default() }
+    let error_message = error.map(|(_, message)| message.as_str().into());
+    PartitionProduceResponse { index: result.index, error_code, base_offset: -1, error_message, ..Default::default() }
 }

@@ -1,58 +1,62 @@
-//! The batches that wait for a topic's worker. The rest of a client's requests waits in its socket.
+//! The queue of batches that wait for a topic's worker. It is limited by bytes, and applies backpressure: while it is full, a
+//! client's further requests wait in the client's socket.
 
-use super::requests::Held;
-use super::sequences::Stamp;
-use super::verdict::Verdict;
+use super::refusal::AppendResult;
+use super::requests::BufferedBytes;
+use super::sequences::BatchSequence;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 /// The most bytes in a queue. A larger batch is alone in it.
 const QUEUE_LEN: u32 = 256 << 10;
 
-/// What a batch counts besides its bytes.
-const JOB_LEN: u32 = 256;
+/// The bytes that each request counts besides its batch.
+const REQUEST_OVERHEAD: u32 = 256;
 
-/// A client's batch on its way to the disk.
-pub struct Job {
+/// Asks a topic's worker to append a client's batch.
+pub struct AppendRequest {
     pub partition: i32,
-    pub stamp: Option<Stamp>,
+    /// The batch's sequence numbers, if its producer is idempotent.
+    pub sequence: Option<BatchSequence>,
     /// The records field, unless it exceeds `limits.buffer`.
-    pub batch: Option<Held>,
-    pub reply: oneshot::Sender<Verdict>,
+    pub batch: Option<BufferedBytes>,
+    pub reply: oneshot::Sender<AppendResult>,
 }
 
+/// The connections' end of a topic's queue.
 #[derive(Clone)]
-pub struct Sender {
-    jobs: mpsc::UnboundedSender<(Job, OwnedSemaphorePermit)>,
+pub struct AppendSender {
+    requests: mpsc::UnboundedSender<(AppendRequest, OwnedSemaphorePermit)>,
     /// A permit for each free byte.
     room: Arc<Semaphore>,
 }
 
-pub struct Receiver(mpsc::UnboundedReceiver<(Job, OwnedSemaphorePermit)>);
+/// The worker's end of a topic's queue.
+pub struct AppendReceiver(mpsc::UnboundedReceiver<(AppendRequest, OwnedSemaphorePermit)>);
 
-pub fn channel() -> (Sender, Receiver) {
-    let (jobs, receiver) = mpsc::unbounded_channel();
-    (Sender { jobs, room: Arc::new(Semaphore::new(QUEUE_LEN as usize)) }, Receiver(receiver))
+pub fn channel() -> (AppendSender, AppendReceiver) {
+    let (requests, receiver) = mpsc::unbounded_channel();
+    (AppendSender { requests, room: Arc::new(Semaphore::new(QUEUE_LEN as usize)) }, AppendReceiver(receiver))
 }
 
-impl Sender {
-    /// Waits for room, in turn with other connections. If the worker has ended, it drops the job, and so its reply.
-    pub async fn send(&self, job: Job) {
-        let len = job.batch.as_ref().map_or(0, |batch| batch.bytes.len());
-        let len = u32::try_from(len).unwrap_or(u32::MAX).saturating_add(JOB_LEN);
+impl AppendSender {
+    /// Waits for room, in turn with other connections. If the worker has ended, the request is dropped with its reply.
+    pub async fn send(&self, request: AppendRequest) {
+        let len = request.batch.as_ref().map_or(0, |batch| batch.bytes.len());
+        let len = u32::try_from(len).unwrap_or(u32::MAX).saturating_add(REQUEST_OVERHEAD);
         if let Ok(room) = self.room.clone().acquire_many_owned(len.min(QUEUE_LEN)).await {
-            let _ = self.jobs.send((job, room));
+            let _ = self.requests.send((request, room));
         }
     }
 }
 
-impl Receiver {
-    pub async fn recv(&mut self) -> Option<Job> {
-        self.0.recv().await.map(|(job, _)| job)
+impl AppendReceiver {
+    pub async fn recv(&mut self) -> Option<AppendRequest> {
+        self.0.recv().await.map(|(request, _)| request)
     }
 
-    pub fn try_recv(&mut self) -> Option<Job> {
-        self.0.try_recv().ok().map(|(job, _)| job)
+    pub fn try_recv(&mut self) -> Option<AppendRequest> {
+        self.0.try_recv().ok().map(|(request, _)| request)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -66,21 +70,22 @@ mod tests {
     use std::time::Duration;
     use tokio::time::timeout;
 
-    async fn takes(sender: &Sender, len: usize) -> bool {
-        let (batch, reply) = (Some(Held { bytes: vec![0; len], _share: None }), oneshot::channel().0);
-        let job = Job { partition: 0, stamp: None, batch, reply };
-        timeout(Duration::from_secs(1), sender.send(job)).await.is_ok()
+    async fn accepts(sender: &AppendSender, len: usize) -> bool {
+        let batch = Some(BufferedBytes { bytes: vec![0; len], _share: None });
+        let (reply, _) = oneshot::channel();
+        let request = AppendRequest { partition: 0, sequence: None, batch, reply };
+        timeout(Duration::from_secs(1), sender.send(request)).await.is_ok()
     }
 
     #[tokio::test(start_paused = true)]
     async fn it_is_limited_by_bytes_and_a_large_batch_passes_alone() {
         let (sender, mut receiver) = channel();
-        assert!(takes(&sender, 200 << 10).await && takes(&sender, 50 << 10).await);
-        assert!(!takes(&sender, 10 << 10).await && !takes(&sender, 1 << 20).await);
+        assert!(accepts(&sender, 200 << 10).await && accepts(&sender, 50 << 10).await);
+        assert!(!accepts(&sender, 10 << 10).await && !accepts(&sender, 1 << 20).await);
         while receiver.try_recv().is_some() {}
-        assert!(takes(&sender, 1 << 20).await && !takes(&sender, 0).await);
+        assert!(accepts(&sender, 1 << 20).await && !accepts(&sender, 0).await);
         // Without a worker, nothing waits.
         drop(receiver);
-        assert!(takes(&sender, 1 << 20).await && takes(&sender, 1 << 20).await);
+        assert!(accepts(&sender, 1 << 20).await && accepts(&sender, 1 << 20).await);
     }
 }

@@ -1,23 +1,28 @@
-//! The file for records that the cluster refuses for good. It is an outbox that nothing forwards.
+//! The file for records that the cluster refuses permanently. It has the format of an outbox, but is never forwarded.
 
 use kafka_view::records::RecordHeader;
+use kafka_view_client::Error;
 use kafka_view_client::adapters::{FileStorage, block_on};
-use kafka_view_client::outbox::{Outbox, OutboxConfig, OutboxError, StoredRecord};
-use kafka_view_client::producer::{Memory, Record};
-use kafka_view_client::{Error, Time};
+use kafka_view_client::outbox::{Appender, OutboxError, StoredRecord};
+use kafka_view_client::producer::Record;
 use ring::rand::SystemRandom;
 use std::io;
 use std::path::PathBuf;
 use tracing::{error, warn};
 
-/// The header that a refused record gets.
-const REASON: &str = "kafka-view-refusal";
+/// The header that carries the reason for a record's refusal.
+const REASON_HEADER: &str = "kafka-view-refusal";
 
+/// The length of an outbox's default buffer on hosts, which the largest record fits into with its reason. Each sector's header
+/// stores the longest entry that the buffer allows.
+const BUFFER_LEN: usize = 1152 << 10;
+
+/// A topic's file of refused records.
 pub struct RefusedFile {
     path: PathBuf,
     /// The size of a new file.
     pub size: u64,
-    /// Whether the latest record could not be kept.
+    /// Whether the latest record could not be stored.
     is_failing: bool,
 }
 
@@ -26,9 +31,10 @@ impl RefusedFile {
         RefusedFile { path, size, is_failing: false }
     }
 
-    /// Returns whether the record is synced to the file.
-    pub fn keep(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
-        let (topic, file) = (record.topic, self.path.display());
+    /// Appends a record and logs the outcome. Returns whether the record is synced to the file.
+    pub fn store(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
+        let topic = record.topic;
+        let file = self.path.display();
         let result = self.append(record, cause);
         match &result {
             Ok(()) => warn!(%file, "the cluster refuses a record for {topic}, which is set aside: {cause}"),
@@ -42,20 +48,20 @@ impl RefusedFile {
         result.is_ok()
     }
 
-    /// The file is open only during this call, so that an operator can take it away at any time.
+    /// The file is open only during this call, so that an operator can move it away at any time.
     fn append(&self, record: &StoredRecord<'_>, cause: Error) -> Result<(), OutboxError<io::Error>> {
         let storage = FileStorage::open(&self.path, self.size).map_err(OutboxError::Storage)?;
         let entropy = ring::rand::generate(&SystemRandom::new());
         let entropy = entropy.map_err(|_| OutboxError::Storage(io::Error::other("the system has no entropy")))?;
-        let config = OutboxConfig::new("nowhere");
-        let (mut memory, reason) = (Memory::on_heap(3 * config.buffer_len), cause.to_string());
-        let mut outbox = Outbox::new(storage, &config, &mut memory, entropy.expose())?;
-        let headers: Vec<_> =
-            record.headers.iter().chain([RecordHeader::new(REASON, Some(reason.as_bytes()))]).collect();
+        let mut buffer = vec![0; BUFFER_LEN];
+        let mut appender = Appender::new(storage, &mut buffer, entropy.expose())?;
+        let reason = cause.to_string();
+        let reason_header = RecordHeader::new(REASON_HEADER, Some(reason.as_bytes()));
+        let headers: Vec<_> = record.headers.iter().chain([reason_header]).collect();
         let copy = new_record(record.topic, record.key, record.value).timestamp(record.timestamp).headers(&headers);
         let copy = record.partition.map_or(copy, |partition| copy.partition(partition));
-        block_on(outbox.send(&copy, Time::new(0, record.accepted_at)))?;
-        block_on(outbox.sync())
+        block_on(appender.append(&copy, record.accepted_at))?;
+        block_on(appender.sync())
     }
 }
 

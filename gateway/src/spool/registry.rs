@@ -1,9 +1,10 @@
-//! The topics of all spools. They outlive configurations: one that is removed goes on until its backlog has drained.
+//! The topics of all spools. A topic outlives the configuration that has it: after its removal, its worker
+//! continues until the backlog has drained.
 
-use super::folder::Folder;
-use super::plan::{Forwarding, Plan, Role};
-use super::topic::{Readiness, Topic};
+use super::folder::TopicFolder;
+use super::topic::{Readiness, TopicHandle};
 use super::worker;
+use super::worker_config::{ForwardingSettings, TopicRole, WorkerConfig};
 use crate::config::Config;
 use crate::sync::lock;
 use crate::telemetry::metrics::AllMetrics;
@@ -18,60 +19,65 @@ use tokio::sync::watch;
 use tracing::warn;
 
 /// The topics of a listener, by their names in the cluster.
-pub type Topics = BTreeMap<String, Topic>;
+pub type ListenerTopics = BTreeMap<String, TopicHandle>;
 
+/// The workers of all spooled topics, and the topics that each listener offers.
 #[derive(Default)]
 pub struct Spools {
-    workers: Mutex<BTreeMap<Folder, Handle>>,
-    listeners: Mutex<HashMap<SocketAddr, Arc<Topics>>>,
+    workers: Mutex<BTreeMap<TopicFolder, WorkerHandle>>,
+    listeners: Mutex<HashMap<SocketAddr, Arc<ListenerTopics>>>,
 }
 
-struct Handle {
+/// The registry's end of a topic's worker.
+struct WorkerHandle {
     name: String,
-    topic: Topic,
-    plan: watch::Sender<Plan>,
-    /// What the cluster has last said under the present configuration.
+    topic: TopicHandle,
+    config: watch::Sender<WorkerConfig>,
+    /// The partition count or error that the cluster has last reported under the present configuration.
     found_partitions: Option<Result<i32, ErrorCode>>,
 }
 
-/// Why a gateway cannot take records.
+/// Why a gateway cannot accept records.
 #[derive(Debug, thiserror::Error)]
 #[error("the spool of {0} takes no records: {1}")]
 pub struct Unready(String, Readiness);
 
 impl Spools {
-    /// Starts the topics of a configuration, and those that its folders have a backlog of. It retires all others.
+    /// Starts the topics of a configuration, and any other topics that have a backlog in its folders. It retires all others.
     ///
     /// After an error, the previous configuration's topics work as before.
     pub fn configure(&self, config: &Config, upstream: &Upstream, metrics: &Arc<AllMetrics>) -> io::Result<()> {
-        let (mut workers, mut listeners, mut wanted) = (lock(&self.workers), HashMap::new(), BTreeMap::new());
+        let mut workers = lock(&self.workers);
+        let mut listeners = HashMap::new();
+        let mut wanted = BTreeMap::new();
         for listener in &config.listeners {
             let Some(spool) = &listener.spool else { continue };
-            let (dir, mut topics) = (std::path::absolute(spool.path())?, Topics::new());
-            let forwarding = Forwarding {
+            let dir = std::path::absolute(spool.path())?;
+            let mut topics = ListenerTopics::new();
+            let forwarding = ForwardingSettings {
                 compress: listener.compress,
                 cluster_id: spool.cluster_id.clone(),
                 producer_expiry_seconds: spool.producer_expiry_seconds,
             };
-            let configured = listener.spooled_topics().map(|(name, settings)| (name, Role::Configured(*settings)));
-            for (name, role) in configured.chain(Folder::topics_in(&dir).map(|name| (name, Role::Retired))) {
-                let folder = Folder::new(&dir, &name);
+            let configured = listener.spooled_topics().map(|(name, settings)| (name, TopicRole::Configured(*settings)));
+            for (name, role) in configured.chain(TopicFolder::topics_in(&dir).map(|name| (name, TopicRole::Retired))) {
+                let folder = TopicFolder::new(&dir, &name);
                 let handle = match workers.entry(folder.clone()) {
                     Entry::Occupied(entry) => entry.into_mut(),
                     Entry::Vacant(entry) => {
-                        let plan = Plan {
+                        let initial = WorkerConfig {
                             upstream: upstream.clone(),
                             forwarding: forwarding.clone(),
                             role,
                             facts: None,
                             found_cluster: None,
                         };
-                        let (plan, plans) = watch::channel(plan);
-                        let topic = worker::spawn(&name, folder.clone(), plans, metrics.clone())?;
-                        entry.insert(Handle { name: name.clone(), topic, plan, found_partitions: None })
+                        let (sender, updates) = watch::channel(initial);
+                        let topic = worker::spawn(&name, folder.clone(), updates, metrics.clone())?;
+                        entry.insert(WorkerHandle { name: name.clone(), topic, config: sender, found_partitions: None })
                     }
                 };
-                if role == Role::Retired {
+                if role == TopicRole::Retired {
                     wanted.entry(folder).or_insert((forwarding.clone(), role));
                 } else {
                     upstream.spooled.add(&name);
@@ -84,24 +90,29 @@ impl Spools {
         *lock(&self.listeners) = listeners;
         for (folder, handle) in workers.iter_mut() {
             handle.found_partitions = None;
-            handle.plan.send_modify(|plan| {
-                (plan.forwarding, plan.role) =
-                    wanted.remove(folder).unwrap_or((plan.forwarding.clone(), Role::Retired));
-                plan.upstream = upstream.clone();
+            handle.config.send_modify(|worker_config| {
+                match wanted.remove(folder) {
+                    Some((forwarding, role)) => {
+                        worker_config.forwarding = forwarding;
+                        worker_config.role = role;
+                    }
+                    None => worker_config.role = TopicRole::Retired,
+                }
+                worker_config.upstream = upstream.clone();
             });
         }
         Ok(())
     }
 
     /// The topics that a listener has now.
-    pub(super) fn topics(&self, listener: SocketAddr) -> Arc<Topics> {
+    pub(super) fn topics(&self, listener: SocketAddr) -> Arc<ListenerTopics> {
         lock(&self.listeners).get(&listener).cloned().unwrap_or_default()
     }
 
-    /// Whether all configured topics take records. `None` if no listener has a spool.
+    /// Whether all configured topics accept records. `None` if no listener has a spool.
     pub fn health(&self) -> Option<Result<(), Unready>> {
         let listeners = lock(&self.listeners);
-        let check = |(name, topic): (&String, &Topic)| match &topic.state.borrow().readiness {
+        let check = |(name, topic): (&String, &TopicHandle)| match &topic.state.borrow().readiness {
             Readiness::Open => Ok(()),
             other => Err(Unready(name.clone(), other.clone())),
         };
@@ -117,30 +128,31 @@ impl Spools {
     }
 
     /// Passes what the cluster has said about a configured topic to its workers.
-    pub fn learn(&self, description: &Description) {
+    pub fn on_topic_described(&self, description: &Description) {
         let Description { topic, cluster_id, facts } = description;
         for handle in lock(&self.workers).values_mut().filter(|handle| handle.name == *topic) {
-            let Role::Configured(settings) = handle.plan.borrow().role else { continue };
+            let TopicRole::Configured(settings) = handle.config.borrow().role else { continue };
             let partitions = facts.map(|facts| facts.partitions);
-            if handle.found_partitions.replace(partitions) != Some(partitions) {
+            if handle.found_partitions != Some(partitions) {
+                handle.found_partitions = Some(partitions);
                 warn_of_mismatch(topic, settings.partitions.into(), partitions);
             }
-            handle.plan.send_if_modified(|plan| {
-                let has_changed = plan.facts != facts.ok() || plan.found_cluster != *cluster_id;
-                plan.facts = facts.ok();
-                plan.found_cluster.clone_from(cluster_id);
+            handle.config.send_if_modified(|worker_config| {
+                let has_changed = worker_config.facts != facts.ok() || worker_config.found_cluster != *cluster_id;
+                worker_config.facts = facts.ok();
+                worker_config.found_cluster.clone_from(cluster_id);
                 has_changed
             });
         }
     }
 
-    /// Lets the workers end their open rounds, and waits until they have closed their files.
+    /// Lets the workers finish their open rounds, and waits until they have closed their files.
     pub async fn stop(&self) {
-        let stop = |handle: &Handle| {
-            handle.plan.send_modify(|plan| plan.role = Role::Stopping);
-            handle.topic.state.clone()
-        };
-        let states: Vec<_> = lock(&self.workers).values().map(stop).collect();
+        let mut states = Vec::new();
+        for handle in lock(&self.workers).values() {
+            handle.config.send_modify(|worker_config| worker_config.role = TopicRole::Stopping);
+            states.push(handle.topic.state.clone());
+        }
         for mut state in states {
             while state.changed().await.is_ok() {}
         }

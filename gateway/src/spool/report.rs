@@ -1,28 +1,29 @@
-//! What an open outbox tells the operator, in its metrics and in the log.
+//! Reports the state of an open outbox to the operator, in the metrics and in the log.
 
-use super::plan::Plan;
-use super::trouble::Trouble;
+use super::problem::ForwardingProblem;
+use super::worker_config::WorkerConfig;
 use crate::telemetry::spool::SpoolMetrics;
 use kafka_view::ErrorCode;
 use kafka_view_client::Error;
 use kafka_view_client::outbox::{Obstacle, Status};
 use tracing::{error, info, warn};
 
-/// The most troubles of one standstill that are remembered.
-const MAX_TROUBLES: usize = 16;
+/// The most problems that are remembered while a backlog is stuck.
+const MAX_PROBLEMS: usize = 16;
 
-pub struct Reporter {
+/// Updates a topic's metrics, and logs each forwarding problem once.
+pub struct StatusReporter {
     topic: String,
     metrics: SpoolMetrics,
-    /// The latest status that it has reported.
-    before: Status,
-    /// The troubles since records last left, with the latest at the end. An attempt hides a trouble, but only success ends it.
-    troubles: Vec<Trouble>,
-    /// Whether records of the present backlog have left since the last trouble.
+    /// The latest status that was reported.
+    previous: Status,
+    /// The problems since records last left, with the latest at the end. A retry hides a problem, but only success ends it.
+    problems: Vec<ForwardingProblem>,
+    /// Whether records of the present backlog have left since the last problem.
     is_draining: bool,
 }
 
-impl Reporter {
+impl StatusReporter {
     pub fn new(topic: String, metrics: SpoolMetrics, status: Status) -> Self {
         if let records @ 1.. = status.discarded {
             warn!(
@@ -30,98 +31,104 @@ impl Reporter {
                 records, "the spool discards its last records: their sync did not end, or the disk is damaged"
             );
         }
-        Reporter { topic, metrics, before: status, troubles: Vec::new(), is_draining: false }
+        StatusReporter { topic, metrics, previous: status, problems: Vec::new(), is_draining: false }
     }
 
     /// Whether records have left the backlog since the latest report.
-    pub fn has_moved(&self, status: &Status) -> bool {
+    pub fn has_progressed(&self, status: &Status) -> bool {
         let cursor = |status: &Status| status.accepted - status.records;
-        cursor(status) > cursor(&self.before)
+        cursor(status) > cursor(&self.previous)
     }
 
     /// Why the backlog does not reach the cluster, if the link or a broker is to blame.
     pub fn outage(&self) -> Option<String> {
-        self.troubles.last().filter(|trouble| trouble.is_link_down()).map(Trouble::to_string)
+        self.problems.last().filter(|problem| problem.is_link_down()).map(ForwardingProblem::to_string)
     }
 
-    pub fn report(&mut self, plan: &Plan, status: Status, trouble: Option<Trouble>, is_taking: bool) {
-        let has_moved = self.has_moved(&status);
-        if has_moved || status.records == 0 {
-            self.end_troubles(plan, &status, has_moved);
+    pub fn report(
+        &mut self,
+        config: &WorkerConfig,
+        status: Status,
+        problem: Option<ForwardingProblem>,
+        accepts_records: bool,
+    ) {
+        let has_progressed = self.has_progressed(&status);
+        if has_progressed || status.records == 0 {
+            self.clear_problems(config, &status, has_progressed);
         }
-        if let Some(trouble) = trouble {
-            self.add_trouble(plan, trouble);
+        if let Some(problem) = problem {
+            self.add_problem(config, problem);
         }
-        let trouble = self.troubles.last();
-        self.is_draining = (self.is_draining || has_moved) && status.records > 0 && trouble.is_none();
+        let problem = self.problems.last();
+        self.is_draining = (self.is_draining || has_progressed) && status.records > 0 && problem.is_none();
         // The outbox notices an outage and its end before discovery does.
-        let is_link_up =
-            !trouble.is_some_and(Trouble::is_link_down) && (self.is_draining || !plan.upstream.is_down(None));
-        self.metrics.set(&status, is_link_up, trouble.is_some_and(Trouble::needs_operator), is_taking);
+        let is_link_up = !problem.is_some_and(ForwardingProblem::is_link_down)
+            && (self.is_draining || !config.upstream.is_down(None));
+        self.metrics.set(&status, is_link_up, problem.is_some_and(ForwardingProblem::needs_operator), accepts_records);
         self.log_losses(&status);
-        self.before = status;
+        self.previous = status;
     }
 
-    fn end_troubles(&mut self, plan: &Plan, status: &Status, has_moved: bool) {
-        if !self.troubles.is_empty() {
+    fn clear_problems(&mut self, config: &WorkerConfig, status: &Status, has_progressed: bool) {
+        if !self.problems.is_empty() {
             info!(topic = self.topic, records = status.records, "the spool forwards again");
-            self.troubles.clear();
-            if plan.upstream.is_down(None) {
-                plan.upstream.doubt_login();
+            self.problems.clear();
+            if config.upstream.is_down(None) {
+                config.upstream.doubt_login();
             }
         }
         // Damaged records leave without the cluster.
-        if has_moved && status.damaged == self.before.damaged {
-            plan.upstream.forwarded();
+        if has_progressed && status.damaged == self.previous.damaged {
+            config.upstream.forwarded();
         }
     }
 
-    fn add_trouble(&mut self, plan: &Plan, trouble: Trouble) {
-        if let Some(index) = self.troubles.iter().position(|known| *known == trouble) {
-            self.troubles.remove(index);
+    fn add_problem(&mut self, config: &WorkerConfig, problem: ForwardingProblem) {
+        if let Some(index) = self.problems.iter().position(|known| *known == problem) {
+            self.problems.remove(index);
         } else {
-            self.log_trouble(plan, &trouble);
-            if trouble.is_refused_login() && !plan.upstream.needs_operator() {
-                plan.upstream.doubt_login();
-            } else if trouble.is_link_down() {
-                plan.upstream.doubt_link();
+            self.log_problem(config, &problem);
+            if problem.is_refused_login() && !config.upstream.needs_operator() {
+                config.upstream.doubt_login();
+            } else if problem.is_link_down() {
+                config.upstream.doubt_link();
             }
         }
-        if self.troubles.len() == MAX_TROUBLES {
-            self.troubles.remove(0);
+        if self.problems.len() == MAX_PROBLEMS {
+            self.problems.remove(0);
         }
-        self.troubles.push(trouble);
+        self.problems.push(problem);
     }
 
-    fn log_trouble(&self, plan: &Plan, trouble: &Trouble) {
+    fn log_problem(&self, config: &WorkerConfig, problem: &ForwardingProblem) {
         let topic = &self.topic;
-        match trouble {
-            Trouble::Obstacle(Obstacle::OtherCluster) => {
-                let cluster_id = plan.found_cluster.as_deref();
+        match problem {
+            ForwardingProblem::Obstacle(Obstacle::OtherCluster) => {
+                let cluster_id = config.found_cluster.as_deref();
                 error!(
                     topic,
                     cluster_id,
                     "the spool holds its records, because this is another cluster: set spool.cluster_id to accept it"
                 )
             }
-            Trouble::Unanswered(_) | Trouble::Obstacle(Obstacle::Outage(_)) => {
-                warn!(topic, "the spool cannot forward its records: {trouble}");
+            ForwardingProblem::Unanswered(_) | ForwardingProblem::Obstacle(Obstacle::Outage(_)) => {
+                warn!(topic, "the spool cannot forward its records: {problem}");
             }
-            Trouble::Obstacle(Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
-                let partitions = plan.facts.map(|facts| facts.partitions);
+            ForwardingProblem::Obstacle(Obstacle::Fault(Error::Broker(_, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))) => {
+                let partitions = config.facts.map(|facts| facts.partitions);
                 let remedy = "create the topic; if only partitions are missing, add them or set repartition = true";
-                error!(topic, partitions, "the spool holds its records: {trouble}: {remedy}");
+                error!(topic, partitions, "the spool holds its records: {problem}: {remedy}");
             }
-            Trouble::Obstacle(_) => error!(topic, "the spool holds its records: {trouble}"),
+            ForwardingProblem::Obstacle(_) => error!(topic, "the spool holds its records: {problem}"),
         }
     }
 
     fn log_losses(&self, status: &Status) {
-        let Reporter { topic, before, .. } = self;
-        if let records @ 1.. = status.possible_duplicates.saturating_sub(before.possible_duplicates) {
+        let StatusReporter { topic, previous, .. } = self;
+        if let records @ 1.. = status.possible_duplicates.saturating_sub(previous.possible_duplicates) {
             warn!(topic, records, "the cluster may get records twice");
         }
-        if let records @ 1.. = status.damaged.saturating_sub(before.damaged) {
+        if let records @ 1.. = status.damaged.saturating_sub(previous.damaged) {
             error!(topic, records, "damaged records are skipped: check the disk");
         }
     }

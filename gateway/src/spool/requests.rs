@@ -1,4 +1,4 @@
-//! Reads a connection's requests. A Produce request can have any size, and only one of its batches is held at a time.
+//! Reads a connection's requests. A Produce request can have any size, and only one of its batches is buffered at a time.
 
 use crate::config::Limits;
 use crate::config::limits::DEFAULT_BUFFER_LEN;
@@ -13,7 +13,8 @@ use tokio::io::{AsyncReadExt, DuplexStream, ReadHalf};
 /// The window has room for a header or a name of the greatest length, and the fields around it.
 pub const WINDOW_LEN: usize = 33 << 10;
 
-pub struct Requests<'w> {
+/// Reads the requests of one connection through a window of fixed size.
+pub struct RequestReader<'w> {
     from: ReadHalf<DuplexStream>,
     pub window: Window<'w>,
     /// The length of the current request's body.
@@ -22,18 +23,18 @@ pub struct Requests<'w> {
     pool: Arc<Pool>,
 }
 
-/// Bytes of a request, with their memory if they are many.
-pub struct Held {
+/// Bytes of a request. A large buffer also holds its share of the memory pool.
+pub struct BufferedBytes {
     pub bytes: Vec<u8>,
     pub _share: Option<Share>,
 }
 
-impl<'w> Requests<'w> {
+impl<'w> RequestReader<'w> {
     pub fn new(from: ReadHalf<DuplexStream>, memory: &'w mut [u8], limits: Limits, pool: Arc<Pool>) -> Self {
-        Requests { from, window: Window::new(memory), body_len: 0, limits, pool }
+        RequestReader { from, window: Window::new(memory), body_len: 0, limits, pool }
     }
 
-    /// Reads the header of the next request. `None` at the end of the connection.
+    /// Reads the header of the next request. Returns `None` at the end of the connection.
     pub async fn next(&mut self) -> Result<Option<RequestPreamble>, Failure> {
         if self.window.unread().is_empty() {
             // An idle client may stay for as long as it likes.
@@ -43,28 +44,29 @@ impl<'w> Requests<'w> {
             }
         }
         while self.window.unread().len() < PREFIX {
-            self.more().await?;
+            self.read_more().await?;
         }
-        // The session has applied the limit.
+        // The session has already checked the request's size.
         let len = frame::length(self.window.unread(), FrameKind::Request, i32::MAX as usize)?;
         self.window.consume(PREFIX);
         loop {
             let content = self.window.unread().get(..len).unwrap_or(self.window.unread());
             match RequestHeaderView::split(content) {
                 Ok((_, body)) => {
-                    let (request, header_len) = (RequestHeaderView::preamble(content)?, content.len() - body.len());
+                    let request = RequestHeaderView::preamble(content)?;
+                    let header_len = content.len() - body.len();
                     self.window.consume(header_len);
                     self.body_len = len - header_len;
                     return Ok(Some(request));
                 }
-                Err(error) if error.is_incomplete() && content.len() < len => self.more().await?,
+                Err(error) if error.is_incomplete() && content.len() < len => self.read_more().await?,
                 Err(error) => return Err(error.into()),
             }
         }
     }
 
     /// Receives at least one more byte into the window.
-    pub async fn more(&mut self) -> Result<(), Failure> {
+    pub async fn read_more(&mut self) -> Result<(), Failure> {
         if self.window.space().is_empty() {
             return Err(RefusalError::TooLarge.into());
         }
@@ -73,30 +75,32 @@ impl<'w> Requests<'w> {
         if len == 0 { Err(Failure::Cut(Side::Client)) } else { Ok(()) }
     }
 
-    /// The whole body of the current request.
-    pub async fn body(&mut self) -> Result<Held, Failure> {
+    /// Reads the whole body of the current request.
+    pub async fn body(&mut self) -> Result<BufferedBytes, Failure> {
         if self.body_len > self.limits.buffer {
             return Err(Failure::Buffer(self.limits.buffer));
         }
-        self.take(self.body_len).await
+        self.read_bytes(self.body_len).await
     }
 
-    /// The next `len` bytes.
-    pub async fn take(&mut self, len: usize) -> Result<Held, Failure> {
+    /// Reads the next `len` bytes.
+    pub async fn read_bytes(&mut self, len: usize) -> Result<BufferedBytes, Failure> {
         let share = if len > DEFAULT_BUFFER_LEN / 2 { Some(self.pool.take(len).await?) } else { None };
         let mut bytes = Vec::with_capacity(len);
         bytes.extend_from_slice(self.window.unread().get(..len).unwrap_or(self.window.unread()));
         self.window.consume(bytes.len());
         while bytes.len() < len {
             let mut rest = (&mut self.from).take((len - bytes.len()) as u64);
-            if transfer(Side::Client, self.limits.stall(), share.as_ref(), rest.read_buf(&mut bytes)).await? == 0 {
+            let read_len =
+                transfer(Side::Client, self.limits.stall(), share.as_ref(), rest.read_buf(&mut bytes)).await?;
+            if read_len == 0 {
                 return Err(Failure::Cut(Side::Client));
             }
         }
-        Ok(Held { bytes, _share: share })
+        Ok(BufferedBytes { bytes, _share: share })
     }
 
-    /// Drops the next `len` bytes.
+    /// Discards the next `len` bytes.
     pub async fn skip(&mut self, mut len: usize) -> Result<(), Failure> {
         loop {
             let skipped = len.min(self.window.unread().len());
@@ -105,7 +109,7 @@ impl<'w> Requests<'w> {
             if len == 0 {
                 return Ok(());
             }
-            self.more().await?;
+            self.read_more().await?;
         }
     }
 }

@@ -7,25 +7,26 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 /// How long a Metadata request waits for a topic whose file is being opened.
-const OPENING_PATIENCE: Duration = Duration::from_secs(5);
+const OPENING_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A connection's access to a topic's worker.
 #[derive(Clone)]
-pub struct Topic {
-    pub jobs: queue::Sender,
-    pub state: watch::Receiver<State>,
+pub struct TopicHandle {
+    pub queue: queue::AppendSender,
+    pub state: watch::Receiver<TopicState>,
 }
 
-/// What a worker says about its topic.
+/// The state that a worker publishes about its topic.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct State {
-    /// The number that clients see. It is unknown until the file has been read.
+pub struct TopicState {
+    /// The partition count that clients see. It is unknown until the file has been read.
     pub partitions: Option<i32>,
     pub readiness: Readiness,
-    /// Why its backlog does not reach the cluster, if the link or a broker is to blame.
+    /// Why the topic's backlog does not reach the cluster, if the link or a broker is to blame.
     pub outage: Option<String>,
 }
 
-/// Whether a topic takes records.
+/// Whether a topic accepts records.
 #[derive(Clone, Debug, Default, PartialEq, thiserror::Error)]
 pub enum Readiness {
     #[default]
@@ -39,11 +40,11 @@ pub enum Readiness {
     Failed(Arc<str>),
 }
 
-impl Topic {
-    /// A guess would send keys to the wrong partitions, so there is none before the file has been read.
+impl TopicHandle {
+    /// The partition count, once the file has been read. A guess would send keys to the wrong partitions.
     pub async fn partitions(&self) -> Option<i32> {
         let mut state = self.state.clone();
-        let is_known = |state: &State| state.partitions.is_some() || state.readiness != Readiness::Opening;
-        timeout(OPENING_PATIENCE, state.wait_for(is_known)).await.ok()?.ok()?.partitions
+        let is_known = |state: &TopicState| state.partitions.is_some() || state.readiness != Readiness::Opening;
+        timeout(OPENING_TIMEOUT, state.wait_for(is_known)).await.ok()?.ok()?.partitions
     }
 }

@@ -1,12 +1,13 @@
-//! Why a topic's backlog does not move.
+//! Classifies the reasons why a topic's backlog cannot be forwarded.
 
 use crate::upstream::Unanswered;
 use kafka_view::ApiKey;
 use kafka_view_client::outbox::{Obstacle, Status};
 use kafka_view_client::{Error, NetworkError, ProtocolError};
 
+/// Why a topic's backlog cannot be forwarded.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
-pub enum Trouble {
+pub enum ForwardingProblem {
     /// An outage with a known address.
     #[error("{0}")]
     Unanswered(Unanswered),
@@ -14,24 +15,24 @@ pub enum Trouble {
     Obstacle(Obstacle),
 }
 
-impl Trouble {
-    /// The most telling cause. An answer from any other broker clears an outbox's outage, but not the `unanswered` address.
+impl ForwardingProblem {
+    /// The most informative cause. An answer from any other broker clears an outbox's outage, but not the `unanswered` address.
     pub fn of(status: &Status, unanswered: Option<Unanswered>) -> Option<Self> {
-        let obstacle = status.obstacle.map(Trouble::Obstacle);
-        if obstacle.as_ref().is_some_and(Trouble::needs_operator) {
+        let obstacle = status.obstacle.map(ForwardingProblem::Obstacle);
+        if obstacle.as_ref().is_some_and(ForwardingProblem::needs_operator) {
             return obstacle;
         }
-        unanswered.map(Trouble::Unanswered).or(obstacle)
+        unanswered.map(ForwardingProblem::Unanswered).or(obstacle)
     }
 
-    /// Whether the topic is held.
+    /// Whether the backlog is stuck until an operator repairs something.
     pub fn needs_operator(&self) -> bool {
-        !matches!(self, Trouble::Unanswered(_) | Trouble::Obstacle(Obstacle::Outage(_)))
+        !matches!(self, ForwardingProblem::Unanswered(_) | ForwardingProblem::Obstacle(Obstacle::Outage(_)))
     }
 
     /// Whether SASL or TLS has failed, which is the same for all topics.
     pub fn is_refused_login(&self) -> bool {
-        let Trouble::Obstacle(Obstacle::Fault(error)) = self else { return false };
+        let ForwardingProblem::Obstacle(Obstacle::Fault(error)) = self else { return false };
         matches!(
             error,
             Error::Authentication(_)

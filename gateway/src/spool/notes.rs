@@ -1,7 +1,7 @@
-//! What a topic keeps in the notes of its outbox. docs/gateway/spool.md specifies them.
+//! The state that a topic keeps in the notes of its outbox, and the encoding of those notes. docs/gateway/spool.md specifies them.
 
 use super::refused::RefusedFile;
-use super::sequences::{Row, Sequences, Stamp};
+use super::sequences::{BatchSequence, ProducerStateEntry, ProducerStates};
 use crate::upstream::TopicFacts;
 use kafka_view::compression::Codec;
 use kafka_view_client::Error;
@@ -9,7 +9,7 @@ use kafka_view_client::outbox::{Handler, Logged, StoredRecord};
 use zerocopy::little_endian::{I32, I64};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// The first byte of a note.
+/// The kinds of notes. The kind is a note's first byte.
 const BATCH: u8 = 1;
 const PLAIN: u8 = 2;
 const FACTS: u8 = 3;
@@ -19,8 +19,9 @@ const CODEC: u8 = 128;
 /// The kinds from this one on are for notes that an earlier release can ignore.
 const FIRST_OPTIONAL: u8 = 128;
 
-pub struct Ledger {
-    pub sequences: Sequences,
+/// The outbox's handler. It applies the notes as they are appended or replayed, and passes refused records to their file.
+pub struct TopicNotes {
+    pub producers: ProducerStates,
     /// What the cluster has last said about the topic.
     pub facts: Option<TopicFacts>,
     /// The codec that the topic's producers use.
@@ -31,7 +32,7 @@ pub struct Ledger {
     summary: Vec<u8>,
 }
 
-/// [`TopicFacts`] as they are stored. Without any, there are 0 partitions.
+/// [`TopicFacts`] as they are stored. Unknown facts are stored with 0 partitions.
 #[derive(Clone, Copy, FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
 #[repr(C)]
 struct StoredFacts {
@@ -56,7 +57,7 @@ impl StoredFacts {
         }
     }
 
-    fn get(&self) -> Option<TopicFacts> {
+    fn to_facts(self) -> Option<TopicFacts> {
         (self.partitions.get() > 0).then(|| TopicFacts {
             partitions: self.partitions.get(),
             max_message_bytes: self.max_message_bytes.get(),
@@ -69,8 +70,8 @@ impl StoredFacts {
 }
 
 /// The note before the last `missing` records of an idempotent producer's batch.
-pub fn batch_note(stamp: &Stamp, missing: i32) -> Vec<u8> {
-    [&[BATCH], stamp.as_bytes(), &missing.to_le_bytes()].concat()
+pub fn batch_note(batch: &BatchSequence, missing: i32) -> Vec<u8> {
+    [&[BATCH], batch.as_bytes(), &missing.to_le_bytes()].concat()
 }
 
 /// The note before records without sequence numbers, if they follow an incomplete batch.
@@ -84,10 +85,10 @@ pub fn codec_note(codec: Codec) -> [u8; 2] {
     [CODEC, codec.id()]
 }
 
-impl Ledger {
+impl TopicNotes {
     pub fn new(refused: RefusedFile) -> Self {
-        Ledger {
-            sequences: Sequences::default(),
+        TopicNotes {
+            producers: ProducerStates::default(),
             facts: None,
             codec: Codec::None,
             refused,
@@ -96,22 +97,22 @@ impl Ledger {
         }
     }
 
-    /// `None` if the note is of no known kind.
-    fn read(&mut self, note: &[u8]) -> Option<()> {
+    /// Applies a note. Returns `None` if the note is malformed, or of an unknown kind that must not be ignored.
+    fn apply_note(&mut self, note: &[u8]) -> Option<()> {
         match note.split_first()? {
             (&BATCH, rest) => {
-                let (stamp, missing) = Stamp::ref_from_prefix(rest).ok()?;
-                self.sequences.begin(stamp, i32::from_le_bytes(*missing.first_chunk()?));
+                let (batch, missing) = BatchSequence::ref_from_prefix(rest).ok()?;
+                self.producers.on_batch_note(batch, i32::from_le_bytes(*missing.first_chunk()?));
             }
-            (&PLAIN, _) => self.sequences.close(),
-            (&FACTS, rest) => self.facts = StoredFacts::ref_from_prefix(rest).ok()?.0.get(),
+            (&PLAIN, _) => self.producers.on_plain_note(),
+            (&FACTS, rest) => self.facts = StoredFacts::ref_from_prefix(rest).ok()?.0.to_facts(),
             (&SUMMARY, rest) => {
                 let (facts, rest) = StoredFacts::ref_from_prefix(rest).ok()?;
-                let (is_open, rows) = rest.split_first()?;
-                let rows = <[Row]>::ref_from_bytes(rows).ok()?;
-                self.sequences = Sequences::read(rows, *is_open != 0);
-                self.facts = facts.get();
-                self.codec = rows.iter().find_map(Row::codec).unwrap_or_default();
+                let (has_open_batch, entries) = rest.split_first()?;
+                let entries = <[ProducerStateEntry]>::ref_from_bytes(entries).ok()?;
+                self.producers = ProducerStates::decode(entries, *has_open_batch != 0);
+                self.facts = facts.to_facts();
+                self.codec = entries.iter().find_map(ProducerStateEntry::codec).unwrap_or_default();
             }
             (&CODEC, rest) => self.codec = Codec::from_id(*rest.first()?),
             (FIRST_OPTIONAL.., _) => {}
@@ -121,19 +122,22 @@ impl Ledger {
     }
 }
 
-impl Handler for Ledger {
+impl Handler for TopicNotes {
     const KEEPS_NOTES: bool = true;
 
     fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool {
-        self.refused.keep(record, cause)
+        self.refused.store(record, cause)
     }
 
     fn apply(&mut self, logged: Logged<'_>) {
         match logged {
-            Logged::Record => self.sequences.record(),
-            Logged::Note(note) => self.has_newer_notes |= self.read(note).is_none(),
+            Logged::Record => self.producers.on_record(),
+            Logged::Note(note) => {
+                let is_understood = self.apply_note(note).is_some();
+                self.has_newer_notes |= !is_understood;
+            }
             Logged::Start => {
-                self.sequences = Sequences::default();
+                self.producers = ProducerStates::default();
                 self.facts = None;
                 self.codec = Codec::None;
             }
@@ -145,11 +149,11 @@ impl Handler for Ledger {
         self.summary.clear();
         self.summary.push(SUMMARY);
         self.summary.extend_from_slice(StoredFacts::new(self.facts).as_bytes());
-        self.summary.push(self.sequences.is_open().into());
+        self.summary.push(self.producers.has_open_batch().into());
         if self.codec != Codec::None {
-            self.summary.extend_from_slice(Row::of_codec(self.codec).as_bytes());
+            self.summary.extend_from_slice(ProducerStateEntry::of_codec(self.codec).as_bytes());
         }
-        self.sequences.write(&mut self.summary);
+        self.producers.encode(&mut self.summary);
         &self.summary
     }
 }

@@ -1,22 +1,22 @@
-//! What a client is told about its batch.
+//! The result that a client gets for its batch.
 
 use kafka_view::ErrorCode;
 
 /// `Ok` means that the batch is synced.
-pub type Verdict = Result<(), Refusal>;
+pub type AppendResult = Result<(), Refusal>;
 
-/// What a client gets for a batch that is not confirmed.
+/// The error for a batch that is not confirmed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Refusal {
     pub code: ErrorCode,
     /// The kind of refusal. The log counts repeats by it.
     pub reason: &'static str,
-    /// What is particular to this batch, or nothing.
+    /// Details that are particular to this batch. It may be empty.
     pub detail: String,
 }
 
 impl Refusal {
-    /// Clients retry these three. Unlike the last, the first two tell them that nothing was stored.
+    /// Clients retry these three errors. Unlike the last, the first two tell a client that nothing was stored.
     pub const MEMORY: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway is out of memory.");
     pub const FULL: Self = Self::new(ErrorCode::NOT_ENOUGH_REPLICAS, "The gateway's spool for this topic is full.");
     pub const STORAGE: Self = Self::new(ErrorCode::KAFKA_STORAGE_ERROR, "The gateway cannot write to its spool.");
@@ -34,8 +34,8 @@ impl Refusal {
         if self.detail.is_empty() { self.reason.into() } else { format!("{} {}", self.reason, self.detail) }
     }
 
-    /// Whether the same batch will be taken later.
-    pub fn is_delay(&self) -> bool {
+    /// Whether the client will retry the batch, which may then be accepted.
+    pub fn is_retriable(&self) -> bool {
         [Self::MEMORY, Self::FULL, Self::STORAGE].contains(self)
     }
 }

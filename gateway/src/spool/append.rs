@@ -1,12 +1,12 @@
-//! Checks a client's batch as the cluster would, and appends it to the outbox.
+//! Validates a client's batch as the cluster would, and appends it to the outbox.
 
-use super::codec::CodecChoice;
-use super::ledger::{Ledger, PLAIN_NOTE, batch_note, codec_note};
-use super::queue::Job;
+use super::codec::CodecSelector;
+use super::notes::{PLAIN_NOTE, TopicNotes, batch_note, codec_note};
+use super::pending_retries::PendingRetries;
+use super::queue::AppendRequest;
+use super::refusal::{AppendResult, Refusal};
 use super::refused::new_record;
-use super::sequences::{Stamp, Turn};
-use super::stragglers::Stragglers;
-use super::verdict::{Refusal, Verdict};
+use super::sequences::{BatchSequence, ProducerStates, SequenceCheck};
 use crate::upstream::{Network, TopicFacts};
 use kafka_view::ErrorCode;
 use kafka_view::compression::{Codec, DecompressErrorKind};
@@ -20,7 +20,8 @@ use memmap2::MmapMut;
 use std::io;
 use std::time::Instant;
 
-pub type Outbox<'m> = adapters::Outbox<'m, FileStorage, Network, Ledger>;
+/// The outbox of a topic.
+pub type TopicOutbox<'m> = adapters::Outbox<'m, FileStorage, Network, TopicNotes>;
 
 /// The most bytes of a record. With its topic and a reason for refusing it, it fits into an outbox's default buffer.
 pub const MAX_RECORD_LEN: usize = 1120 << 10;
@@ -28,8 +29,8 @@ pub const MAX_RECORD_LEN: usize = 1120 << 10;
 /// The most bytes that a batch may decompress to.
 const MAX_PLAIN_LEN: usize = 8 << 20;
 
-/// The memory for decompressing is kept while no more of it has been used.
-const KEPT_LEN: usize = 256 << 10;
+/// The memory for decompressing is released after a batch that has used more than this.
+const MAX_RETAINED_PLAIN_LEN: usize = 256 << 10;
 
 /// Upper bounds for what the outbox adds to a record besides its topic, and to a sector besides the table of sequences.
 const RECORD_OVERHEAD: usize = 40;
@@ -44,137 +45,143 @@ const LARGE_RECORD: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "A reco
 const LARGE_PLAIN: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch decompresses to more than 8 MiB.");
 const LARGER_THAN_SPOOL: Refusal = Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's spool.");
 
-/// What outlives an outbox that is opened again.
-pub struct Intake {
+/// Validates and appends the batches of one topic. Its state survives when the outbox is reopened.
+pub struct BatchAppender {
     topic: String,
     /// Whether the listener has `compress`.
     pub compresses: bool,
-    codec_choice: CodecChoice,
-    stragglers: Stragglers,
+    codec_selector: CodecSelector,
+    pending_retries: PendingRetries,
     /// The memory for decompressing. It is mapped, because `malloc` would keep megabytes for each thread.
     plain: Option<MmapMut>,
 }
 
 /// Why a batch is not in the outbox.
-pub enum NotTaken {
+pub enum AppendError {
     Refused(Refusal),
-    /// It needs this many free bytes.
+    /// The batch needs this many free bytes.
     Full(u64),
     Storage(OutboxError<io::Error>),
 }
 
-impl From<Refusal> for NotTaken {
+impl From<Refusal> for AppendError {
     fn from(refusal: Refusal) -> Self {
-        NotTaken::Refused(refusal)
+        AppendError::Refused(refusal)
     }
 }
 
-impl From<OutboxError<io::Error>> for NotTaken {
+impl From<OutboxError<io::Error>> for AppendError {
     fn from(error: OutboxError<io::Error>) -> Self {
         match error {
-            OutboxError::Full => NotTaken::Full(FileStorage::SECTOR_LEN),
-            error => NotTaken::Storage(error),
+            OutboxError::Full => AppendError::Full(FileStorage::SECTOR_LEN),
+            error => AppendError::Storage(error),
         }
     }
 }
 
-impl Intake {
+impl BatchAppender {
     pub fn new(topic: String) -> Self {
-        Intake {
+        BatchAppender {
             topic,
             compresses: false,
-            codec_choice: CodecChoice::default(),
-            stragglers: Stragglers::default(),
+            codec_selector: CodecSelector::default(),
+            pending_retries: PendingRetries::default(),
             plain: None,
         }
     }
 
-    /// Appends a batch, unless the outbox has it already. Either way, it counts only after a sync.
-    pub async fn take(&mut self, outbox: &mut Outbox<'_>, facts: &TopicFacts, job: &Job) -> Result<(), NotTaken> {
-        let result = self.check_and_append(outbox, facts, job).await;
-        // This cannot wait for the answer, because the producer's next batch may share the sync.
-        if let (Some(stamp), Err(NotTaken::Refused(refusal))) = (&job.stamp, &result)
-            && !refusal.is_delay()
+    /// Appends a batch, unless the outbox has it already. Either way, the batch is confirmed only after a sync.
+    pub async fn append(
+        &mut self,
+        outbox: &mut TopicOutbox<'_>,
+        facts: &TopicFacts,
+        request: &AppendRequest,
+    ) -> Result<(), AppendError> {
+        let result = self.validate_and_append(outbox, facts, request).await;
+        // This cannot wait for `on_result`, because the producer's next batch may share the sync.
+        if let (Some(batch_sequence), Err(AppendError::Refused(refusal))) = (&request.sequence, &result)
+            && !refusal.is_retriable()
         {
-            self.stragglers.forget(stamp);
+            self.pending_retries.forget(batch_sequence);
         }
         result
     }
 
-    async fn check_and_append(
+    async fn validate_and_append(
         &mut self,
-        outbox: &mut Outbox<'_>,
+        outbox: &mut TopicOutbox<'_>,
         facts: &TopicFacts,
-        job: &Job,
-    ) -> Result<(), NotTaken> {
-        let (stamp, sequences) = (job.stamp, &outbox.machine().handler().sequences);
-        let as_first =
-            stamp.filter(|stamp| !sequences.knows(stamp)).map_or(Ok(()), |stamp| self.stragglers.check_unknown(&stamp));
-        let batch = whole_batch(job)?;
-        let turn = as_first.and_then(|()| stamp.map_or(Ok(Turn::New), |stamp| sequences.turn(&stamp)));
-        // Unlike Kafka, it confirms a retry even if the topic's settings have since turned against it.
-        if turn == Ok(Turn::Duplicate) {
+        request: &AppendRequest,
+    ) -> Result<(), AppendError> {
+        // A wrong sequence number is reported only if the batch is otherwise valid.
+        let sequence_check = self.check_sequence(&outbox.machine().handler().producers, request.sequence);
+        let batch = validate_batch(request)?;
+        // Unlike Kafka, the spool confirms a retry even if the topic's settings have since changed to reject the batch.
+        if sequence_check == Ok(SequenceCheck::Duplicate) {
             return Ok(());
         }
-        if !(0..facts.partitions).contains(&job.partition) {
+        if !(0..facts.partitions).contains(&request.partition) {
             return Err(Refusal::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The topic has no such partition.").into());
         }
-        let (is_open, summary_len) = (sequences.is_open(), sequences.byte_len());
         let mut plain = self.plain.take();
         let (records, plain_len) = decompress(&batch, &mut plain)?;
         let old_codec = outbox.machine().handler().codec;
-        let codec = self.codec_choice.next(old_codec, batch.codec(), outbox.status().records > 0);
-        let largest = self.check_records(&batch, records.clone(), facts, codec)?;
-        let stored = if let Turn::Resume(stored) = turn? { stored } else { 0 };
-
-        // A batch that ends in the middle would be sent again whole by a producer that is not idempotent.
+        let has_backlog = outbox.status().records > 0;
+        let codec = self.codec_selector.next(old_codec, batch.codec(), has_backlog);
+        let largest_len = self.validate_records(&batch, records.clone(), facts, codec)?;
+        let stored = if let SequenceCheck::Resume(stored) = sequence_check? { stored } else { 0 };
         let count = usize::try_from(batch.records_count().unwrap_or(0)).unwrap_or(0);
-        let (len, status) = ((plain_len + count * (RECORD_OVERHEAD + self.topic.len())) as u64, outbox.status());
-        let waste = (largest + summary_len + SECTOR_OVERHEAD) as u64;
-        let needed = len + (len / (FileStorage::SECTOR_LEN - waste) + 1) * waste;
-        match status.records {
-            _ if needed <= status.free_bytes => {}
-            0 => return Err(LARGER_THAN_SPOOL.with_detail(format!("It needs {needed} bytes.")).into()),
-            _ => return Err(NotTaken::Full(needed)),
-        }
+        check_room(outbox, plain_len + count * (RECORD_OVERHEAD + self.topic.len()), largest_len)?;
+
         if codec != old_codec {
             outbox.machine_mut().note(&codec_note(codec)).await?;
         }
         if codec == batch.codec() {
-            self.codec_choice.mark_used();
+            self.codec_selector.on_codec_used();
         }
-        match stamp {
-            Some(stamp) => {
-                let missing = i32::try_from(count - stored).unwrap_or(i32::MAX);
-                outbox.machine_mut().note(&batch_note(&stamp, missing)).await?;
-            }
-            None if is_open => outbox.machine_mut().note(PLAIN_NOTE).await?,
-            None => {}
+        if let Some(batch_sequence) = &request.sequence {
+            let missing = i32::try_from(count - stored).unwrap_or(i32::MAX);
+            outbox.machine_mut().note(&batch_note(batch_sequence, missing)).await?;
+        } else if outbox.machine().handler().producers.has_open_batch() {
+            outbox.machine_mut().note(PLAIN_NOTE).await?;
         }
         let mut headers = Vec::new();
         for record in records.skip(stored).flatten() {
             headers.clear();
             headers.extend(record.headers.iter());
-            let copy = new_record(&self.topic, record.key, record.value).partition(job.partition);
+            let copy = new_record(&self.topic, record.key, record.value).partition(request.partition);
             outbox.try_send(&copy.timestamp(record.timestamp).headers(&headers)).await?;
         }
         drop(headers);
-        if plain_len <= KEPT_LEN || batch.codec() == Codec::None {
+        if plain_len <= MAX_RETAINED_PLAIN_LEN || batch.codec() == Codec::None {
             self.plain = plain;
         }
         Ok(())
     }
 
-    /// Takes the final verdict on a batch, and returns the one for its client.
-    pub fn answer(&mut self, stamp: Option<Stamp>, verdict: Verdict) -> Verdict {
-        let Some(stamp) = stamp else { return verdict };
-        self.stragglers.answer(&stamp, verdict, Instant::now())
+    /// Compares a batch's sequence numbers with its producer's earlier batches, including any that have to be retried.
+    fn check_sequence(
+        &mut self,
+        producers: &ProducerStates,
+        batch: Option<BatchSequence>,
+    ) -> Result<SequenceCheck, Refusal> {
+        let Some(batch) = batch else { return Ok(SequenceCheck::New) };
+        if !producers.has_producer(&batch) {
+            self.pending_retries.check_unknown_producer(&batch)?;
+        }
+        producers.check(&batch)
+    }
+
+    /// Records the final result for a batch, and returns the result that its client gets.
+    pub fn on_result(&mut self, batch: Option<BatchSequence>, result: AppendResult) -> AppendResult {
+        let Some(batch) = batch else { return result };
+        self.pending_retries.on_result(&batch, result, Instant::now())
     }
 
     /// Applies the rules of Kafka's `LogValidator`. Returns the size of the largest record.
     ///
     /// The topic's limits for timestamps are left to the cluster, because the gateway's clock may be wrong.
-    fn check_records(
+    fn validate_records(
         &self,
         batch: &RecordBatch<'_>,
         records: RecordIter<'_>,
@@ -189,7 +196,7 @@ impl Intake {
         let mut largest = 0;
         for (record, index) in records.zip(0..) {
             let record = record.map_err(|error| UNREADABLE.with_detail(format!("Record {index}: {error}")))?;
-            let len = len_alone(record);
+            let len = len_as_only_record(record);
             if record.offset_delta != index {
                 return Err(
                     WRONG_OFFSET.with_detail(format!("Record {index} has the offset delta {}.", record.offset_delta))
@@ -209,25 +216,44 @@ impl Intake {
     }
 }
 
-/// The numbers of an idempotent producer's batch. Its header is enough.
-pub fn stamp(batch: &[u8], partition: i32) -> Option<Stamp> {
+/// Checks that a whole batch fits into the outbox. `len` is an upper bound for all of its entries.
+///
+/// If only a part were appended, a producer that is not idempotent would send that part again.
+fn check_room(outbox: &mut TopicOutbox<'_>, len: usize, largest_record_len: usize) -> Result<(), AppendError> {
+    let len = len as u64;
+    let summary_len = outbox.machine().handler().producers.encoded_len();
+    let waste_per_sector = (largest_record_len + summary_len + SECTOR_OVERHEAD) as u64;
+    let sectors = len / (FileStorage::SECTOR_LEN - waste_per_sector) + 1;
+    let needed = len + sectors * waste_per_sector;
+    let status = outbox.status();
+    if needed <= status.free_bytes {
+        Ok(())
+    } else if status.records == 0 {
+        Err(LARGER_THAN_SPOOL.with_detail(format!("It needs {needed} bytes.")).into())
+    } else {
+        Err(AppendError::Full(needed))
+    }
+}
+
+/// Reads the sequence numbers from the header of a batch. Returns `None` if the producer is not idempotent.
+pub fn read_batch_sequence(batch: &[u8], partition: i32) -> Option<BatchSequence> {
     let (header, _) = BatchHeader::decode_prefix(batch).ok().filter(|(header, _)| header.producer_id() >= 0)?;
-    Some(Stamp {
+    Some(BatchSequence {
         producer_id: header.producer_id().into(),
         partition: partition.into(),
         epoch: header.producer_epoch().into(),
-        sequence: Some(header.base_sequence()).filter(|sequence| *sequence >= 0)?.into(),
+        base_sequence: Some(header.base_sequence()).filter(|sequence| *sequence >= 0)?.into(),
         count: header.records_count()?.into(),
     })
 }
 
-/// The one batch of a job, if its header and its checksum are valid.
-fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
-    let Some(held) = &job.batch else {
+/// Returns the request's single batch, if its header and its checksum are valid.
+fn validate_batch(request: &AppendRequest) -> Result<RecordBatch<'_>, Refusal> {
+    let Some(buffered) = &request.batch else {
         return Err(Refusal::new(ErrorCode::MESSAGE_TOO_LARGE, "The batch exceeds the gateway's limits.buffer."));
     };
     let corrupt = |error| DAMAGED.with_detail(format!("{error}"));
-    let mut batches = Batches::new(&held.bytes);
+    let mut batches = Batches::new(&buffered.bytes);
     let batch = batches.next().ok_or(Refusal::new(ErrorCode::INVALID_RECORD, "The partition has no batch."))?;
     let batch = batch.map_err(corrupt)?;
     let count = batch.records_count().unwrap_or(0);
@@ -251,14 +277,17 @@ fn whole_batch(job: &Job) -> Result<RecordBatch<'_>, Refusal> {
     }
 }
 
-/// The records of a batch, and their bytes.
+/// Returns the records of a batch, and their uncompressed length.
 fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Result<(RecordIter<'a>, usize), Refusal> {
     let unreadable = |error: &dyn std::fmt::Display| UNREADABLE.with_detail(error.to_string());
     let bytes = match batch.codec() {
         Codec::None => batch.payload(),
         _ => {
-            let memory = plain.take().map_or_else(|| MmapMut::map_anon(MAX_PLAIN_LEN), Ok);
-            batch.decompress(plain.insert(memory.map_err(|_| Refusal::MEMORY)?)).map_err(|error| match error.kind {
+            let memory = match plain.take() {
+                Some(memory) => memory,
+                None => MmapMut::map_anon(MAX_PLAIN_LEN).map_err(|_| Refusal::MEMORY)?,
+            };
+            batch.decompress(plain.insert(memory)).map_err(|error| match error.kind {
                 DecompressErrorKind::TooLarge { .. } => LARGE_PLAIN,
                 _ => unreadable(&error),
             })?
@@ -267,8 +296,8 @@ fn decompress<'a>(batch: &RecordBatch<'a>, plain: &'a mut Option<MmapMut>) -> Re
     Ok((batch.records_in(bytes).map_err(|error| unreadable(&error))?, bytes.len()))
 }
 
-/// The bytes of a record as the only one of a batch.
-fn len_alone(record: Record<'_>) -> usize {
+/// The encoded length of a record if it is the only one in its batch.
+fn len_as_only_record(record: Record<'_>) -> usize {
     let alone = NewRecord { offset: None, timestamp: 0, ..record.into() };
     RecordBatchBuilder::size_of(BatchSettings::default(), [alone]).map_or(usize::MAX, |len| len - HEADER_LEN)
 }

@@ -1,0 +1,139 @@
+//! Tracks the batches that were refused and that their producers will retry. A later batch must not overtake such a batch,
+//! and must not get an error that makes its producer start a new epoch.
+
+use super::refusal::{AppendResult, Refusal};
+use super::sequences::{BatchSequence, CAPACITY, FENCED, GAP, ProducerPartition};
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+use zerocopy::little_endian::I32;
+
+/// A client that has not retried a batch for this long has given it up.
+const RETRY_LIMIT: Duration = Duration::from_secs(30);
+
+/// The batches of a topic that are expected again. This state is not stored: after a restart, a client reconnects, and begins
+/// with its first unconfirmed batch.
+#[derive(Default)]
+pub struct PendingRetries {
+    /// The first batch of each producer that the log does not know, until one of its batches is synced or refused permanently.
+    ///
+    /// Kafka accepts any sequence from an unknown producer. But a spool that is full or failing refuses the first batch much
+    /// more often than a broker does.
+    first_batches: HashMap<ProducerPartition, BatchSequence>,
+    /// Why and when a producer's batch last got a retriable error.
+    retriable_errors: HashMap<ProducerPartition, (Refusal, Instant)>,
+}
+
+impl PendingRetries {
+    /// Remembers the first batch of a producer that the log does not know, and refuses any batch that would overtake it.
+    pub fn check_unknown_producer(&mut self, batch: &BatchSequence) -> AppendResult {
+        make_room(&mut self.first_batches, batch.key());
+        let first = self.first_batches.entry(batch.key()).or_insert(*batch);
+        if batch.epoch.get() > first.epoch.get() {
+            *first = BatchSequence { base_sequence: I32::ZERO, ..*batch };
+        }
+        // An earlier batch becomes the first one: a client that has reconnected may send it only now.
+        if batch.epoch == first.epoch && batch.base_sequence.get() < first.base_sequence.get() {
+            *first = *batch;
+        }
+        match first {
+            _ if batch.epoch != first.epoch => Err(FENCED),
+            _ if batch.base_sequence != first.base_sequence => Err(GAP),
+            _ => Ok(()),
+        }
+    }
+
+    /// Stops waiting for a batch that is refused permanently. As with Kafka, its producer can then start at any sequence number.
+    pub fn forget(&mut self, batch: &BatchSequence) {
+        let is_same = |first: &BatchSequence| first.epoch == batch.epoch && first.base_sequence == batch.base_sequence;
+        if self.first_batches.get(&batch.key()).is_some_and(is_same) {
+            self.first_batches.remove(&batch.key());
+        }
+    }
+
+    /// Records the result for a batch, and returns the result that its client gets.
+    ///
+    /// The batches after one with a retriable error get the same error, as they would from Kafka. If librdkafka learned of the
+    /// gap, it would start a new epoch in all partitions, and repeat the records whose responses were lost.
+    pub fn on_result(&mut self, batch: &BatchSequence, result: AppendResult, now: Instant) -> AppendResult {
+        match result {
+            Ok(()) => {
+                self.first_batches.remove(&batch.key());
+                self.retriable_errors.remove(&batch.key());
+                Ok(())
+            }
+            Err(refusal) if refusal.is_retriable() => {
+                let _ = self.check_unknown_producer(batch);
+                make_room(&mut self.retriable_errors, batch.key());
+                self.retriable_errors.insert(batch.key(), (refusal.clone(), now));
+                Err(refusal)
+            }
+            Err(refusal) if refusal == GAP => match self.retriable_errors.get(&batch.key()) {
+                Some((error, time)) if now - *time < RETRY_LIMIT => Err(error.clone()),
+                _ => Err(refusal),
+            },
+            Err(refusal) => {
+                self.retriable_errors.remove(&batch.key());
+                Err(refusal)
+            }
+        }
+    }
+}
+
+/// Clears a full table, unless it has the key already.
+fn make_room<T>(table: &mut HashMap<ProducerPartition, T>, key: ProducerPartition) {
+    if table.len() >= CAPACITY && !table.contains_key(&key) {
+        table.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::sequences::tests::batch_sequence;
+    use super::*;
+
+    #[test]
+    fn no_batch_overtakes_a_refused_first_one() {
+        let mut pending_retries = PendingRetries::default();
+        let results = [(0, 40), (0, 45), (0, 40), (1, 5), (1, 0), (0, 40)];
+        let results = results
+            .map(|(epoch, sequence)| pending_retries.check_unknown_producer(&batch_sequence(1, epoch, sequence, 5)));
+        assert_eq!(results, [Ok(()), Err(GAP), Ok(()), Err(GAP), Ok(()), Err(FENCED)]);
+    }
+
+    #[test]
+    fn only_the_first_batch_itself_ends_the_wait_for_it() {
+        let mut pending_retries = PendingRetries::default();
+        assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 0, 5)), Ok(()));
+        pending_retries.forget(&batch_sequence(1, 1, 5, 5));
+        pending_retries.forget(&batch_sequence(1, 0, 0, 5));
+        assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 10, 5)), Err(GAP));
+        pending_retries.forget(&batch_sequence(1, 1, 0, 5));
+        assert_eq!(pending_retries.check_unknown_producer(&batch_sequence(1, 1, 10, 5)), Ok(()));
+    }
+
+    #[test]
+    fn a_gap_gets_the_error_of_the_missing_batch_while_that_is_retried() {
+        let mut pending_retries = PendingRetries::default();
+        let start = Instant::now();
+        let cases = [
+            (0, 1, Err(Refusal::FULL), Err(Refusal::FULL)),
+            (29, 1, Err(GAP), Err(Refusal::FULL)),
+            (29, 2, Err(GAP), Err(GAP)),
+            (30, 1, Err(GAP), Err(GAP)),
+            (31, 1, Err(Refusal::STORAGE), Err(Refusal::STORAGE)),
+            (32, 1, Err(GAP), Err(Refusal::STORAGE)),
+            (33, 1, Ok(()), Ok(())),
+            (34, 1, Err(GAP), Err(GAP)),
+            (35, 1, Err(Refusal::MEMORY), Err(Refusal::MEMORY)),
+            (36, 1, Err(GAP), Err(Refusal::MEMORY)),
+        ];
+        for (seconds, producer_id, result, expected) in cases {
+            let now = start + Duration::from_secs(seconds);
+            assert_eq!(
+                pending_retries.on_result(&batch_sequence(producer_id, 0, 0, 1), result, now),
+                expected,
+                "at {seconds} s"
+            );
+        }
+    }
+}
