@@ -2,6 +2,7 @@
 
 use super::config::ShareConfig;
 use super::partition::SharePartition;
+use super::partitions::Partitions;
 use super::ranges::{RANGE_LEN, Ranges};
 use super::session::Session;
 use super::sessions::Sessions;
@@ -11,7 +12,7 @@ use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
 use crate::platform::HostOnly;
-use crate::slot::{Reserved, TableStorage};
+use crate::slot::{ReadyLink, ReadySet, Reserved, TableStorage};
 
 /// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
 const RANGES_SHARE: usize = 4;
@@ -33,6 +34,7 @@ pub struct Memory<
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: TableStorage<Cursor, PARTITIONS>,
     partitions: TableStorage<SharePartition, PARTITIONS>,
+    active_partitions: TableStorage<ReadyLink, PARTITIONS>,
     sessions: TableStorage<Session, SOCKETS>,
     extras: HeapExtras<'m>,
     /// The acquired ranges of all sockets that `on_heap` can have. Other memories keep theirs in `bytes`.
@@ -46,6 +48,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(Cursor::NEW),
             partitions: TableStorage::from_fn(SharePartition::new),
+            active_partitions: TableStorage::filled(ReadyLink::NONE),
             sessions: TableStorage::from_fn(|| Session::NONE),
             extras: HeapExtras::default(),
             ranges: HostOnly::NONE,
@@ -74,6 +77,7 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
+        memory.active_partitions.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory
     }
 
@@ -113,7 +117,9 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let window_len = config.window_len.saturating_add(spare_len);
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
-        let (partitions, sessions) = (self.partitions.table(invalid_slot)?, self.sessions.table(invalid_slot)?);
+        let active_partitions = ReadySet::new(self.active_partitions.table(invalid_slot)?);
+        let partitions = Partitions::new(self.partitions.table(invalid_slot)?, active_partitions);
+        let sessions = self.sessions.table(invalid_slot)?;
         let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges_len(S) };
         let mut layout = Layout::new(client, window_len, S, reserved_len, core.bytes)?;
         if let Some(bytes) = self.ranges.get_mut() {

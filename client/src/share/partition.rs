@@ -4,12 +4,8 @@ use super::acks::Acks;
 use super::locks::{Locks, State};
 use super::ranges::Span;
 use crate::error::Error;
-use crate::platform::HostOnly;
-use crate::slot::{PartitionSlot, SocketSlot};
+use crate::slot::SocketSlot;
 use kafka_view::Uuid;
-
-/// The next entry in the list of active partitions, or `Some(None)` at its end. A resting partition has none.
-pub(super) type Link = HostOnly<Option<PartitionSlot>>;
 
 pub(super) struct SharePartition {
     is_assigned: bool,
@@ -27,7 +23,6 @@ pub(super) struct SharePartition {
     /// The ID of its topic when it joined its latest session.
     topic_id: Uuid,
     pub acks: Acks,
-    pub link: Link,
 }
 
 /// The session from which a partition's records come, and to which they are acknowledged.
@@ -50,7 +45,6 @@ impl SharePartition {
             guess: 0,
             topic_id: Uuid::ZERO,
             acks: Acks::new(),
-            link: Link::NONE,
         }
     }
 

@@ -1,25 +1,26 @@
-//! The table of partitions, and which of them a round has to look at.
+//! The table of a share consumer's partitions, and the set of those that a step has to visit.
 //!
-//! Most of a large assignment *rests*: it only waits for the broker to bring records. On a host with a heap, the other
-//! partitions form a linked list, so that the work for a record does not grow with the assignment. Elsewhere none rests.
+//! Most partitions of a large assignment are *inactive*: they only wait for the broker to return records. A step visits only
+//! the *active* partitions, so the work for a record does not grow with the assignment.
 
-use super::partition::{Link, SharePartition};
-use crate::slot::{PartitionSlot, Slot, Table, slots};
+use super::partition::SharePartition;
+use crate::slot::{PartitionSlot, ReadySet, Table, slots};
 use core::ops::{Index, IndexMut};
 
+/// The state of each partition, and which partitions are active.
 pub(super) struct Partitions<'m> {
     table: Table<'m, PartitionSlot, SharePartition>,
     /// The number of partitions that have a slot.
     len: usize,
-    first: Link,
+    active: ReadySet<'m>,
 }
 
-/// A position among the active partitions. It borrows nothing, so a loop can change them.
+/// A position among the active partitions. It borrows nothing, so a loop can change the partitions.
 pub(super) struct Walk(Option<PartitionSlot>);
 
 impl<'m> Partitions<'m> {
-    pub fn new(table: Table<'m, PartitionSlot, SharePartition>) -> Self {
-        Partitions { table, len: 0, first: Link::from_option(|| Some(None)) }
+    pub fn new(table: Table<'m, PartitionSlot, SharePartition>, active: ReadySet<'m>) -> Self {
+        Partitions { table, len: 0, active }
     }
 
     pub fn set_len(&mut self, len: usize) {
@@ -30,15 +31,12 @@ impl<'m> Partitions<'m> {
         self.table.checked(slot)
     }
 
-    /// Every slot, also those that rest.
-    pub fn all(&self) -> impl DoubleEndedIterator<Item = PartitionSlot> + use<> {
-        (0..self.len).map(Slot::at)
+    /// The slots of all partitions, including the inactive ones.
+    pub fn all(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
+        slots(self.len)
     }
 
-    pub fn can_rest(&self) -> bool {
-        self.first.get().is_some()
-    }
-
+    /// The slots of the active partitions, in the order of their activation.
     pub fn active(&self) -> impl Iterator<Item = PartitionSlot> {
         let mut walk = self.walk();
         core::iter::from_fn(move || walk.next(self))
@@ -50,38 +48,24 @@ impl<'m> Partitions<'m> {
     }
 
     pub fn walk(&self) -> Walk {
-        Walk(self.first.get().copied().unwrap_or_else(|| slots(self.len).next()))
+        Walk(self.active.first())
     }
 
-    /// Makes a partition active. Returns whether it was resting.
+    /// Makes a partition active. Returns whether it was inactive.
     pub fn wake(&mut self, slot: PartitionSlot) -> bool {
-        let Some(first) = self.first.get_mut().filter(|_| self.table[slot].link.get().is_none()) else { return false };
-        self.table[slot].link = Link::from_option(|| Some(first.replace(slot)));
-        true
+        self.active.insert(slot)
     }
 
-    /// Takes the partitions for which `rests` returns `true` out of the list.
-    pub fn retire(&mut self, mut rests: impl FnMut(PartitionSlot, &SharePartition) -> bool) {
-        let (mut walk, mut previous) = (Walk(self.first.get().copied().flatten()), None);
-        while let Some(slot) = walk.next(self) {
-            if rests(slot, &self.table[slot]) {
-                let next = core::mem::replace(&mut self.table[slot].link, Link::NONE);
-                *previous.map_or(&mut self.first, |previous| &mut self.table[previous].link) = next;
-            } else {
-                previous = Some(slot);
-            }
-        }
+    /// Keeps only the partitions active for which `keep` returns `true`.
+    pub fn retain_active(&mut self, mut keep: impl FnMut(PartitionSlot, &SharePartition) -> bool) {
+        self.active.retain(|slot| keep(slot, &self.table[slot]));
     }
 }
 
 impl Walk {
     pub fn next(&mut self, partitions: &Partitions<'_>) -> Option<PartitionSlot> {
         let slot = self.0?;
-        self.0 = if partitions.can_rest() {
-            partitions[slot].link.get().copied().flatten()
-        } else {
-            (slot.index() + 1 < partitions.len).then(|| Slot::at(slot.index() + 1))
-        };
+        self.0 = partitions.active.after(slot);
         Some(slot)
     }
 }
@@ -103,21 +87,20 @@ impl IndexMut<PartitionSlot> for Partitions<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::slot::{ReadyLink, Slot};
     use std::vec::Vec;
 
     #[test]
-    fn a_partition_is_active_from_its_waking_until_it_rests() {
+    fn a_partition_is_visited_from_its_activation_until_its_deactivation() {
         let mut rows = [(); 5].map(|()| SharePartition::new());
-        let mut partitions = Partitions::new(Table::new(&mut rows).unwrap());
+        let mut links = [ReadyLink::NONE; 5];
+        let active = ReadySet::new(Table::new(&mut links).unwrap());
+        let mut partitions = Partitions::new(Table::new(&mut rows).unwrap(), active);
         partitions.set_len(5);
-        let woken = [4, 3, 1, 3, 0].map(|index| partitions.wake(Slot::at(index)));
-        partitions.retire(|slot, _| [0, 3].contains(&slot.index()));
-        let active = Vec::from_iter(partitions.active().map(Slot::index));
-        if partitions.can_rest() {
-            assert_eq!((woken, &active[..]), ([true, true, true, false, true], &[1, 4][..]));
-            assert!(partitions.wake(Slot::at(3)));
-        } else {
-            assert_eq!((woken, &active[..]), ([false; 5], &[0, 1, 2, 3, 4][..]));
-        }
+        let were_inactive = [4, 3, 1, 3, 0].map(|index| partitions.wake(Slot::at(index)));
+        assert_eq!(were_inactive, [true, true, true, false, true]);
+        partitions.retain_active(|slot, _| ![0, 3].contains(&slot.index()));
+        assert_eq!(Vec::from_iter(partitions.active().map(Slot::index)), [4, 1]);
+        assert!(partitions.wake(Slot::at(3)));
     }
 }

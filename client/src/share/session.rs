@@ -1,7 +1,6 @@
 //! The share session on one socket. It ends with its connection.
 
 use crate::cluster::Ticket;
-use crate::platform::IS_HOST;
 
 #[derive(Clone, Copy)]
 pub(super) struct Session {
@@ -17,7 +16,7 @@ pub(super) struct Session {
     /// Whether the latest ShareFetch has added partitions, and had no room for all.
     is_growing: bool,
     /// The number of its partitions that rest. The broker's side has all of them.
-    resting: [u32; IS_HOST as usize],
+    resting: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
     sent_at: u64,
     /// When the last of the locks that the application holds expires.
@@ -60,7 +59,7 @@ impl Session {
         must_yield: false,
         awaits_batches: false,
         is_growing: false,
-        resting: [0; IS_HOST as usize],
+        resting: 0,
         sent_at: 0,
         held_until: 0,
     };
@@ -130,7 +129,7 @@ impl Session {
     }
 
     pub fn awaits_batches(&self) -> bool {
-        IS_HOST && self.awaits_batches
+        self.awaits_batches
     }
 
     pub fn set_awaits_batches(&mut self, awaits_batches: bool) {
@@ -146,11 +145,15 @@ impl Session {
     }
 
     pub fn has_resting(&self) -> bool {
-        self.resting.iter().any(|count| *count > 0)
+        self.resting > 0
     }
 
-    pub fn count_resting(&mut self, change: i32) {
-        self.resting.iter_mut().for_each(|count| *count = count.wrapping_add_signed(change));
+    pub fn on_partition_deactivated(&mut self) {
+        self.resting += 1;
+    }
+
+    pub fn on_partition_activated(&mut self) {
+        self.resting -= 1;
     }
 
     pub fn held_until(&self) -> u64 {

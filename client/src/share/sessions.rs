@@ -31,12 +31,11 @@ pub(super) struct Sessions<'m> {
 impl<'m> Sessions<'m> {
     pub fn new(
         config: &'m ShareConfig<'m>,
-        partitions: Table<'m, PartitionSlot, SharePartition>,
+        partitions: Partitions<'m>,
         sockets: Table<'m, SocketSlot, Session>,
         ranges: Ranges<'m>,
         fetcher: Fetcher<'m>,
     ) -> Self {
-        let partitions = Partitions::new(partitions);
         Sessions {
             config,
             partitions,
@@ -78,19 +77,21 @@ impl<'m> Sessions<'m> {
     pub fn wake(&mut self, slot: PartitionSlot) {
         if self.partitions.wake(slot) {
             if let Some(socket) = self.partitions[slot].socket() {
-                self.sockets[socket].count_resting(-1);
+                self.sockets[socket].on_partition_activated();
             }
         }
     }
 
     pub fn wake_all(&mut self) {
-        self.partitions.all().rev().for_each(|slot| self.wake(slot));
+        for slot in self.partitions.all() {
+            self.wake(slot);
+        }
     }
 
     /// Lets the partitions rest that only wait for records, or are no longer in use.
     pub fn retire(&mut self, brokers: &Brokers<'_>) {
         let Sessions { partitions, sockets, fetcher, .. } = self;
-        partitions.retire(|slot, partition| {
+        partitions.retain_active(|slot, partition| {
             let is_in_place = match partition.socket() {
                 Some(_) => {
                     partition.is_assigned()
@@ -101,9 +102,9 @@ impl<'m> Sessions<'m> {
             };
             let rests = is_in_place && partition.is_idle() && fetcher.cursors[slot].is_free(brokers.context.now());
             if let Some(socket) = partition.socket().filter(|_| rests) {
-                sockets[socket].count_resting(1);
+                sockets[socket].on_partition_deactivated();
             }
-            rests
+            !rests
         });
     }
 
@@ -113,9 +114,9 @@ impl<'m> Sessions<'m> {
             let partition = &self.partitions[*slot];
             topics[*slot].index == index && partition.is_at(socket) && partition.topic_id() == *topic_id
         };
-        let known = self.partitions.can_rest().then(|| topics.find_partition(topics.find_id(*topic_id)?, index));
+        let known = topics.find_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
         // The metadata may have another ID for the topic by now.
-        known.flatten().filter(is_it).or_else(|| self.partitions.all().find(is_it))
+        known.filter(is_it).or_else(|| self.partitions.all().find(is_it))
     }
 
     /// The active partitions of the session on a socket. Most sockets of a host have none, and cost no search.

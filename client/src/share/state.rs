@@ -15,7 +15,6 @@ use crate::coordination::{Intent, MAX_TOPICS, Membership};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};
-use crate::platform::HostOnly;
 use crate::slot::slots_from;
 use crate::time::Time;
 use core::fmt;
@@ -35,7 +34,7 @@ pub struct ShareConsumer<'m> {
     /// Whether it leaves the group without waiting for its sessions to close.
     is_abandoned: bool,
     /// The revision of the topics that the resting partitions agree with.
-    revision: HostOnly<u64>,
+    revision: Option<u64>,
     demand: Demand,
     cluster: Cluster<'m>,
     sessions: Sessions<'m>,
@@ -73,7 +72,7 @@ impl<'m> ShareConsumer<'m> {
         Ok(ShareConsumer {
             is_held_back: false,
             is_abandoned: false,
-            revision: HostOnly::NONE,
+            revision: None,
             demand: Demand::new(config.may_grow()),
             member: Membership::new(&mut cluster.brokers.context),
             cluster,
@@ -283,11 +282,11 @@ impl<'m> ShareConsumer<'m> {
 
     fn begin(&mut self) {
         let (brokers, sessions) = (&mut self.cluster.brokers, &mut self.sessions);
-        if self.revision.get().copied() != brokers.topics.revision() {
+        if self.revision.is_none() || self.revision != brokers.topics.revision() {
             sessions.wake_all(); // leaders may have moved
         }
         sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
-        self.revision = HostOnly::from_option(|| brokers.topics.revision());
+        self.revision = brokers.topics.revision();
         for slot in sessions.partitions.active() {
             let _ = brokers.context.poll_timer(sessions.fetcher.cursors[slot].backoff.until()); // for the wake-up
         }
