@@ -19,14 +19,14 @@
 //!
 //! It needs Kafka 4.0 or later. The classic protocol and static membership are not supported.
 
-// `state` is the facade. It runs a partition consumer, whose partitions `ownership` chooses as `heartbeats` are answered.
-// `commits` decides what to commit, and when.
+// `state` is the facade, and runs a partition consumer. `heartbeats` receives the group's assignment, and `ownership` starts and
+// stops the partitions to match. `commits` decides what to commit, and when.
 mod commits;
 mod config;
 mod event;
 mod heartbeats;
+mod long_jobs;
 mod memory;
-mod overruns;
 mod ownership;
 mod state;
 

@@ -1,4 +1,4 @@
-//! A member of a share group, which works off a topic like a queue (KIP-932).
+//! A member of a share group, which consumes a topic like a queue (KIP-932).
 //!
 //! [`ShareConsumer`] is sans-IO. Most programs use it through [`adapters::ShareConsumer`](crate::adapters::ShareConsumer) or
 //! [`blocking::ShareConsumer`](crate::blocking::ShareConsumer).
@@ -6,17 +6,20 @@
 //! A response lists the acquired offsets after the records. So the consumer stores the records that fit, and all offsets. It
 //! reads the remaining records with Fetch while it holds their locks, because releasing them would use up a delivery.
 
-// `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `handover` and
-// `heartbeat` work.
+// `state` is the facade. `sessions` holds the partitions and their sessions, on which `request`, `response`, `collector` and
+// `heartbeat` work. `application` knows what the application waits for, and how long its jobs take.
 mod acks;
+mod acquisition;
+mod application;
+mod collector;
 mod config;
-mod demand;
-mod handover;
 mod heartbeat;
-mod intake;
+mod idle_poll;
+mod job_time;
 mod locks;
+mod matching;
 mod memory;
-mod pace;
+mod next_request;
 mod partition;
 mod partitions;
 mod pieces;
@@ -26,13 +29,13 @@ mod request;
 mod response;
 mod session;
 mod sessions;
+mod share_fetch_reader;
+mod slow_response;
 mod state;
-mod transit;
-mod watch;
 
 pub use crate::fetched::{ConsumeError, TopicName, Unreadable};
+pub use collector::Acquired;
 pub use config::ShareConfig;
-pub use handover::Acquired;
 pub use kafka_view::records::RecordPart;
 pub use kafka_view::share::AcknowledgeType;
 pub use memory::Memory;

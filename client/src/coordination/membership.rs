@@ -1,4 +1,7 @@
-//! Joins a group, keeps up the heartbeats, and leaves. The consumer supplies the heartbeat of its kind of group.
+//! Joins a group, keeps up the heartbeats, and leaves.
+//!
+//! Consumer groups and share groups follow the same rules, with different requests. [`Membership`] finds the coordinator and
+//! decides when a heartbeat is due. The consumer passes in closures that encode the request and read the response.
 
 use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket, Topics, WholeResponse};
 use crate::error::Error;
@@ -9,8 +12,10 @@ use kafka_view::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatReques
 use kafka_view::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use kafka_view::{ApiKey, ErrorCode, Str};
 
+/// The most topics in a subscription.
 pub(crate) const MAX_TOPICS: usize = SIZES.subscribed_topics;
 
+/// The member epoch with which a heartbeat asks to leave the group.
 const LEAVE_EPOCH: i32 = -1;
 
 const MAX_MESSAGE_LEN: usize = SIZES.error_message_len;
@@ -18,12 +23,14 @@ const MAX_MESSAGE_LEN: usize = SIZES.error_message_len;
 /// How many heartbeats are sent early while the assignment is empty, as it is until the group has set up its partitions.
 const EARLY_HEARTBEATS: u32 = 8;
 
+/// A member's ID, epoch and heartbeat schedule.
+///
 /// There is one heartbeat at a time, so a response cannot be mistaken for a later heartbeat's.
 pub(crate) struct Membership {
-    phase: Phase,
-    /// It is 0 while the member is joining.
+    state: MemberState,
+    /// The member epoch, which is 0 while the member is joining.
     epoch: i32,
-    /// Its pause ends when the next heartbeat is due.
+    /// The heartbeat in flight, or the pause that ends when the next heartbeat is due.
     call: Call,
     sent_at: u64,
     coordinator: Coordinator,
@@ -33,60 +40,63 @@ pub(crate) struct Membership {
     error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
 }
 
-/// The heartbeat of a kind of group.
-pub(crate) trait Heartbeat: WholeResponse {
+/// The heartbeat request of one kind of group.
+pub(crate) trait HeartbeatRequest: WholeResponse {
     fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>>;
 }
 
-impl Heartbeat for ConsumerGroupHeartbeatRequest<'_> {
+impl HeartbeatRequest for ConsumerGroupHeartbeatRequest<'_> {
     fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>> {
         response.error_message
     }
 }
 
-impl Heartbeat for ShareGroupHeartbeatRequest<'_> {
+impl HeartbeatRequest for ShareGroupHeartbeatRequest<'_> {
     fn error_message<'a>(response: &Self::Response<'a>) -> Option<Str<'a>> {
         response.error_message
     }
 }
 
+/// Whether the member is in its group, as far as its own heartbeats show.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Phase {
+enum MemberState {
     /// No heartbeat has been sent.
-    Outside,
+    NotJoined,
     /// The coordinator may know the member.
-    Inside,
+    Joined,
     /// The latest heartbeat asked to leave.
     Leaving,
     Left,
 }
 
-/// What the consumer wants of its group.
+/// Whether the consumer wants to stay in its group.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Intent {
+pub(crate) enum MembershipIntent {
     Stay,
-    /// It is closing, and needs to remain a member until it is done.
-    Finish,
+    /// The consumer is closing, and needs to remain a member until it is done.
+    FinishBeforeLeaving,
     Leave,
 }
 
-/// A heartbeat's response.
-pub(crate) struct Answer {
+/// What the consumer has read from a heartbeat response.
+pub(crate) struct HeartbeatOutcome {
     pub code: ErrorCode,
     pub epoch: i32,
     pub interval_ms: i32,
-    /// What the consumer has made of the assignment. It does not count after an error code.
-    pub assignment: Result<Assignment, Error>,
+    /// How far the consumer could apply the assignment. It is ignored if `code` is an error.
+    pub assignment: Result<AssignmentStatus, Error>,
 }
 
+/// Whether a member has all the partitions that its group assigns to it.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Assignment {
+pub(crate) enum AssignmentStatus {
     Empty,
     /// Some partitions have to wait for metadata, or for the slots of revoked ones.
     Incomplete,
     Complete,
 }
 
+/// The effect of a heartbeat response on the membership.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum MemberChange {
     None,
@@ -98,7 +108,7 @@ impl Membership {
     pub fn new(context: &mut Context<'_>) -> Self {
         let id = random_id(context);
         Membership {
-            phase: Phase::Outside,
+            state: MemberState::NotJoined,
             epoch: 0,
             call: Call::NEW,
             sent_at: 0,
@@ -122,7 +132,7 @@ impl Membership {
 
     /// Whether the coordinator may know the member.
     pub fn has_joined(&self) -> bool {
-        matches!(self.phase, Phase::Inside | Phase::Leaving)
+        matches!(self.state, MemberState::Joined | MemberState::Leaving)
     }
 
     /// When the latest heartbeat was sent.
@@ -135,13 +145,13 @@ impl Membership {
         self.call.ticket().map(Ticket::socket)
     }
 
-    /// Ends the pause before the next heartbeat. The response to one in flight starts another pause.
-    pub fn hurry(&mut self) {
+    /// Ends the pause before the next heartbeat. The response to a heartbeat in flight starts another pause.
+    pub fn request_immediate_heartbeat(&mut self) {
         self.call.backoff().pause_until(0);
     }
 
     /// Joins again without having been fenced. The heartbeat in flight no longer counts.
-    pub fn start_over(&mut self, brokers: &mut Brokers<'_>) {
+    pub fn rejoin(&mut self, brokers: &mut Brokers<'_>) {
         self.call.abandon(&mut brokers.links);
         self.epoch = 0;
     }
@@ -149,13 +159,13 @@ impl Membership {
     /// Lets the request to leave follow the heartbeat in flight, without waiting for its response.
     #[cfg(feature = "alloc")]
     pub fn abandon_heartbeat(&mut self, brokers: &mut Brokers<'_>) {
-        if self.phase == Phase::Inside {
+        if self.state == MemberState::Joined {
             self.call.abandon(&mut brokers.links);
         }
     }
 
-    /// Joins as another member from now on.
-    pub fn renew_id(&mut self, context: &mut Context<'_>) {
+    /// Replaces the member ID, so that the next heartbeat joins as a new member.
+    pub fn regenerate_id(&mut self, context: &mut Context<'_>) {
         debug_assert!(self.epoch == 0, "a member should keep its ID");
         self.id = random_id(context);
     }
@@ -165,67 +175,80 @@ impl Membership {
         &mut self,
         brokers: &mut Brokers<'_>,
         group: &str,
-        intent: Intent,
+        intent: MembershipIntent,
         send: impl FnOnce(&mut Brokers<'_>, SocketSlot, Str<'_>, i32) -> Option<Ticket>,
     ) {
-        let is_done = intent != Intent::Stay && !self.has_joined();
-        if self.call.ticket().is_some() || is_done && !self.coordinator.is_asking() {
+        if self.call.ticket().is_some() {
             return;
         }
-        let Some(node) = self.coordinator.node(brokers, group).filter(|_| !is_done) else { return };
-        let (phase, epoch) =
-            if intent == Intent::Leave { (Phase::Leaving, LEAVE_EPOCH) } else { (Phase::Inside, self.epoch) };
-        let starts_to_leave = phase == Phase::Leaving && self.phase != Phase::Leaving;
+        // A member that has nothing more to send still lets a search for the coordinator finish.
+        let has_nothing_to_send = intent != MembershipIntent::Stay && !self.has_joined();
+        if has_nothing_to_send && !self.coordinator.is_asking() {
+            return;
+        }
+        let Some(node) = self.coordinator.node(brokers, group) else { return };
+        if has_nothing_to_send {
+            return;
+        }
+        let is_leaving = intent == MembershipIntent::Leave;
+        let starts_to_leave = is_leaving && self.state != MemberState::Leaving;
         if !starts_to_leave && self.call.poll_due(&mut brokers.context).is_pending() {
             return;
         }
+        let epoch = if is_leaving { LEAVE_EPOCH } else { self.epoch };
         let ticket = brokers.control_socket(node).and_then(|socket| send(brokers, socket, self.id(), epoch));
-        if self.call.start(ticket) {
-            (self.phase, self.sent_at) = (phase, brokers.context.now());
+        let is_sent = self.call.start(ticket);
+        if is_sent {
+            self.state = if is_leaving { MemberState::Leaving } else { MemberState::Joined };
+            self.sent_at = brokers.context.now();
         }
     }
 
     /// Reads the response to a heartbeat of type `R`, if it has arrived.
-    pub fn receive<R: Heartbeat>(
+    pub fn receive<R: HeartbeatRequest>(
         &mut self,
         brokers: &mut Brokers<'_>,
-        read: impl FnOnce(&R::Response<'_>, &mut Topics<'_>) -> Answer,
+        read: impl FnOnce(&R::Response<'_>, &mut Topics<'_>) -> HeartbeatOutcome,
     ) -> MemberChange {
         let poll = |ticket: Ticket| {
             ticket.poll_whole::<R, _>(brokers, |response, known| {
-                let answer = read(response, known.topics);
-                if !answer.code.is_ok() {
+                let outcome = read(response, known.topics);
+                if !outcome.code.is_ok() {
                     let message = R::error_message(response).unwrap_or_default().as_bytes();
                     self.error_message.clear();
                     let _ = self.error_message.extend_from_slice(message.get(..MAX_MESSAGE_LEN).unwrap_or(message));
                 }
-                answer
+                outcome
             })
         };
-        let Poll::Ready((socket, answer)) = self.call.poll(poll) else { return MemberChange::None };
+        let Poll::Ready((socket, outcome)) = self.call.poll(poll) else { return MemberChange::None };
         self.call.back_off(&mut brokers.context);
-        answer.map_or(MemberChange::None, |answer| self.answered(brokers, socket, R::API_KEY, &answer))
+        let Ok(outcome) = outcome else { return MemberChange::None };
+        self.on_response(brokers, socket, R::API_KEY, &outcome)
     }
 
-    fn answered(
+    fn on_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         socket: SocketSlot,
         api: ApiKey,
-        answer: &Answer,
+        outcome: &HeartbeatOutcome,
     ) -> MemberChange {
-        if self.phase == Phase::Leaving && !answer.code.is_retriable() {
+        if self.state == MemberState::Leaving && !outcome.code.is_retriable() {
             info!("member {:?} has left the group", self.id());
-            self.phase = Phase::Left;
+            self.state = MemberState::Left;
         }
-        if answer.code.is_ok() {
-            self.accepted(brokers, answer);
+        if outcome.code.is_ok() {
+            self.on_accepted(brokers, outcome);
             return MemberChange::None;
         }
-        let refusal = Refusal::new(api, answer.code);
-        if matches!(answer.code, ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH)
-            || answer.code == ErrorCode::GROUP_ID_NOT_FOUND && self.epoch > 0
-        {
+        let refusal = Refusal::new(api, outcome.code);
+        let is_fenced = match outcome.code {
+            ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => true,
+            ErrorCode::GROUP_ID_NOT_FOUND => self.epoch > 0,
+            _ => false,
+        };
+        if is_fenced {
             refusal.trace(brokers, socket);
             info!("member {:?} is fenced, and loses its partitions", self.id());
             self.epoch = 0;
@@ -233,36 +256,39 @@ impl Membership {
             return MemberChange::Fenced;
         }
         refusal.report(brokers, socket);
-        self.coordinator.forget(brokers, answer.code);
+        self.coordinator.forget(brokers, outcome.code);
         MemberChange::None
     }
 
-    /// Takes the epoch, and schedules the next heartbeat. It comes early while the assignment is not complete.
-    fn accepted(&mut self, brokers: &mut Brokers<'_>, answer: &Answer) {
-        if self.epoch != answer.epoch && self.phase == Phase::Inside {
-            info!("member {:?} is in epoch {}", self.id(), answer.epoch);
+    /// Stores the epoch, and schedules the next heartbeat. That heartbeat comes early while the assignment is not complete.
+    fn on_accepted(&mut self, brokers: &mut Brokers<'_>, outcome: &HeartbeatOutcome) {
+        if self.epoch != outcome.epoch && self.state == MemberState::Joined {
+            info!("member {:?} is in epoch {}", self.id(), outcome.epoch);
         }
-        self.epoch = answer.epoch;
+        self.epoch = outcome.epoch;
         let backoff = self.call.backoff();
-        match answer.assignment {
-            Ok(Assignment::Complete) => backoff.start_over(),
-            Ok(Assignment::Empty) if backoff.failures() == EARLY_HEARTBEATS => warn!("the group assigns no partition"),
-            Ok(Assignment::Empty) => {}
-            Ok(Assignment::Incomplete) => brokers.refresh(),
+        match outcome.assignment {
+            Ok(AssignmentStatus::Complete) => backoff.start_over(),
+            Ok(AssignmentStatus::Empty) if backoff.failures() == EARLY_HEARTBEATS => {
+                warn!("the group assigns no partition")
+            }
+            Ok(AssignmentStatus::Empty) => {}
+            Ok(AssignmentStatus::Incomplete) => brokers.refresh(),
             Err(error) => {
                 warn!("the assignment cannot be used: {}", error);
                 brokers.context.report(error);
             }
         }
-        // A busy application reads the response late.
-        let due = self.sent_at + u64::from(answer.interval_ms.max(1).unsigned_abs());
-        let is_complete = matches!(answer.assignment, Ok(Assignment::Complete));
+        // The interval counts from the request, because a busy application reads the response late.
+        let due = self.sent_at + u64::from(outcome.interval_ms.max(1).unsigned_abs());
+        let is_complete = matches!(outcome.assignment, Ok(AssignmentStatus::Complete));
         if is_complete || backoff.failures() > EARLY_HEARTBEATS || due < backoff.until() {
             backoff.pause_until(due);
         }
     }
 }
 
+/// A random member ID that looks like a UUID in base64url, but has only letters.
 fn random_id(context: &mut Context<'_>) -> [u8; 22] {
     // The last character of a UUID has only two bits.
     let mut id = [b'A'; 22];
@@ -279,28 +305,30 @@ mod tests {
     use crate::cluster::with_brokers;
 
     /// Answers one heartbeat, as `receive` does.
-    fn answer(
+    fn respond(
         member: &mut Membership,
         brokers: &mut Brokers<'_>,
         code: ErrorCode,
-        assignment: Assignment,
+        assignment: AssignmentStatus,
     ) -> MemberChange {
         member.call.back_off(&mut brokers.context);
-        let answer = Answer { code, epoch: 3, interval_ms: 5000, assignment: Ok(assignment) };
-        member.answered(brokers, SocketSlot::FIRST, ApiKey::SHARE_GROUP_HEARTBEAT, &answer)
+        let outcome = HeartbeatOutcome { code, epoch: 3, interval_ms: 5000, assignment: Ok(assignment) };
+        member.on_response(brokers, SocketSlot::FIRST, ApiKey::SHARE_GROUP_HEARTBEAT, &outcome)
     }
 
-    fn member(brokers: &mut Brokers<'_>, phase: Phase) -> Membership {
-        Membership { phase, ..Membership::new(&mut brokers.context) }
+    fn member(brokers: &mut Brokers<'_>, state: MemberState) -> Membership {
+        Membership { state, ..Membership::new(&mut brokers.context) }
     }
 
     #[test]
     fn a_limited_number_of_heartbeats_come_early_for_an_assignment() {
-        for (assignment, expected) in [(Assignment::Complete, 0), (Assignment::Empty, EARLY_HEARTBEATS as usize)] {
+        for (assignment, expected) in
+            [(AssignmentStatus::Complete, 0), (AssignmentStatus::Empty, EARLY_HEARTBEATS as usize)]
+        {
             with_brokers(|brokers| {
-                let mut member = member(brokers, Phase::Inside);
+                let mut member = member(brokers, MemberState::Joined);
                 let early = (0..20).filter(|_| {
-                    answer(&mut member, brokers, ErrorCode::NONE, assignment);
+                    respond(&mut member, brokers, ErrorCode::NONE, assignment);
                     member.call.backoff().until() < 5000
                 });
                 assert_eq!(early.count(), expected);
@@ -311,11 +339,12 @@ mod tests {
     #[test]
     fn a_missing_group_fences_a_member_but_is_an_error_for_a_newcomer() {
         with_brokers(|brokers| {
-            let (mut member, code) = (member(brokers, Phase::Inside), ErrorCode::GROUP_ID_NOT_FOUND);
-            answer(&mut member, brokers, ErrorCode::NONE, Assignment::Complete);
-            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), MemberChange::Fenced);
+            let mut member = member(brokers, MemberState::Joined);
+            let code = ErrorCode::GROUP_ID_NOT_FOUND;
+            respond(&mut member, brokers, ErrorCode::NONE, AssignmentStatus::Complete);
+            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::Fenced);
             assert_eq!((member.epoch(), brokers.context.take_error()), (0, None));
-            assert_eq!(answer(&mut member, brokers, code, Assignment::Empty), MemberChange::None);
+            assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::None);
             assert!(brokers.context.has_error());
         });
     }
@@ -326,8 +355,8 @@ mod tests {
             [(ErrorCode::NONE, false), (ErrorCode::UNKNOWN_MEMBER_ID, false), (ErrorCode::NOT_COORDINATOR, true)]
         {
             with_brokers(|brokers| {
-                let mut member = member(brokers, Phase::Leaving);
-                answer(&mut member, brokers, code, Assignment::Empty);
+                let mut member = member(brokers, MemberState::Leaving);
+                respond(&mut member, brokers, code, AssignmentStatus::Empty);
                 assert_eq!(member.has_joined(), has_joined);
             });
         }

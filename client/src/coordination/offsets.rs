@@ -1,33 +1,29 @@
-//! A group's offsets. OffsetCommit and OffsetFetch go one at a time, so that commits stay in order.
+//! Commits and looks up a group's offsets.
+//!
+//! The consumer notes the position to commit for each partition. Each request carries as many pending commits or lookups as
+//! fit. Only one OffsetCommit or OffsetFetch is in flight at a time, so that commits stay in order.
 
 use super::membership::Membership;
-use crate::cluster::{Brokers, Call, Channel, Context, Coordinator, Refusal, Ticket, Topics};
+use super::offset_requests::{self, OffsetRequestTarget};
+use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket};
 use crate::error::Error;
 use crate::fetched::{Answers, Position, Selection};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
 use core::task::Poll;
-use kafka_view::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use kafka_view::messages::offset_fetch::{
-    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
-};
 use kafka_view::{ApiKey, ErrorCode};
 
 /// The bytes of a partition in either direction, with some room for the metadata that other clients commit.
-const PARTITION_LEN: usize = 64;
+const OFFSET_PARTITION_LEN: usize = 64;
 
-/// What a broker says about a commit for an earlier topic of the same name.
+/// The broker's error for a commit for an earlier topic of the same name.
 pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID);
 
-/// The first version of both APIs for a member of a consumer group (KIP-848).
-const AS_MEMBER: i16 = 9;
-
+/// A group's committed offsets, and the commits that are pending or in flight.
 pub(crate) struct Offsets<'m> {
     partitions: Table<'m, PartitionSlot, GroupOffset>,
     /// The result so far of the commit that the application has started.
     commit: Option<Result<(), Error>>,
-    /// Whether a reset may be among the wanted offsets. It needs no `commit`, and has no result.
+    /// Whether the position after an offset reset may be among the pending commits. It needs no `commit`, and has no result.
     has_reset: bool,
     /// The API of the latest request.
     api: ApiKey,
@@ -38,20 +34,20 @@ pub(crate) struct Offsets<'m> {
 /// The group's offset of one partition.
 #[derive(Clone, Copy)]
 pub(crate) struct GroupOffset {
-    /// The latest that the coordinator has confirmed, or -1, and its leader epoch.
+    /// The latest offset that the coordinator has confirmed, or -1, and its leader epoch.
     committed: i64,
     committed_epoch: i32,
-    /// What the application wants committed.
-    wanted: Option<Position>,
+    /// The position to commit. It stays pending until the coordinator has confirmed it.
+    pending_commit: Option<Position>,
     /// Whether the commit also waits for the partition's start to be looked up.
     awaits_start: bool,
-    asked: Asked,
+    in_flight: OffsetRequestInFlight,
 }
 
-/// What the coordinator owes an answer to. Any other answer is ignored.
+/// What the request in flight does with a partition. An answer for a partition that the request does not name is ignored.
 #[derive(Clone, Copy, PartialEq)]
-enum Asked {
-    Nothing,
+enum OffsetRequestInFlight {
+    None,
     Fetch,
     Commit(Position),
 }
@@ -64,7 +60,9 @@ pub(crate) struct Committed {
     pub is_stale: bool,
 }
 
-/// Who sends the requests: a member, or a partition consumer. It is a type, so that a program links only the requests of its own consumer.
+/// The consumer on whose behalf the requests are sent: a group member, or a standalone partition consumer.
+///
+/// It is a trait, so that a program links only the requests of its own consumer.
 pub(crate) trait Sender: Copy {
     fn member(&self) -> Option<&Membership>;
 }
@@ -86,8 +84,13 @@ impl Sender for &Membership {
 }
 
 impl GroupOffset {
-    pub const NEW: Self =
-        GroupOffset { committed: -1, committed_epoch: -1, wanted: None, awaits_start: false, asked: Asked::Nothing };
+    pub const NEW: Self = GroupOffset {
+        committed: -1,
+        committed_epoch: -1,
+        pending_commit: None,
+        awaits_start: false,
+        in_flight: OffsetRequestInFlight::None,
+    };
 }
 
 impl<'m> Offsets<'m> {
@@ -106,11 +109,11 @@ impl<'m> Offsets<'m> {
         Some(self.partitions[slot].committed).filter(|offset| *offset >= 0)
     }
 
-    /// Whether the group has this position, and no other is on its way. After a truncation, only the epoch may differ.
+    /// Whether the group has this position, and no other commit is pending. After a truncation, only the epoch may differ.
     pub fn is_committed(&self, slot: PartitionSlot, position: Position) -> bool {
         let partition = &self.partitions[slot];
         Position { offset: partition.committed, leader_epoch: partition.committed_epoch } == position
-            && partition.wanted.is_none()
+            && partition.pending_commit.is_none()
     }
 
     /// Drops a partition, with its unsent commit.
@@ -121,19 +124,21 @@ impl<'m> Offsets<'m> {
     /// Drops what belongs to an earlier topic of the same name. That fails a commit.
     pub fn topic_recreated(&mut self, slot: PartitionSlot) {
         let partition = &mut self.partitions[slot];
-        (partition.committed, partition.asked) = (-1, Asked::Nothing);
-        if partition.wanted.take().is_some() {
+        partition.committed = -1;
+        partition.in_flight = OffsetRequestInFlight::None;
+        if partition.pending_commit.is_some() {
+            partition.pending_commit = None;
             self.fail_commit(TOPIC_RECREATED);
         }
     }
 
-    /// Starts a commit, to which the partitions are then added. Those of an unfinished one stay.
+    /// Starts a commit, to which the partitions are then added. The partitions of an unfinished commit stay in it.
     pub fn start_commit(&mut self) {
         self.commit = Some(Ok(()));
     }
 
     pub fn commit(&mut self, slot: PartitionSlot, position: Position) {
-        self.partitions[slot].wanted = Some(position);
+        self.partitions[slot].pending_commit = Some(position);
     }
 
     /// Commits the position after a reset, independently of the application's commits.
@@ -144,7 +149,7 @@ impl<'m> Offsets<'m> {
 
     /// Whether a commit of the partition has yet to end.
     pub fn is_wanted(&self, slot: PartitionSlot) -> bool {
-        self.partitions[slot].wanted.is_some()
+        self.partitions[slot].pending_commit.is_some()
     }
 
     /// Makes the commit wait, or no longer wait, for a partition's start.
@@ -152,7 +157,7 @@ impl<'m> Offsets<'m> {
         self.partitions[slot].awaits_start = awaits_start;
     }
 
-    /// Takes a partition's start, or the error of looking it up. Returns whether the commit has waited for it.
+    /// Handles the result of looking up a partition's start. Returns whether the commit has waited for that result.
     pub fn start_found(&mut self, slot: PartitionSlot, start: Result<Position, Error>) -> bool {
         let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start);
         match start {
@@ -175,20 +180,23 @@ impl<'m> Offsets<'m> {
         self.commit.is_some()
     }
 
+    /// Whether the commit waits for the start of any partition to be looked up.
     pub fn awaits_starts(&self) -> bool {
         self.has_commit() && self.partitions.iter().any(|partition| partition.awaits_start)
     }
 
+    /// Whether any partition has a commit that the coordinator has yet to confirm.
     pub fn is_committing(&self) -> bool {
-        (self.has_commit() || self.has_reset) && self.partitions.iter().any(|partition| partition.wanted.is_some())
+        (self.has_commit() || self.has_reset)
+            && self.partitions.iter().any(|partition| partition.pending_commit.is_some())
     }
 
-    /// Takes the result of a commit, once it has one.
+    /// Removes and returns the result of the commit, once there is one.
     pub fn take_result(&mut self) -> Option<Result<(), Error>> {
         if self.is_committing() || self.awaits_starts() { None } else { self.commit.take() }
     }
 
-    /// Whether [`send`](Self::send) may have anything to do but lookups.
+    /// Whether [`send`](Self::send) may have anything to do besides lookups.
     pub fn has_work(&self) -> bool {
         self.has_commit() || self.has_reset || self.coordinator.is_asking()
     }
@@ -203,133 +211,119 @@ impl<'m> Offsets<'m> {
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
-        (group, sender): (&str, impl Sender),
+        group_and_sender: (&str, impl Sender),
         budget: usize,
         needs_lookup: impl Fn(PartitionSlot) -> bool,
     ) {
+        let (group, sender) = group_and_sender;
         if self.call.ticket().is_some() {
             return;
         }
         let is_committing = self.is_committing();
         self.has_reset &= is_committing;
-        // On a slow link, one commit may follow another, so lookups take turns with them.
-        let yields = || self.api == ApiKey::OFFSET_COMMIT && brokers.topics.partition_slots().any(&needs_lookup);
-        let is_commit = is_committing && !yields();
-        let is_needed = |slot| if is_commit { self.partitions[slot].wanted.is_some() } else { needs_lookup(slot) };
-        let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { PARTITION_LEN } else { 0 };
+        // On a slow link, one commit may follow another, so lookups take turns with commits.
+        let is_lookups_turn =
+            || self.api == ApiKey::OFFSET_COMMIT && brokers.topics.partition_slots().any(&needs_lookup);
+        let is_commit = is_committing && !is_lookups_turn();
+        let is_needed =
+            |slot| if is_commit { self.partitions[slot].pending_commit.is_some() } else { needs_lookup(slot) };
+        let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { OFFSET_PARTITION_LEN } else { 0 };
         let first = brokers.topics.partition_slots().find(|slot| cost(*slot) > 0);
+        // Without anything to send, a search for the coordinator is still finished.
         if first.is_none() && !self.coordinator.is_asking() {
             return;
         }
-        let node =
-            self.coordinator.node(brokers, group).filter(|_| self.call.poll_due(&mut brokers.context).is_ready());
-        let Some((node, first)) = node.zip(first) else { return };
+        let Some(node) = self.coordinator.node(brokers, group) else { return };
+        if self.call.poll_due(&mut brokers.context).is_pending() {
+            return;
+        }
+        let Some(first) = first else { return };
         let Some(socket) = brokers.control_socket(node) else { return };
         let selection = Selection::new(&brokers.topics, first, budget, cost);
-        let (api, ticket) = match (is_commit, sender.member()) {
-            (true, _) => (ApiKey::OFFSET_COMMIT, self.send_commit(brokers, socket, (group, sender), &selection)),
-            (false, None) => (ApiKey::OFFSET_FETCH, send_fetch(brokers, socket, group, &selection)),
-            (false, Some(member)) => {
-                (ApiKey::OFFSET_FETCH, send_member_fetch(brokers, socket, (group, member), &selection))
+        let target = OffsetRequestTarget { socket, group, selection: &selection };
+        let ticket = match sender.member() {
+            member if is_commit => {
+                offset_requests::send_commit(brokers, target, member, |slot| self.partitions[slot].pending_commit)
             }
+            Some(member) => offset_requests::send_member_fetch(brokers, target, member),
+            None => offset_requests::send_standalone_fetch(brokers, target),
         };
-        if self.call.start(ticket) {
-            self.api = api;
-            for slot in selection.slots() {
-                let partition = &mut self.partitions[*slot];
-                partition.asked = partition.wanted.filter(|_| is_commit).map_or(Asked::Fetch, Asked::Commit);
-            }
+        let is_sent = self.call.start(ticket);
+        if !is_sent {
+            return;
+        }
+        self.api = if is_commit { ApiKey::OFFSET_COMMIT } else { ApiKey::OFFSET_FETCH };
+        for &slot in selection.slots() {
+            let partition = &mut self.partitions[slot];
+            partition.in_flight = match partition.pending_commit {
+                Some(position) if is_commit => OffsetRequestInFlight::Commit(position),
+                _ => OffsetRequestInFlight::Fetch,
+            };
         }
     }
 
-    fn send_commit(
-        &self,
-        brokers: &mut Brokers<'_>,
-        socket: SocketSlot,
-        (group, sender): (&str, impl Sender),
-        selection: &Selection,
-    ) -> Option<Ticket> {
-        let oldest = if sender.member().is_some() { AS_MEMBER } else { 2 };
-        let channel = Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_COMMIT, oldest..=newest(selection))?;
-        let mut partitions = Selection::room::<OffsetCommitRequestPartition<'_>>();
-        let (mut topics, names) = (Selection::room::<OffsetCommitRequestTopic<'_>>(), &brokers.topics);
-        let topics = selection.group(
-            names,
-            (&mut partitions, &mut topics),
-            |entry, slot, found| {
-                let wanted = self.partitions[slot].wanted;
-                debug_assert!(wanted.is_some(), "only partitions with a commit should be selected");
-                let Position { offset, leader_epoch } = wanted.unwrap_or(Position::at(-1));
-                (entry.partition_index, entry.committed_offset, entry.committed_leader_epoch) =
-                    (found.index, offset, leader_epoch);
-            },
-            |entry, topic, run| {
-                (entry.name, entry.topic_id, entry.partitions) =
-                    (names.name(topic).into(), names.id(topic), run.into());
-            },
-        );
-        let mut request = OffsetCommitRequest { group_id: group.into(), topics: topics.into(), ..Default::default() };
-        if let Some(member) = sender.member() {
-            (request.member_id, request.generation_id_or_member_epoch) = (member.id(), member.epoch());
-        }
-        channel.send(&mut brokers.links, &request, 0)
-    }
-
-    /// Reads the response, if it has arrived. `looked_up` gets each committed offset, or an error that is not transient.
+    /// Reads the response, if it has arrived. `on_lookup` gets each committed offset, or an error that is not transient.
     ///
-    /// Returns whether the coordinator doubts the sender's membership. The request is repeated, and a heartbeat has to settle
-    /// the doubt: it gets the current epoch, or is fenced.
+    /// Returns whether the coordinator has rejected the sender's member ID or epoch. The request is then repeated, and a
+    /// heartbeat has to get the current epoch or find that the member is fenced.
     #[inline(never)]
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
         sender: impl Sender,
-        mut looked_up: impl FnMut(&mut Context<'_>, PartitionSlot, Result<Committed, Error>),
+        mut on_lookup: impl FnMut(&mut Context<'_>, PartitionSlot, Result<Committed, Error>),
     ) -> bool {
-        let (api, mut answers) = (self.api, Answers::default());
-        let Poll::Ready((socket, code)) = self.call.poll(|ticket| poll(brokers, ticket, (api, sender), &mut answers))
-        else {
-            return false;
-        };
-        let (code, mut has_failed, mut is_doubted) = (code.unwrap_or_default(), false, false);
+        let api = self.api;
+        let mut answers = Answers::default();
+        let polled = self.call.poll(|ticket| match sender.member() {
+            _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, ticket, &mut answers),
+            Some(_) => offset_requests::poll_member_fetch(brokers, ticket, &mut answers),
+            None => offset_requests::poll_standalone_fetch(brokers, ticket, &mut answers),
+        });
+        let Poll::Ready((socket, response_code)) = polled else { return false };
+        let response_code = response_code.unwrap_or_default();
+        let mut has_failed = false;
+        let mut is_membership_rejected = false;
         for slot in brokers.topics.partition_slots() {
-            let asked = core::mem::replace(&mut self.partitions[slot].asked, Asked::Nothing);
-            if asked == Asked::Nothing {
+            let in_flight = core::mem::replace(&mut self.partitions[slot].in_flight, OffsetRequestInFlight::None);
+            if in_flight == OffsetRequestInFlight::None {
                 continue;
             }
-            let answer = answers.iter().find(|answer| answer.slot == slot && code.is_ok());
-            let result = match (answer, answer.map_or(code, |answer| answer.code)) {
-                (Some(answer), ErrorCode::NONE) => self.partitions[slot].answered(asked, answer.position).map(Ok),
-                (_, code) if sender.member().is_some() && doubts_membership(code) => {
+            let answer = answers.iter().find(|answer| answer.slot == slot && response_code.is_ok());
+            let code = answer.map_or(response_code, |answer| answer.code);
+            has_failed |= answer.is_none() || !code.is_ok();
+            let lookup = match answer {
+                Some(answer) if code.is_ok() => self.partitions[slot].on_success(in_flight, answer.position).map(Ok),
+                // The request is lost, or the response has left out the partition.
+                None if code.is_ok() => None,
+                _ if sender.member().is_some() && is_membership_error(code) => {
                     debug!("{} for {}", Error::Broker(api, code), brokers.topics.describe(slot));
                     brokers.context.note(Error::Broker(api, code));
-                    (has_failed, is_doubted) = (true, true);
+                    is_membership_rejected = true;
                     None
                 }
-                (_, code) => {
-                    has_failed = true;
-                    // Without a code, the request is lost or the response has left out the partition.
-                    let refusal = (!code.is_ok()).then(|| Refusal::new(api, code));
-                    refusal
-                        .inspect(|refusal| refusal.trace_for(brokers, socket, slot))
-                        .and_then(|refusal| self.refused(brokers, slot, refusal))
-                        .map(Err)
+                _ => {
+                    let refusal = Refusal::new(api, code);
+                    refusal.trace_for(brokers, socket, slot);
+                    self.on_error(brokers, slot, refusal).map(Err)
                 }
             };
-            if let Some(result) = result {
-                looked_up(&mut brokers.context, slot, result);
+            if let Some(result) = lookup {
+                on_lookup(&mut brokers.context, slot, result);
             }
         }
         if has_failed {
-            self.call.back_off(&mut brokers.context)
+            self.call.back_off(&mut brokers.context);
         } else {
-            self.call.succeed()
+            self.call.succeed();
         }
-        is_doubted
+        is_membership_rejected
     }
 
-    /// Returns the error of a lookup that is not transient. An error never means "no offset".
-    fn refused(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: Refusal) -> Option<Error> {
+    /// Handles the error of one partition. Returns the error of a lookup if it is not transient.
+    ///
+    /// An error never means "no offset".
+    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: Refusal) -> Option<Error> {
         brokers.context.note(refusal.error());
         let is_commit = refusal.api == ApiKey::OFFSET_COMMIT;
         // Retrying for a deleted topic would hold up every later request.
@@ -337,7 +331,7 @@ impl<'m> Offsets<'m> {
         if refusal.is_transient() && !(is_commit && is_deleted) {
             self.coordinator.forget(brokers, refusal.code);
         } else if is_commit {
-            self.partitions[slot].wanted = None;
+            self.partitions[slot].pending_commit = None;
             self.fail_commit(refusal.error());
             brokers.refresh();
         } else {
@@ -348,109 +342,26 @@ impl<'m> Offsets<'m> {
 }
 
 impl GroupOffset {
-    /// Takes an answer without an error, and returns the result of a lookup.
-    fn answered(&mut self, asked: Asked, position: Position) -> Option<Committed> {
-        if let Asked::Commit(sent) = asked {
-            (self.committed, self.committed_epoch) = (sent.offset, sent.leader_epoch);
-            self.wanted.take_if(|latest| *latest == sent);
+    /// Handles an answer without an error. Returns the result if the request was a lookup.
+    fn on_success(&mut self, in_flight: OffsetRequestInFlight, position: Position) -> Option<Committed> {
+        if let OffsetRequestInFlight::Commit(sent) = in_flight {
+            self.committed = sent.offset;
+            self.committed_epoch = sent.leader_epoch;
+            if self.pending_commit == Some(sent) {
+                self.pending_commit = None;
+            }
             return None;
         }
-        (self.committed, self.committed_epoch) = (position.offset, position.leader_epoch);
-        Some(Committed { position, is_stale: self.wanted.is_some() })
+        self.committed = position.offset;
+        self.committed_epoch = position.leader_epoch;
+        Some(Committed { position, is_stale: self.pending_commit.is_some() })
     }
 }
 
-fn doubts_membership(code: ErrorCode) -> bool {
+/// Whether the coordinator does not accept a request's member ID or epoch.
+fn is_membership_error(code: ErrorCode) -> bool {
     use ErrorCode as E;
     matches!(code, E::STALE_MEMBER_EPOCH | E::FENCED_MEMBER_EPOCH | E::UNKNOWN_MEMBER_ID | E::GROUP_ID_NOT_FOUND)
-}
-
-/// Version 10 of both APIs has topic IDs instead of names.
-fn newest(selection: &Selection) -> i16 {
-    if selection.has_topic_ids() { 10 } else { 9 }
-}
-
-#[inline(never)]
-fn send_fetch(brokers: &mut Brokers<'_>, socket: SocketSlot, group: &str, selection: &Selection) -> Option<Ticket> {
-    let (channel, names) = (Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_FETCH, 2..=7)?, &brokers.topics);
-    let (mut partitions, mut topics) = (Selection::room::<i32>(), Selection::room::<OffsetFetchRequestTopic<'_>>());
-    let topics = selection.group(
-        names,
-        (&mut partitions, &mut topics),
-        |entry, _, found| *entry = found.index,
-        |entry, topic, run| (entry.name, entry.partition_indexes) = (names.name(topic).into(), run.into()),
-    );
-    channel.send(&mut brokers.links, &OffsetFetchRequest::single_group(group, Some(topics.into()), channel.version), 0)
-}
-
-#[inline(never)]
-fn send_member_fetch(
-    brokers: &mut Brokers<'_>,
-    socket: SocketSlot,
-    (group, member): (&str, &Membership),
-    selection: &Selection,
-) -> Option<Ticket> {
-    let channel = Channel::open(&mut brokers.links, socket, ApiKey::OFFSET_FETCH, AS_MEMBER..=newest(selection))?;
-    let (mut partitions, mut topics) = (Selection::room::<i32>(), Selection::room::<OffsetFetchRequestTopics<'_>>());
-    let names = &brokers.topics;
-    let topics = selection.group(
-        names,
-        (&mut partitions, &mut topics),
-        |entry, _, found| *entry = found.index,
-        |entry, topic, run| {
-            (entry.name, entry.topic_id, entry.partition_indexes) =
-                (names.name(topic).into(), names.id(topic), run.into());
-        },
-    );
-    let groups = [OffsetFetchRequestGroup {
-        member_id: Some(member.id()),
-        member_epoch: member.epoch(),
-        ..OffsetFetchRequestGroup::new(group, topics)
-    }];
-    channel.send(&mut brokers.links, &OffsetFetchRequest::new(&groups), 0)
-}
-
-/// Reads either response into `answers`. The result is the error code of the whole request.
-fn poll(
-    brokers: &mut Brokers<'_>,
-    ticket: Ticket,
-    (api, sender): (ApiKey, impl Sender),
-    answers: &mut Answers,
-) -> Poll<Result<ErrorCode, Error>> {
-    if api == ApiKey::OFFSET_COMMIT {
-        return ticket.poll_whole::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
-            let topics: &Topics<'_> = known.topics;
-            for topic in response.topics {
-                let slot = topics.find_either(topic.name, topic.topic_id);
-                for found in topic.partitions {
-                    answers.add(topics, slot, found.partition_index, found.error_code, Position::at(-1));
-                }
-            }
-            ErrorCode::NONE
-        });
-    }
-    ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
-        if sender.member().is_some() {
-            let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
-            for topic in group.topics {
-                let slot = known.topics.find_either(topic.name, topic.topic_id);
-                for found in topic.partitions {
-                    let position =
-                        Position { offset: found.committed_offset, leader_epoch: found.committed_leader_epoch };
-                    answers.add(known.topics, slot, found.partition_index, found.error_code, position);
-                }
-            }
-            return group.error_code;
-        }
-        for topic in response.topics {
-            let slot = known.topics.find(topic.name.as_bytes());
-            for found in topic.partitions {
-                let position = Position { offset: found.committed_offset, leader_epoch: found.committed_leader_epoch };
-                answers.add(known.topics, slot, found.partition_index, found.error_code, position);
-            }
-        }
-        response.error_code
-    })
 }
 
 #[cfg(test)]
@@ -472,7 +383,8 @@ mod tests {
     fn the_answer_to_an_earlier_commit_does_not_end_a_later_one() {
         with_commit(|offsets| {
             for (offset, result) in [(4, None), (5, Some(Ok(())))] {
-                offsets.partitions[SLOT].answered(Asked::Commit(Position::at(offset)), Position::at(-1));
+                offsets.partitions[SLOT]
+                    .on_success(OffsetRequestInFlight::Commit(Position::at(offset)), Position::at(-1));
                 assert_eq!((offsets.committed(SLOT), offsets.take_result()), (Some(offset), result));
             }
         });
@@ -481,7 +393,7 @@ mod tests {
     #[test]
     fn the_same_offset_in_another_epoch_is_not_committed() {
         with_commit(|offsets| {
-            offsets.partitions[SLOT].answered(Asked::Commit(Position::at(5)), Position::at(-1));
+            offsets.partitions[SLOT].on_success(OffsetRequestInFlight::Commit(Position::at(5)), Position::at(-1));
             let positions = [Position::at(5), Position { offset: 5, leader_epoch: 2 }];
             assert_eq!(positions.map(|position| offsets.is_committed(SLOT, position)), [true, false]);
         });
@@ -490,7 +402,9 @@ mod tests {
     #[test]
     fn a_lookup_is_stale_while_a_commit_waits() {
         with_commit(|offsets| {
-            assert!(offsets.partitions[SLOT].answered(Asked::Fetch, Position::at(3)).unwrap().is_stale)
+            assert!(
+                offsets.partitions[SLOT].on_success(OffsetRequestInFlight::Fetch, Position::at(3)).unwrap().is_stale
+            )
         });
     }
 
@@ -500,7 +414,7 @@ mod tests {
             [(ErrorCode::NOT_COORDINATOR, None), (ErrorCode::UNKNOWN_TOPIC_ID, Some(Err(TOPIC_RECREATED)))]
         {
             with_commit(|offsets| {
-                with_brokers(|brokers| offsets.refused(brokers, SLOT, Refusal::new(ApiKey::OFFSET_COMMIT, code)));
+                with_brokers(|brokers| offsets.on_error(brokers, SLOT, Refusal::new(ApiKey::OFFSET_COMMIT, code)));
                 assert_eq!(offsets.take_result(), result);
             });
         }

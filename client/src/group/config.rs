@@ -3,11 +3,11 @@
 use crate::consumer::ConsumerConfig;
 use crate::coordination::MAX_TOPICS;
 use crate::error::Invalid;
-use crate::platform::IS_HOST;
 
+/// The default of `auto_commit_ms`.
 pub(crate) const DEFAULT_COMMIT_MS: u32 = 5000;
 
-/// Room for a heartbeat with 10,000 partitions.
+/// The default request buffer on a host. It has room for a heartbeat with 10,000 partitions.
 const HOST_REQUEST_LEN: usize = 48 << 10;
 
 /// The settings of a [`GroupConsumer`](super::GroupConsumer). Start with [`new`](Self::new), and assign to the fields.
@@ -17,8 +17,8 @@ const HOST_REQUEST_LEN: usize = 48 << 10;
 pub struct GroupConfig<'a> {
     /// How to reach the cluster, the group's name, where a new group starts, and how to fetch.
     ///
-    /// A heartbeat has 4 bytes for each of the member's partitions, so `client.request_buffer_len` is 48 KiB on hosts. Keep
-    /// that if you replace `client` as a whole.
+    /// A heartbeat needs 4 bytes for each of the member's partitions, so `client.request_buffer_len` is 48 KiB on hosts. Keep
+    /// that size if you replace `client` as a whole.
     pub consumer: ConsumerConfig<'a>,
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
@@ -40,7 +40,7 @@ impl<'a> GroupConfig<'a> {
     pub const fn new(bootstrap: &'a str, group: &'a str, topics: &'a [&'a str]) -> Self {
         let mut consumer = ConsumerConfig::new(bootstrap);
         consumer.group = Some(group);
-        if IS_HOST {
+        if crate::platform::IS_HOST {
             consumer.client.request_buffer_len = HOST_REQUEST_LEN;
         }
         GroupConfig {

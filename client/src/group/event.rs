@@ -1,4 +1,4 @@
-//! What a group consumer hands over.
+//! What a poll of a group consumer returns.
 
 use crate::consumer::Fetched;
 
@@ -12,11 +12,11 @@ use crate::consumer::Fetched;
 pub enum Event<'a> {
     /// The next record of one of the partitions.
     Record(Fetched<'a>),
-    /// The member owns the partition. It continues at the group's offset, unless you seek.
+    /// The member owns the partition. Reading continues at the group's offset, unless you seek.
     #[non_exhaustive]
     Assigned { topic: &'a str, partition: i32 },
-    /// The group wants the partition back, and no more of its records follow. Commit it now: the member gives it up at the
-    /// first poll after the last `Revoked`, once its commits have ended.
+    /// The group wants the partition back, and no more of its records follow. Commit now: the member gives the partition up
+    /// at the first poll after the last `Revoked`, once its commits have ended.
     #[non_exhaustive]
     Revoked { topic: &'a str, partition: i32 },
     /// Another member may have the partition already, so it cannot be committed. The member was fenced, its session has

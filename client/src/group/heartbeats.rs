@@ -1,82 +1,115 @@
-//! ConsumerGroupHeartbeat, for the member's [`Membership`], and the session that it keeps alive.
+//! Sends ConsumerGroupHeartbeat when the member's [`Membership`] asks for it, and tracks the session that the heartbeats keep
+//! alive.
 //!
-//! Each heartbeat has all fields. The coordinator then repeats the assignment, so a lost response does no harm.
+//! Each heartbeat includes all optional fields. The coordinator then repeats the assignment, so a lost response does no harm.
 
 use super::config::GroupConfig;
-use super::ownership::Ownership;
-use crate::cluster::{Brokers, Channel, Context, Ticket};
-use crate::coordination::{Answer, Assignment, Intent, MAX_TOPICS, MemberChange, Membership};
+use super::ownership::OwnedPartitions;
+use crate::cluster::{Brokers, Channel, Context, Ticket, Topics};
+use crate::coordination::{AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent};
 use crate::error::Error;
 use crate::fetched::signed;
 use crate::slot::{List, SocketSlot};
 use crate::time::NEVER;
-use kafka_view::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
+use kafka_view::messages::consumer_group_heartbeat::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponseView, TopicPartitions,
+};
 use kafka_view::{ApiKey, ErrorCode, Str};
 
 const API: ApiKey = ApiKey::CONSUMER_GROUP_HEARTBEAT;
 
-/// How long a heartbeat waits for the application to read the records that are in its way.
-const PATIENCE_MS: u32 = 1000;
+/// How long a heartbeat response may wait behind records that the application has not read. A step that is delayed by this
+/// much also counts as a stall of the application.
+const HEARTBEAT_GRACE_MS: u32 = 1000;
 
-/// A subscription to this many topics does not take the stack of the largest one.
+/// A heartbeat for up to this many topics uses smaller arrays on the stack than the largest subscription needs.
 const FEW_TOPICS: usize = 8;
 
-pub(super) struct Heartbeats<'m> {
+/// Keeps up a group consumer's heartbeats, and notices when they are late or the session has expired.
+pub(super) struct HeartbeatManager<'m> {
     config: &'m GroupConfig<'m>,
     member: Membership,
-    /// When the latest accepted heartbeat was sent. The coordinator's session started no earlier.
-    confirmed_at: u64,
-    /// When the next accepted heartbeat is late.
-    late_at: u64,
-    urgency: Urgency,
-    absence: Absence,
+    timing: HeartbeatTiming,
     /// Room for the owned partitions in a request.
     indexes: List<'m, i32>,
 }
 
-/// A heartbeat that records wait for, because the member may have been fenced, or other members wait for it.
+/// When heartbeats were accepted and are expected, and what has delayed them.
+struct HeartbeatTiming {
+    /// When the latest accepted heartbeat was sent. The coordinator's session started no earlier.
+    confirmed_at: u64,
+    /// The next heartbeat is late unless it has been accepted by this time.
+    late_at: u64,
+    urgent_heartbeat: UrgentHeartbeat,
+    stall: ApplicationStall,
+}
+
+impl HeartbeatTiming {
+    fn on_heartbeat_sent(&mut self, context: &Context<'_>) {
+        if self.urgent_heartbeat == UrgentHeartbeat::Unsent {
+            self.urgent_heartbeat = UrgentHeartbeat::Unanswered;
+        }
+        self.late_at = self.late_at.min(context.after(HEARTBEAT_GRACE_MS));
+    }
+
+    fn on_heartbeat_accepted(&mut self, sent_at: u64, interval_ms: u32) {
+        if self.urgent_heartbeat == UrgentHeartbeat::Unanswered {
+            self.urgent_heartbeat = UrgentHeartbeat::None;
+        }
+        if sent_at >= self.stall.ended_at {
+            self.stall.ms = 0;
+        }
+        self.confirmed_at = sent_at;
+        self.late_at = sent_at + u64::from(interval_ms + HEARTBEAT_GRACE_MS);
+    }
+}
+
+/// The state of a heartbeat that records wait for, because the member may have been fenced, or because other members are
+/// waiting for its partitions.
 #[derive(Clone, Copy, PartialEq)]
-enum Urgency {
+enum UrgentHeartbeat {
     None,
     Unsent,
     Unanswered,
 }
 
-/// The longest time by which the application has delayed a round. It is cleared once a later heartbeat is accepted.
+/// The longest time by which the application has delayed a step. It is cleared once a later heartbeat is accepted.
 #[derive(Clone, Copy, Default)]
-struct Absence {
+struct ApplicationStall {
     ms: u64,
     ended_at: u64,
 }
 
 /// What has become of the member's session in a step.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum SessionChange {
+pub(super) enum GroupSessionChange {
     Unchanged,
     Lost,
-    /// It was lost because the application stayed away.
-    Overrun,
+    /// The session was lost because the application was busy for too long.
+    LostDuringJob,
 }
 
-/// How the heartbeats are getting on.
+/// Whether the heartbeats are on schedule. If not, records may have to wait for the next one.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Health {
-    Good,
-    /// One is late, and unread records may be in its way.
+pub(super) enum HeartbeatTimeliness {
+    OnTime,
+    /// A heartbeat is late, and unread records may be in its way.
     Late,
-    /// One has to come before the application's next job, during which there is none.
-    Critical,
+    /// A heartbeat has to be accepted before the application's next job, because none is sent during a job.
+    Urgent,
 }
 
-impl<'m> Heartbeats<'m> {
+impl<'m> HeartbeatManager<'m> {
     pub fn new(config: &'m GroupConfig<'m>, indexes: List<'m, i32>, context: &mut Context<'_>) -> Self {
-        Heartbeats {
+        HeartbeatManager {
             config,
             member: Membership::new(context),
-            confirmed_at: 0,
-            late_at: NEVER,
-            urgency: Urgency::None,
-            absence: Absence::default(),
+            timing: HeartbeatTiming {
+                confirmed_at: 0,
+                late_at: NEVER,
+                urgent_heartbeat: UrgentHeartbeat::None,
+                stall: ApplicationStall::default(),
+            },
             indexes,
         }
     }
@@ -86,8 +119,8 @@ impl<'m> Heartbeats<'m> {
     }
 
     /// Sends the next heartbeat without a pause, and holds back records until it is accepted.
-    pub fn hurry(&mut self) {
-        self.urgency = Urgency::Unsent;
+    pub fn request_urgent_heartbeat(&mut self) {
+        self.timing.urgent_heartbeat = UrgentHeartbeat::Unsent;
     }
 
     /// Starts to leave without waiting for the heartbeat in flight.
@@ -96,29 +129,31 @@ impl<'m> Heartbeats<'m> {
         self.member.abandon_heartbeat(brokers);
     }
 
-    /// Notes the delay of a round that should have run at `due_at`.
-    pub fn note_delay(&mut self, due_at: u64, now: u64) {
+    /// Notes the delay of a step that should have run at `due_at`.
+    pub fn on_step(&mut self, due_at: u64, now: u64) {
         let ms = now.saturating_sub(due_at);
-        if ms >= u64::from(PATIENCE_MS) {
-            self.absence = Absence { ms: ms.max(self.absence.ms), ended_at: now };
+        if ms >= u64::from(HEARTBEAT_GRACE_MS) {
+            self.timing.stall = ApplicationStall { ms: ms.max(self.timing.stall.ms), ended_at: now };
         }
     }
 
-    pub fn health(&self, context: &mut Context<'_>) -> Health {
+    pub fn timeliness(&self, context: &mut Context<'_>) -> HeartbeatTimeliness {
         if self.member.epoch() == 0 {
-            Health::Good
-        } else if self.urgency != Urgency::None || self.has_passed(context, self.config.session_timeout_ms / 3) {
-            Health::Critical
-        } else if context.poll_timer(self.late_at).is_ready() {
-            Health::Late
+            HeartbeatTimeliness::OnTime
+        } else if self.timing.urgent_heartbeat != UrgentHeartbeat::None
+            || self.is_last_heartbeat_older_than(context, self.config.session_timeout_ms / 3)
+        {
+            HeartbeatTimeliness::Urgent
+        } else if context.poll_timer(self.timing.late_at).is_ready() {
+            HeartbeatTimeliness::Late
         } else {
-            Health::Good
+            HeartbeatTimeliness::OnTime
         }
     }
 
-    /// Whether the latest accepted heartbeat is `ms` old.
-    fn has_passed(&self, context: &mut Context<'_>, ms: u32) -> bool {
-        context.poll_timer(self.confirmed_at + u64::from(ms)).is_ready()
+    /// Whether the latest accepted heartbeat was sent at least `ms` ago.
+    fn is_last_heartbeat_older_than(&self, context: &mut Context<'_>, ms: u32) -> bool {
+        context.poll_timer(self.timing.confirmed_at + u64::from(ms)).is_ready()
     }
 
     /// Reads the response, if it has arrived, and notes its changes in `ownership`.
@@ -126,76 +161,94 @@ impl<'m> Heartbeats<'m> {
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ownership: &mut Ownership<'_>,
-        intent: Intent,
-    ) -> SessionChange {
-        let (was_joining, sent_at) = (self.member.epoch() == 0, self.member.sent_at());
+        ownership: &mut OwnedPartitions<'_>,
+        intent: MembershipIntent,
+    ) -> GroupSessionChange {
+        let was_joining = self.member.epoch() == 0;
+        let sent_at = self.member.sent_at();
         let mut code = ErrorCode::NONE;
         let change = self.member.receive::<ConsumerGroupHeartbeatRequest<'_>>(brokers, |response, topics| {
-            // A session always has room for several heartbeats, and a longer pause would hold up records.
-            let interval_ms = response.heartbeat_interval_ms.min(signed(self.config.session_timeout_ms / 4)).max(1);
-            let (epoch, mut assignment) = (response.member_epoch.max(0), Ok(Assignment::Complete));
-            code = response.error_code;
+            let outcome = read_response(response, self.config, topics, ownership, intent);
+            code = outcome.code;
             if code.is_ok() {
-                if self.urgency == Urgency::Unanswered {
-                    self.urgency = Urgency::None;
-                }
-                if sent_at >= self.absence.ended_at {
-                    self.absence.ms = 0;
-                }
-                self.confirmed_at = sent_at;
-                self.late_at = sent_at + u64::from(interval_ms.unsigned_abs() + PATIENCE_MS);
-                if let Some(new) = response.assignment.as_ref().filter(|_| epoch > 0 && intent == Intent::Stay) {
-                    assignment = ownership.compare(topics, new);
-                }
+                self.timing.on_heartbeat_accepted(sent_at, outcome.interval_ms.unsigned_abs());
             }
-            Answer { code, epoch, interval_ms, assignment }
+            outcome
         });
         match code {
             // Kafka 3.9 has the API, and later brokers can turn it off.
             ErrorCode::UNSUPPORTED_VERSION => brokers.context.report(Error::Unsupported(API)),
             // Older brokers do not let a member that they still know join again.
-            ErrorCode::FENCED_MEMBER_EPOCH if was_joining => self.member.renew_id(&mut brokers.context),
+            ErrorCode::FENCED_MEMBER_EPOCH if was_joining => self.member.regenerate_id(&mut brokers.context),
             _ => {}
         }
-        if change == MemberChange::Fenced || !was_joining && self.member.epoch() == 0 {
+        let has_lost_epoch = !was_joining && self.member.epoch() == 0;
+        if change == MemberChange::Fenced || has_lost_epoch {
             // The group's session may be much shorter than the settings say.
-            return self.lose_session(ownership, PATIENCE_MS);
+            return self.lose_session(ownership, HEARTBEAT_GRACE_MS);
         }
-        SessionChange::Unchanged
+        GroupSessionChange::Unchanged
     }
 
     /// Loses the partitions and joins again, once the coordinator may have ended the session.
-    pub fn check_session(&mut self, brokers: &mut Brokers<'_>, ownership: &mut Ownership<'_>) -> SessionChange {
-        if self.member.epoch() > 0 && self.has_passed(&mut brokers.context, self.config.session_timeout_ms) {
+    pub fn check_session_timeout(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ownership: &mut OwnedPartitions<'_>,
+    ) -> GroupSessionChange {
+        if self.member.epoch() > 0
+            && self.is_last_heartbeat_older_than(&mut brokers.context, self.config.session_timeout_ms)
+        {
             warn!("member {:?} has had no heartbeat answered for a whole session", self.member.id());
-            self.member.start_over(brokers);
+            self.member.rejoin(brokers);
             return self.lose_session(ownership, self.config.session_timeout_ms / 2);
         }
-        SessionChange::Unchanged
+        GroupSessionChange::Unchanged
     }
 
-    /// Blames the application if it has been away for `min_absence_ms`. Otherwise the cause is an outage, or the group.
-    fn lose_session(&self, ownership: &mut Ownership<'_>, min_absence_ms: u32) -> SessionChange {
-        ownership.lose_all();
-        if self.absence.ms >= u64::from(min_absence_ms) { SessionChange::Overrun } else { SessionChange::Lost }
+    /// Loses all partitions. The cause is the application if it has stalled for `min_stall_ms`, and otherwise an outage or
+    /// the group.
+    fn lose_session(&self, ownership: &mut OwnedPartitions<'_>, min_stall_ms: u32) -> GroupSessionChange {
+        ownership.mark_all_lost();
+        if self.timing.stall.ms >= u64::from(min_stall_ms) {
+            GroupSessionChange::LostDuringJob
+        } else {
+            GroupSessionChange::Lost
+        }
     }
 
     /// Sends a heartbeat if one is due.
     #[inline(never)]
-    pub fn send(&mut self, brokers: &mut Brokers<'_>, ownership: &Ownership<'_>, intent: Intent) {
-        if self.urgency == Urgency::Unsent {
-            self.member.hurry();
+    pub fn send(&mut self, brokers: &mut Brokers<'_>, ownership: &OwnedPartitions<'_>, intent: MembershipIntent) {
+        if self.timing.urgent_heartbeat == UrgentHeartbeat::Unsent {
+            self.member.request_immediate_heartbeat();
         }
         self.member.send(brokers, self.config.group(), intent, |brokers, socket, id, epoch| {
-            if self.urgency == Urgency::Unsent {
-                self.urgency = Urgency::Unanswered;
-            }
-            self.late_at = self.late_at.min(brokers.context.after(PATIENCE_MS));
+            self.timing.on_heartbeat_sent(&brokers.context);
             let send = if brokers.topics.len() <= FEW_TOPICS { send::<FEW_TOPICS> } else { send::<MAX_TOPICS> };
-            send(brokers, socket, self.config, (id, epoch), ownership, &mut self.indexes)
+            send(brokers, socket, self.config, id, epoch, ownership, &mut self.indexes)
         });
     }
+}
+
+/// Reads a response, and notes the changes of its assignment in `ownership`.
+fn read_response(
+    response: &ConsumerGroupHeartbeatResponseView<'_>,
+    config: &GroupConfig<'_>,
+    topics: &mut Topics<'_>,
+    ownership: &mut OwnedPartitions<'_>,
+    intent: MembershipIntent,
+) -> HeartbeatOutcome {
+    let code = response.error_code;
+    let epoch = response.member_epoch.max(0);
+    // A session always has room for several heartbeats, and a longer pause would hold up records.
+    let interval_ms = response.heartbeat_interval_ms.min(signed(config.session_timeout_ms / 4)).max(1);
+    let should_follow_assignment = code.is_ok() && epoch > 0 && intent == MembershipIntent::Stay;
+    let assignment = match &response.assignment {
+        Some(assignment) if should_follow_assignment => ownership.on_assignment(topics, assignment),
+        _ => Ok(AssignmentStatus::Complete),
+    };
+    HeartbeatOutcome { code, epoch, interval_ms, assignment }
 }
 
 /// Sends a heartbeat for at most `TOPICS` topics.
@@ -204,28 +257,34 @@ fn send<const TOPICS: usize>(
     brokers: &mut Brokers<'_>,
     socket: SocketSlot,
     config: &GroupConfig<'_>,
-    (member_id, member_epoch): (Str<'_>, i32),
-    ownership: &Ownership<'_>,
+    member_id: Str<'_>,
+    member_epoch: i32,
+    ownership: &OwnedPartitions<'_>,
     indexes: &mut List<'_, i32>,
 ) -> Option<Ticket> {
-    let (channel, topics) = (Channel::open(&mut brokers.links, socket, API, 1..=1)?, &brokers.topics);
+    let channel = Channel::open(&mut brokers.links, socket, API, 1..=1)?;
+    let topics = &brokers.topics;
     // The coordinator gives a revoked partition to another member as soon as this list leaves it out.
-    let mut ends = [0; TOPICS];
+    let mut ends = [0; TOPICS]; // where the partitions of each topic end in `indexes`
     indexes.clear();
     for (end, topic) in ends.iter_mut().zip(topics.slots()) {
-        for (_, found) in topics.partitions_of(topic).filter(|(slot, _)| ownership.owns(*slot)) {
-            let _ = indexes.push(found.index); // it has room for every slot
+        for (_, metadata) in topics.partitions_of(topic).filter(|(slot, _)| ownership.is_owned(*slot)) {
+            let _ = indexes.push(metadata.index); // the list has room for every slot
         }
         *end = indexes.len();
     }
     debug_assert!(member_epoch != 0 || indexes.is_empty(), "a member should join without partitions");
-    let (mut names, mut owned) = ([Str::default(); TOPICS], [TopicPartitions::default(); TOPICS]);
-    let (mut start, mut count) = (0, 0);
+    let mut names = [Str::default(); TOPICS];
+    let mut owned = [TopicPartitions::default(); TOPICS];
+    let mut start = 0;
+    let mut count = 0;
     for ((name, end), topic) in names.iter_mut().zip(ends).zip(topics.slots()) {
         *name = topics.name(topic).into();
-        if let (Some(entry), Some(run @ [_, ..])) = (owned.get_mut(count), indexes.get(start..end)) {
-            (entry.topic_id, entry.partitions) = (topics.id(topic), run.into());
-            (start, count) = (end, count + 1);
+        if let (Some(entry), Some(partitions @ [_, ..])) = (owned.get_mut(count), indexes.get(start..end)) {
+            entry.topic_id = topics.id(topic);
+            entry.partitions = partitions.into();
+            start = end;
+            count += 1;
         }
     }
     let request = ConsumerGroupHeartbeatRequest {

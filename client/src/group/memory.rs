@@ -1,19 +1,19 @@
-//! The memory of a group consumer.
+//! The memory of a group consumer: a partition consumer's memory, and the tables for the owned partitions.
 
 use super::config::GroupConfig;
-use super::heartbeats::Heartbeats;
-use super::ownership::{Claim, Ownership};
+use super::heartbeats::HeartbeatManager;
+use super::ownership::{OwnedPartitions, PartitionOwnership};
 use crate::consumer::{self, Consumer};
 use crate::error::Error;
 #[cfg(feature = "alloc")]
 use crate::limits;
 use crate::slot::{ListStorage, TableStorage};
 
-/// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts those that the member owns at one
-/// time, which are all of them while it is alone in its group.
+/// The bytes and tables of one [`GroupConsumer`](super::GroupConsumer). `PARTITIONS` counts the partitions that the member
+/// owns at one time, which are all of them while it is alone in its group.
 ///
-/// The bytes are divided as in a [partition consumer's](consumer::Memory). One socket is enough. It works best with one for
-/// each leader and one for the coordinator.
+/// The bytes are divided as in a [partition consumer's](consumer::Memory). One socket is enough. The consumer works best with
+/// one for each leader and one for the coordinator.
 pub struct Memory<
     'm,
     B,
@@ -23,18 +23,19 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     consumer: consumer::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    claims: TableStorage<Claim, PARTITIONS>,
+    partitions: TableStorage<PartitionOwnership, PARTITIONS>,
+    /// Room for the partition indexes in a heartbeat.
     indexes: ListStorage<i32, PARTITIONS>,
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Memory with the bytes of an array, a slice or a `Vec`.
     pub fn new(bytes: B) -> Self {
-        Self::around(consumer::Memory::new(bytes))
+        Self::from_consumer_memory(consumer::Memory::new(bytes))
     }
 
-    fn around(consumer: consumer::Memory<'m, B, S, P, T, N>) -> Self {
-        Memory { consumer, claims: TableStorage::filled(Claim::VACANT), indexes: ListStorage::new() }
+    fn from_consumer_memory(consumer: consumer::Memory<'m, B, S, P, T, N>) -> Self {
+        Memory { consumer, partitions: TableStorage::filled(PartitionOwnership::UNOWNED), indexes: ListStorage::new() }
     }
 
     /// Lets the client use the sockets of its network. It needs at least `S`.
@@ -47,11 +48,11 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         &'m mut self,
         config: &'m GroupConfig<'m>,
         entropy: [u8; 32],
-    ) -> Result<(Consumer<'m>, Ownership<'m>, Heartbeats<'m>), Error> {
+    ) -> Result<(Consumer<'m>, OwnedPartitions<'m>, HeartbeatManager<'m>), Error> {
         let mut consumer = Consumer::new(&config.consumer, &mut self.consumer, entropy)?;
-        let claims = self.claims.table(consumer.context().invalid_slot())?;
-        let heartbeats = Heartbeats::new(config, self.indexes.list(), consumer.context());
-        Ok((consumer, Ownership::new(claims), heartbeats))
+        let partitions = self.partitions.table(consumer.context().invalid_slot())?;
+        let heartbeats = HeartbeatManager::new(config, self.indexes.list(), consumer.context());
+        Ok((consumer, OwnedPartitions::new(partitions), heartbeats))
     }
 }
 
@@ -64,8 +65,8 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let mut memory = alloc::boxed::Box::new(Self::around(*consumer::Memory::on_heap(len)));
-        memory.claims.reserve(limits::PARTITIONS, || Claim::VACANT);
+        let mut memory = alloc::boxed::Box::new(Self::from_consumer_memory(*consumer::Memory::on_heap(len)));
+        memory.partitions.reserve(limits::PARTITIONS, || PartitionOwnership::UNOWNED);
         memory.indexes.reserve(limits::PARTITIONS);
         memory
     }

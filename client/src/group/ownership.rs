@@ -1,276 +1,314 @@
-//! Which partitions the member owns, and what the application knows of that.
+//! Tracks which partitions the member owns, and which changes the application has yet to learn of.
 //!
 //! ```text
-//! Vacant -> Assigned -> Owned -> Revoked -> Yielding -> Vacant
-//!                         |         |
-//!                         +---------+-----> Lost -----> Vacant
+//! Unowned -> Assigned -> Owned -> Revoked -> AwaitingCommit -> Unowned
+//!                          |         |
+//!                          +---------+-----> Lost -----------> Unowned
 //! ```
 //!
-//! The application moves a partition out of `Assigned`, `Revoked` and `Lost`, by taking its event. One that goes before the
-//! application has heard of it has no events.
+//! The application moves a partition out of `Assigned`, `Revoked` and `Lost` by taking the partition's event. A partition that
+//! is revoked or lost before the application has taken its `Assigned` has no events.
 
 use super::event::Event;
 use crate::cluster::Topics;
 use crate::consumer::{Consumer, Start};
-use crate::coordination::Assignment;
+use crate::coordination::AssignmentStatus;
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, Table, slots_from};
 use kafka_view::messages::consumer_group_heartbeat::AssignmentView;
 
-pub(super) struct Ownership<'m> {
-    claims: Table<'m, PartitionSlot, Claim>,
+/// Follows the group's assignment by starting and stopping partitions in the partition consumer.
+pub(super) struct OwnedPartitions<'m> {
+    partitions: Table<'m, PartitionSlot, PartitionOwnership>,
     /// The number of partitions that have an event.
-    events: usize,
+    event_count: usize,
     /// The index at which the search for the next event starts.
-    next: usize,
-    /// The number of partitions that are `Revoked` or `Yielding`.
-    leaving: usize,
-    /// Whether the application is done with those, so that they go once the commit has ended.
-    is_releasing: bool,
-    /// Whether a claim has a change that [`apply`](Self::apply) has not seen.
+    next_event_index: usize,
+    /// The number of partitions that are `Revoked` or `AwaitingCommit`.
+    revoking_count: usize,
+    /// Whether the application is done with the revoked partitions, so that they are released once the commit has ended.
+    can_release_revoked: bool,
+    /// Whether a partition has a change that [`apply_changes`](Self::apply_changes) has not seen.
     has_changes: bool,
-    loss: Loss,
-    /// Whether a slot has become vacant since the latest heartbeat was sent.
-    has_shrunk: bool,
+    loss: LossNotification,
+    /// Whether a slot has become free since the latest heartbeat was sent.
+    has_freed_slot: bool,
 }
 
+/// The ownership of one partition, and a change that has yet to be applied to it.
 #[derive(Clone, Copy)]
-pub(super) struct Claim {
-    stage: Stage,
-    change: Option<Change>,
+pub(super) struct PartitionOwnership {
+    stage: OwnershipStage,
+    change: Option<AssignmentChange>,
 }
 
+/// Where a partition is between its assignment and its release.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Stage {
-    Vacant,
+enum OwnershipStage {
+    Unowned,
+    /// The partition is being read, and the application has yet to take its `Assigned` event.
     Assigned,
     Owned,
-    /// It delivers no more records.
+    /// The partition delivers no more records, and the application has yet to take its `Revoked` event.
     Revoked,
-    /// It waits for its last commit.
-    Yielding,
-    /// It keeps its slot only for the event.
+    /// The partition is revoked, and is released after its last commit.
+    AwaitingCommit,
+    /// The partition keeps its slot only until the application has taken its `Lost` event.
     Lost,
 }
 
-/// How far the application has got with the latest loss of partitions.
+/// How much the application knows of the latest loss of partitions.
 #[derive(Clone, Copy, PartialEq)]
-enum Loss {
+enum LossNotification {
     None,
-    /// It has not polled since.
+    /// The application has not polled since the loss.
     Unseen,
-    /// It is taking the events.
+    /// The application is taking the `Lost` events.
     Reporting,
 }
 
-/// A response borrows the consumer, so its changes are noted first.
+/// A change of one partition. A heartbeat response borrows the consumer, so changes are noted first and applied afterwards.
 #[derive(Clone, Copy, PartialEq)]
-enum Change {
+enum AssignmentChange {
     Gain,
     Revoke,
     Lose,
 }
 
-impl Claim {
-    pub const VACANT: Self = Claim { stage: Stage::Vacant, change: None };
+impl PartitionOwnership {
+    pub const UNOWNED: Self = PartitionOwnership { stage: OwnershipStage::Unowned, change: None };
 }
 
-impl Stage {
+impl OwnershipStage {
     fn has_event(self) -> bool {
-        matches!(self, Stage::Assigned | Stage::Revoked | Stage::Lost)
+        matches!(self, OwnershipStage::Assigned | OwnershipStage::Revoked | OwnershipStage::Lost)
     }
 
-    fn is_read(self) -> bool {
-        matches!(self, Stage::Assigned | Stage::Owned)
+    fn is_being_read(self) -> bool {
+        matches!(self, OwnershipStage::Assigned | OwnershipStage::Owned)
     }
 
-    fn is_leaving(self) -> bool {
-        matches!(self, Stage::Revoked | Stage::Yielding)
+    fn is_being_revoked(self) -> bool {
+        matches!(self, OwnershipStage::Revoked | OwnershipStage::AwaitingCommit)
     }
 }
 
-impl<'m> Ownership<'m> {
-    pub fn new(claims: Table<'m, PartitionSlot, Claim>) -> Self {
-        Ownership {
-            claims,
-            events: 0,
-            next: 0,
-            leaving: 0,
-            is_releasing: false,
+impl<'m> OwnedPartitions<'m> {
+    pub fn new(partitions: Table<'m, PartitionSlot, PartitionOwnership>) -> Self {
+        OwnedPartitions {
+            partitions,
+            event_count: 0,
+            next_event_index: 0,
+            revoking_count: 0,
+            can_release_revoked: false,
             has_changes: false,
-            loss: Loss::None,
-            has_shrunk: false,
+            loss: LossNotification::None,
+            has_freed_slot: false,
         }
     }
 
     /// Whether heartbeats list the partition, and it may be committed.
-    pub fn owns(&self, slot: PartitionSlot) -> bool {
-        !matches!(self.claims[slot].stage, Stage::Vacant | Stage::Lost)
+    pub fn is_owned(&self, slot: PartitionSlot) -> bool {
+        !matches!(self.partitions[slot].stage, OwnershipStage::Unowned | OwnershipStage::Lost)
     }
 
     /// Whether the partition is owned, and not revoked.
-    pub fn reads(&self, slot: PartitionSlot) -> bool {
-        self.claims[slot].stage.is_read()
+    pub fn is_reading(&self, slot: PartitionSlot) -> bool {
+        self.partitions[slot].stage.is_being_read()
     }
 
     pub fn has_event(&self) -> bool {
-        self.events > 0
+        self.event_count > 0
     }
 
-    /// Whether the group waits for a partition.
+    /// Whether the group is waiting for the member to release a partition.
     pub fn is_revoking(&self) -> bool {
-        self.leaving > 0
+        self.revoking_count > 0
     }
 
     /// Whether partitions were lost since the application last polled.
-    pub fn has_lost(&self) -> bool {
-        self.loss == Loss::Unseen
+    pub fn has_unseen_loss(&self) -> bool {
+        self.loss == LossNotification::Unseen
     }
 
     /// Whether the application may still believe that it owns a lost partition. That ends at the poll after the last event.
     pub fn is_reporting_loss(&self) -> bool {
-        self.loss != Loss::None
+        self.loss != LossNotification::None
     }
 
-    /// Returns `true` once after a slot has become vacant. The group may wait for its partition, or have another for it.
-    pub fn take_shrinking(&mut self) -> bool {
-        core::mem::take(&mut self.has_shrunk)
+    /// Returns `true` once after a slot has become free. The group may be waiting for the slot's former partition, or have
+    /// another partition for the slot.
+    pub fn take_has_freed_slot(&mut self) -> bool {
+        core::mem::take(&mut self.has_freed_slot)
     }
 
     // The group's changes
 
     /// Notes how an assignment differs from the owned partitions, and gives slots to the new ones.
     ///
-    /// Each response repeats the assignment, so a partition that cannot be used yet is left to a later one.
+    /// Each response repeats the assignment, so a partition that cannot be used yet is left to a later response.
     ///
     /// # Errors
     ///
     /// The memory has too few slots. The partitions that fit are read.
-    pub fn compare(&mut self, topics: &mut Topics<'_>, assignment: &AssignmentView<'_>) -> Result<Assignment, Error> {
-        self.mark_all(Change::Revoke);
-        let (mut count, mut result) = (0, Assignment::Complete);
+    pub fn on_assignment(
+        &mut self,
+        topics: &mut Topics<'_>,
+        assignment: &AssignmentView<'_>,
+    ) -> Result<AssignmentStatus, Error> {
+        self.mark_all(AssignmentChange::Revoke);
+        let mut count = 0;
+        let mut status = AssignmentStatus::Complete;
         for assigned in assignment.topic_partitions {
             count += assigned.partitions.len();
             let Some(topic) = topics.find_id(assigned.topic_id) else {
-                result = Assignment::Incomplete;
+                status = AssignmentStatus::Incomplete;
                 continue;
             };
-            for slot in assigned.partitions.iter().filter_map(|index| topics.add_partition(topic, index).ok()) {
-                let claim = &mut self.claims[slot];
-                claim.change = (claim.stage == Stage::Vacant).then_some(Change::Gain);
+            for index in assigned.partitions {
+                let Ok(slot) = topics.add_partition(topic, index) else { continue };
+                let partition = &mut self.partitions[slot];
+                partition.change = (partition.stage == OwnershipStage::Unowned).then_some(AssignmentChange::Gain);
             }
         }
         Resource::Partitions.check(topics.partition_capacity(), count)?;
-        Ok(if count == 0 { Assignment::Empty } else { result })
+        Ok(if count == 0 { AssignmentStatus::Empty } else { status })
     }
 
-    pub fn lose(&mut self, slot: PartitionSlot) {
-        (self.claims[slot].change, self.has_changes) = (Some(Change::Lose), true);
+    pub fn mark_lost(&mut self, slot: PartitionSlot) {
+        self.partitions[slot].change = Some(AssignmentChange::Lose);
+        self.has_changes = true;
     }
 
-    pub fn lose_all(&mut self) {
-        self.mark_all(Change::Lose);
+    pub fn mark_all_lost(&mut self) {
+        self.mark_all(AssignmentChange::Lose);
     }
 
-    fn mark_all(&mut self, change: Change) {
+    fn mark_all(&mut self, change: AssignmentChange) {
         debug_assert!(!self.has_changes, "the earlier changes should have been applied");
-        self.claims.for_each(|claim| claim.change = Some(change));
+        for slot in self.partitions.slots() {
+            self.partitions[slot].change = Some(change);
+        }
         self.has_changes = true;
     }
 
     /// Starts and stops the partitions that have changed.
     #[inline(never)]
-    pub fn apply(&mut self, consumer: &mut Consumer<'_>) {
-        if !core::mem::take(&mut self.has_changes) {
+    pub fn apply_changes(&mut self, consumer: &mut Consumer<'_>) {
+        if !self.has_changes {
             return;
         }
-        for slot in self.claims.slots() {
-            let claim = &mut self.claims[slot];
-            let stage = match (claim.change.take(), claim.stage) {
-                (Some(Change::Gain), _) => {
-                    let _ = consumer.start_at(slot, Start::Committed); // the settings have a group
-                    Stage::Assigned
+        self.has_changes = false;
+        for slot in self.partitions.slots() {
+            let partition = &mut self.partitions[slot];
+            let change = partition.change.take();
+            let stage = match (change, partition.stage) {
+                (Some(AssignmentChange::Gain), _) => {
+                    let _ = consumer.start_at(slot, Start::Committed); // cannot fail, because the settings have a group
+                    OwnershipStage::Assigned
                 }
-                (Some(Change::Revoke), stage @ (Stage::Assigned | Stage::Owned)) => {
+                (Some(AssignmentChange::Revoke), stage @ (OwnershipStage::Assigned | OwnershipStage::Owned)) => {
                     consumer.stop(slot);
-                    self.is_releasing = false;
-                    if stage == Stage::Owned { Stage::Revoked } else { Stage::Yielding }
+                    self.can_release_revoked = false;
+                    if stage == OwnershipStage::Owned {
+                        OwnershipStage::Revoked
+                    } else {
+                        OwnershipStage::AwaitingCommit
+                    }
                 }
-                (Some(Change::Lose), stage) if self.owns(slot) => {
+                (Some(AssignmentChange::Lose), stage) if self.is_owned(slot) => {
                     consumer.forget(slot);
-                    self.loss = Loss::Unseen;
+                    self.loss = LossNotification::Unseen;
                     consumer.offsets().fail_commit(Error::PartitionsLost);
-                    if matches!(stage, Stage::Owned | Stage::Revoked) { Stage::Lost } else { Stage::Vacant }
+                    if matches!(stage, OwnershipStage::Owned | OwnershipStage::Revoked) {
+                        OwnershipStage::Lost
+                    } else {
+                        OwnershipStage::Unowned
+                    }
                 }
                 _ => continue,
             };
-            self.enter(consumer, slot, stage);
+            self.set_stage(consumer, slot, stage);
             consumer.context().wake(); // work continues once the application has taken the events
         }
     }
 
     // The application's progress
 
-    /// Notes that the application asks for more. Returns whether it has thereby let go of the revoked partitions.
-    pub fn poll(&mut self) -> bool {
-        self.loss = if self.is_reporting_loss() && self.has_event() { Loss::Reporting } else { Loss::None };
-        self.is_revoking() && !self.has_event() && !core::mem::replace(&mut self.is_releasing, true)
+    /// Notes that the application polls. Returns `true` at the first poll after the last `Revoked` event, with which the
+    /// application lets go of the revoked partitions.
+    pub fn on_poll(&mut self) -> bool {
+        let has_loss_to_report = self.is_reporting_loss() && self.has_event();
+        self.loss = if has_loss_to_report { LossNotification::Reporting } else { LossNotification::None };
+        let lets_go_of_revoked = self.is_revoking() && !self.has_event() && !self.can_release_revoked;
+        self.can_release_revoked |= lets_go_of_revoked;
+        lets_go_of_revoked
     }
 
-    /// Takes an event. One has to be there.
+    /// Removes and returns the next event. Call it only if there is one.
     #[inline(never)]
     pub fn take_event<'c>(&mut self, consumer: &'c mut Consumer<'_>) -> Option<Event<'c>> {
-        let slot = slots_from(self.next, self.claims.len()).find(|slot| self.claims[*slot].stage.has_event());
+        let slot = slots_from(self.next_event_index, self.partitions.len())
+            .find(|slot| self.partitions[*slot].stage.has_event());
         debug_assert!(slot.is_some(), "the events should have been counted");
         let slot: PartitionSlot = slot?;
-        let (found, stage) = (consumer.topics()[slot], self.claims[slot].stage);
-        self.next = slot.index();
-        self.enter(
-            consumer,
-            slot,
-            match stage {
-                Stage::Assigned => Stage::Owned,
-                Stage::Revoked => Stage::Yielding,
-                _ => Stage::Vacant,
-            },
-        );
-        let (topic, partition) = (consumer.topics().name(found.topic), found.index);
+        let metadata = consumer.topics()[slot];
+        let stage = self.partitions[slot].stage;
+        let next_stage = match stage {
+            OwnershipStage::Assigned => OwnershipStage::Owned,
+            OwnershipStage::Revoked => OwnershipStage::AwaitingCommit,
+            _ => OwnershipStage::Unowned,
+        };
+        self.next_event_index = slot.index();
+        self.set_stage(consumer, slot, next_stage);
+        let topic = consumer.topics().name(metadata.topic);
+        let partition = metadata.index;
         Some(match stage {
-            Stage::Assigned => Event::Assigned { topic, partition },
-            Stage::Revoked => Event::Revoked { topic, partition },
+            OwnershipStage::Assigned => Event::Assigned { topic, partition },
+            OwnershipStage::Revoked => Event::Revoked { topic, partition },
             _ => Event::Lost { topic, partition },
         })
     }
 
-    /// Gives up the partitions that the application has let go of, or `all`. No commit may be under way.
-    pub fn release(&mut self, consumer: &mut Consumer<'_>, all: bool) {
-        if !core::mem::take(&mut self.is_releasing) && !all {
-            return;
+    /// Releases the revoked partitions, if the application has let go of them. No commit may be in progress.
+    pub fn release_revoked(&mut self, consumer: &mut Consumer<'_>) {
+        if self.can_release_revoked {
+            self.release_if(consumer, |stage| stage == OwnershipStage::AwaitingCommit);
         }
-        for slot in self.claims.slots() {
-            let stage = self.claims[slot].stage;
-            if stage == Stage::Yielding || all && stage != Stage::Vacant {
+    }
+
+    /// Releases all partitions, so that the member can leave. No commit may be in progress.
+    pub fn release_all(&mut self, consumer: &mut Consumer<'_>) {
+        self.release_if(consumer, |stage| stage != OwnershipStage::Unowned);
+    }
+
+    fn release_if(&mut self, consumer: &mut Consumer<'_>, should_release: fn(OwnershipStage) -> bool) {
+        self.can_release_revoked = false;
+        for slot in self.partitions.slots() {
+            if should_release(self.partitions[slot].stage) {
                 consumer.forget(slot);
-                self.enter(consumer, slot, Stage::Vacant);
+                self.set_stage(consumer, slot, OwnershipStage::Unowned);
             }
         }
     }
 
+    /// Moves a partition to another stage, and keeps the counts up to date.
     #[inline(never)]
-    fn enter(&mut self, consumer: &mut Consumer<'_>, slot: PartitionSlot, stage: Stage) {
-        let old = core::mem::replace(&mut self.claims[slot].stage, stage);
-        self.events = self.events + usize::from(stage.has_event()) - usize::from(old.has_event());
-        self.leaving = self.leaving + usize::from(stage.is_leaving()) - usize::from(old.is_leaving());
+    fn set_stage(&mut self, consumer: &mut Consumer<'_>, slot: PartitionSlot, stage: OwnershipStage) {
+        let old = core::mem::replace(&mut self.partitions[slot].stage, stage);
+        self.event_count = self.event_count + usize::from(stage.has_event()) - usize::from(old.has_event());
+        self.revoking_count =
+            self.revoking_count + usize::from(stage.is_being_revoked()) - usize::from(old.is_being_revoked());
         let topics = &mut consumer.brokers().topics;
         match stage {
-            Stage::Assigned => info!("{} is assigned", topics.describe(slot)),
-            Stage::Revoked => info!("{} is revoked", topics.describe(slot)),
-            Stage::Lost => warn!("{} is lost", topics.describe(slot)),
-            Stage::Vacant => {
+            OwnershipStage::Assigned => info!("{} is assigned", topics.describe(slot)),
+            OwnershipStage::Revoked => info!("{} is revoked", topics.describe(slot)),
+            OwnershipStage::Lost => warn!("{} is lost", topics.describe(slot)),
+            OwnershipStage::Unowned => {
                 topics.remove_partition(slot);
-                self.has_shrunk = true;
+                self.has_freed_slot = true;
             }
-            Stage::Owned | Stage::Yielding => {}
+            OwnershipStage::Owned | OwnershipStage::AwaitingCommit => {}
         }
     }
 }

@@ -1,16 +1,19 @@
-//! The public face of the group consumer, and its round.
+//! The public interface of the group consumer.
+//!
+//! It wraps a partition consumer. Each step first follows the group's assignment, then commits and sends a heartbeat, and
+//! fetches last.
 
-use super::commits::Commits;
+use super::commits::GroupCommitter;
 use super::config::GroupConfig;
 use super::event::Event;
-use super::heartbeats::{Health, Heartbeats, SessionChange};
+use super::heartbeats::{GroupSessionChange, HeartbeatManager, HeartbeatTimeliness};
+use super::long_jobs::LongJobDetector;
 use super::memory::Memory;
-use super::overruns::Overruns;
-use super::ownership::Ownership;
+use super::ownership::OwnedPartitions;
 use crate::cluster::{Context, Coverage};
 use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Consumer, Fetched, PartitionStatus, Start, TopicName};
-use crate::coordination::Intent;
+use crate::coordination::MembershipIntent;
 use crate::error::{Error, Invalid};
 use crate::fetched::AssignedBy;
 use crate::machine::{Machine, Socket};
@@ -26,30 +29,31 @@ use kafka_view::compression::Decompressor;
 /// A record counts as finished once you poll again, or commit. Only finished records are committed, so each record reaches
 /// the group at least once.
 ///
-/// It knows the time only from its rounds. So advance it when it asks for that, also between the polls of buffered records.
+/// The consumer reads the time only when it is advanced. So advance it whenever it asks for that, even between the polls of
+/// buffered records.
 pub struct GroupConsumer<'m> {
-    flow: Flow,
+    record_gate: RecordGate,
     /// Whether the application has polled since it last started to wait for something else.
     wants_records: bool,
-    intent: Intent,
-    /// The uptime at which the next round is due.
-    due_at: u64,
-    overruns: Overruns,
-    commits: Commits,
-    ownership: Ownership<'m>,
-    heartbeats: Heartbeats<'m>,
+    intent: MembershipIntent,
+    /// The uptime at which the next step is due.
+    next_step_at: u64,
+    long_jobs: LongJobDetector,
+    committer: GroupCommitter,
+    ownership: OwnedPartitions<'m>,
+    heartbeats: HeartbeatManager<'m>,
     consumer: Consumer<'m>,
 }
 
 /// Whether records may be handed over.
 #[derive(Clone, Copy, PartialEq)]
-enum Flow {
-    /// A poll has found that nothing has to come before them.
+enum RecordGate {
+    /// A poll has found that nothing has to come before the records.
     Open,
     /// There may be events first.
-    Unchecked,
-    /// They wait for a heartbeat, a revocation or the end.
-    HeldBack,
+    EventsUnchecked,
+    /// The records wait for a heartbeat or a revocation, or the consumer is closing.
+    Blocked,
 }
 
 impl<'m> GroupConsumer<'m> {
@@ -69,12 +73,12 @@ impl<'m> GroupConsumer<'m> {
             consumer.brokers().topics.add(topic, Coverage::Chosen)?;
         }
         Ok(GroupConsumer {
-            flow: Flow::Unchecked,
+            record_gate: RecordGate::EventsUnchecked,
             wants_records: false,
-            intent: Intent::Stay,
-            due_at: NEVER,
-            overruns: Overruns::NONE,
-            commits: Commits::new(config.auto_commit_ms),
+            intent: MembershipIntent::Stay,
+            next_step_at: NEVER,
+            long_jobs: LongJobDetector::NONE,
+            committer: GroupCommitter::new(config.auto_commit_ms),
             ownership,
             heartbeats,
             consumer,
@@ -92,7 +96,7 @@ impl<'m> GroupConsumer<'m> {
         self.consumer.last_error()
     }
 
-    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what the broker expects.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.consumer.login_failure()
@@ -134,7 +138,10 @@ impl GroupConsumer<'_> {
     /// The partitions that the member owns, including revoked ones that it has yet to give up.
     pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
         let slots = self.consumer.topics().partitions().map(|(slot, _)| slot);
-        slots.zip(self.consumer.partitions()).filter(|(slot, _)| self.ownership.owns(*slot)).map(|(_, status)| status)
+        slots
+            .zip(self.consumer.partitions())
+            .filter(|(slot, _)| self.ownership.is_owned(*slot))
+            .map(|(_, status)| status)
     }
 
     /// Starts to leave the group. With automatic commits, it first commits the finished records, and
@@ -142,30 +149,34 @@ impl GroupConsumer<'_> {
     ///
     /// The record of the latest poll is not finished, because its job may have failed. If it succeeded, commit first.
     pub fn close(&mut self) {
-        if self.intent == Intent::Stay {
-            (self.intent, self.flow) = (Intent::Finish, Flow::HeldBack);
-            self.commits.start_manual(&mut self.consumer, self.commits.is_automatic() && self.ownership.has_lost());
-            self.commits.refresh();
-            self.commits.commit_finished(&mut self.consumer);
+        if self.intent == MembershipIntent::Stay {
+            self.intent = MembershipIntent::FinishBeforeLeaving;
+            self.record_gate = RecordGate::Blocked;
+            self.committer.start_manual(&mut self.consumer);
+            if self.committer.is_automatic() {
+                self.fail_commit_after_loss();
+            }
+            self.committer.include_unchanged_positions();
+            self.committer.auto_commit(&mut self.consumer);
         }
     }
 
     /// Like [`close`](Self::close), but commits nothing more, and waits for no response before it asks to leave.
     #[cfg(feature = "alloc")]
     pub(crate) fn abandon(&mut self) {
-        self.intent = Intent::Leave;
-        self.ownership.release(&mut self.consumer, true);
+        self.intent = MembershipIntent::Leave;
+        self.ownership.release_all(&mut self.consumer);
         self.heartbeats.abandon(self.consumer.brokers());
     }
 
     /// Whether [`close`](Self::close) has finished.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.intent == Intent::Leave && !self.heartbeats.member().has_joined()
+        self.intent == MembershipIntent::Leave && !self.heartbeats.member().has_joined()
     }
 
     pub(crate) fn is_closing(&self) -> bool {
-        self.intent != Intent::Stay
+        self.intent != MembershipIntent::Stay
     }
 
     fn check_open(&self) -> Result<(), Error> {
@@ -173,9 +184,9 @@ impl GroupConsumer<'_> {
     }
 }
 
-/// Taking records and events.
+/// Receiving records and events.
 impl GroupConsumer<'_> {
-    /// Finishes the previous record, and takes the next record or change of partitions. After `None`, advance the consumer.
+    /// Finishes the previous record, and returns the next record or change of partitions. After `None`, advance the consumer.
     /// It may have records, but first needs a heartbeat or has to give up a partition.
     ///
     /// # Errors
@@ -190,42 +201,53 @@ impl GroupConsumer<'_> {
     /// the consumer fetch.
     pub fn poll_ready(&mut self) -> Poll<()> {
         self.wants_records = true;
-        self.commits.finish_record();
-        if self.flow == Flow::Open && self.consumer.has_record() { Poll::Ready(()) } else { self.poll_anything() }
+        self.committer.finish_record();
+        if self.record_gate == RecordGate::Open && self.consumer.has_record() {
+            Poll::Ready(())
+        } else {
+            self.poll_event_or_error()
+        }
     }
 
+    /// The rest of [`poll_ready`](Self::poll_ready), for when no record can be handed over right away.
     #[inline(never)] // keeps the path of a record short
-    fn poll_anything(&mut self) -> Poll<()> {
-        if self.intent != Intent::Stay {
+    fn poll_event_or_error(&mut self) -> Poll<()> {
+        if self.intent != MembershipIntent::Stay {
             return Poll::Ready(());
         }
-        if self.ownership.poll() {
-            self.commits.commit_finished(&mut self.consumer);
+        let is_done_with_revoked = self.ownership.on_poll();
+        if is_done_with_revoked {
+            self.committer.auto_commit(&mut self.consumer);
         }
-        if self.flow == Flow::Unchecked && !self.ownership.has_event() {
-            self.flow = Flow::Open;
+        if self.record_gate == RecordGate::EventsUnchecked && !self.ownership.has_event() {
+            self.record_gate = RecordGate::Open;
         }
-        if self.ownership.has_event() || self.flow == Flow::Open && self.consumer.has_record() {
+        if self.ownership.has_event() || (self.record_gate == RecordGate::Open && self.consumer.has_record()) {
             return Poll::Ready(());
         }
         self.consumer.poll_error()
     }
 
-    /// Like [`poll_ready`](Self::poll_ready), but passes over the changes of partitions.
+    /// Like [`poll_ready`](Self::poll_ready), but skips the changes of partitions.
     pub(crate) fn poll_record_ready(&mut self) -> Poll<()> {
         loop {
             let result = self.poll_ready();
-            if !self.has_change() || self.ownership.take_event(&mut self.consumer).is_none() {
+            if !self.has_change() {
+                return result;
+            }
+            let skipped = self.ownership.take_event(&mut self.consumer);
+            if skipped.is_none() {
                 return result;
             }
         }
     }
 
+    /// Whether the next event is a change of partitions.
     pub(crate) fn has_change(&self) -> bool {
-        self.ownership.has_event() && self.intent == Intent::Stay
+        self.ownership.has_event() && self.intent == MembershipIntent::Stay
     }
 
-    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    /// Returns the event or the error that [`poll_ready`](Self::poll_ready) has found.
     pub(crate) fn take(&mut self) -> Result<Event<'_>, ConsumeError> {
         if self.has_change() {
             let cause = self.context().cause();
@@ -234,11 +256,11 @@ impl GroupConsumer<'_> {
         self.take_record().map(Event::Record)
     }
 
-    /// Takes what [`poll_record_ready`](Self::poll_record_ready) found.
+    /// Returns the record or the error that [`poll_record_ready`](Self::poll_record_ready) has found.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn take_record(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         self.check_open()?;
-        self.commits.begin_record(&mut self.consumer);
+        self.committer.on_record_started(&mut self.consumer);
         self.consumer.take()
     }
 
@@ -253,7 +275,7 @@ impl GroupConsumer<'_> {
     }
 }
 
-/// Moving in a partition. Each of these lasts until the member gives it up.
+/// Moving in a partition. The effect of each call lasts until the member gives up the partition.
 impl GroupConsumer<'_> {
     /// Continues a partition at another position.
     ///
@@ -261,9 +283,9 @@ impl GroupConsumer<'_> {
     ///
     /// The start is negative, or the partition is revoked or not assigned.
     pub fn seek(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
-        let slot = self.find(topic, partition, Ownership::reads)?;
+        let slot = self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
         self.consumer.start_at(slot, start)?;
-        self.commits.forget_record_if(|unfinished| unfinished == slot);
+        self.committer.forget_record_if(|record_slot| record_slot == slot);
         Ok(())
     }
 
@@ -273,7 +295,7 @@ impl GroupConsumer<'_> {
     ///
     /// The partition is revoked or not assigned.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition, Ownership::reads)?;
+        self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
         self.consumer.pause(topic, partition)
     }
 
@@ -283,15 +305,15 @@ impl GroupConsumer<'_> {
     ///
     /// The partition is revoked or not assigned.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition, Ownership::reads)?;
+        self.find_partition(topic, partition, OwnedPartitions::is_reading)?;
         self.consumer.resume(topic, partition)
     }
 }
 
 /// Committing.
 impl<'m> GroupConsumer<'m> {
-    /// Finishes the previous record, and starts to commit the positions of the owned partitions. Those that have not moved
-    /// are included once a minute, which keeps them from expiring.
+    /// Finishes the previous record, and starts to commit the positions of the owned partitions. Positions that have not
+    /// moved are included once a minute, which keeps them from expiring.
     ///
     /// # Errors
     ///
@@ -303,22 +325,30 @@ impl<'m> GroupConsumer<'m> {
     }
 
     pub(crate) fn finish_record(&mut self) {
-        self.commits.finish_record();
+        self.committer.finish_record();
     }
 
     /// Like [`commit`](Self::commit), but leaves out an unfinished record.
     pub(crate) fn commit_finished(&mut self) -> Result<(), Error> {
         self.check_open()?;
         self.stop_fetching();
-        self.commits.start_manual(&mut self.consumer, self.ownership.has_lost());
-        self.commits.add_positions(&mut self.consumer);
+        self.committer.start_manual(&mut self.consumer);
+        self.fail_commit_after_loss();
+        self.committer.add_positions(&mut self.consumer);
         Ok(())
+    }
+
+    /// Fails the commit that has just been started if partitions were lost since the latest poll.
+    fn fail_commit_after_loss(&mut self) {
+        if self.ownership.has_unseen_loss() {
+            self.consumer.offsets().fail_commit(Error::PartitionsLost);
+        }
     }
 
     /// Makes the next commit include the positions that have not moved.
     #[cfg(feature = "alloc")]
     pub(crate) fn refresh_commits(&mut self) {
-        self.commits.refresh();
+        self.committer.include_unchanged_positions();
     }
 
     /// Whether a commit has yet to end.
@@ -330,7 +360,7 @@ impl<'m> GroupConsumer<'m> {
     /// Moves back to the unfinished record, so that it is handed over again.
     #[cfg(feature = "alloc")]
     pub(crate) fn repeat_record(&mut self) {
-        if let Some((slot, position)) = self.commits.unfinished() {
+        if let Some((slot, position)) = self.committer.unfinished_record() {
             let result = self.consumer.start_at(slot, Start::Offset(position.offset));
             debug_assert!(result.is_ok(), "a record's offset should be a valid start");
             self.finish_record();
@@ -346,39 +376,39 @@ impl<'m> GroupConsumer<'m> {
     /// partition that is not owned is [`Error::PartitionsLost`], until the poll that follows the last [`Event::Lost`].
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.check_open()?;
-        let found = self.find(topic, partition, Ownership::owns);
-        found.map_err(|error| if self.ownership.is_reporting_loss() { Error::PartitionsLost } else { error })?;
+        let owned = self.find_partition(topic, partition, OwnedPartitions::is_owned);
+        owned.map_err(|error| if self.ownership.is_reporting_loss() { Error::PartitionsLost } else { error })?;
         self.consumer.commit_offset(topic, partition, offset)?;
         self.stop_fetching();
-        self.commits.start_manual(&mut self.consumer, false);
+        self.committer.start_manual(&mut self.consumer);
         Ok(())
     }
 
-    /// Takes the result of your latest commit, once it has one. It is [`Error::PartitionsLost`] if the member has lost
-    /// partitions since the latest poll. Outages are retried until then.
+    /// Removes and returns the result of your latest commit, once there is one. It is [`Error::PartitionsLost`] if the member
+    /// has lost partitions since the latest poll. Outages are retried until then.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
-        self.commits.take_manual_result()
+        self.committer.take_manual_result()
     }
 
-    /// Finds a partition that `is_fit`.
-    fn find(
+    /// Finds a partition, and fails unless `is_allowed` returns `true` for it.
+    fn find_partition(
         &self,
         topic: &str,
         partition: i32,
-        is_fit: fn(&Ownership<'m>, PartitionSlot) -> bool,
+        is_allowed: fn(&OwnedPartitions<'m>, PartitionSlot) -> bool,
     ) -> Result<PartitionSlot, Error> {
         let slot = self.consumer.find(topic, partition)?;
-        if is_fit(&self.ownership, slot) { Ok(slot) } else { Err(Invalid::Unassigned.into()) }
+        if is_allowed(&self.ownership, slot) { Ok(slot) } else { Err(Invalid::Unassigned.into()) }
     }
 }
 
 impl<'m> Machine<'m> for GroupConsumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.follow_group(now);
-        self.talk_to_coordinator();
-        self.talk_to_leaders();
-        self.due_at = self.consumer.end();
-        self.due_at
+        self.commit_and_send_heartbeat();
+        self.fetch();
+        self.next_step_at = self.consumer.end();
+        self.next_step_at
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
@@ -386,60 +416,65 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
     }
 }
 
-/// The steps of a round.
+/// The parts of a step.
 impl GroupConsumer<'_> {
-    /// Starts the round, and finds out which partitions are the member's before anything is committed.
+    /// Starts the step, and finds out which partitions are the member's before anything is committed.
     fn follow_group(&mut self, now: Time) {
-        let GroupConsumer { consumer, ownership, heartbeats, commits, overruns, .. } = self;
-        consumer.begin(now, AssignedBy::Coordinator, |recreated| ownership.lose(recreated));
-        ownership.apply(consumer);
-        commits.forget_record_if(|slot| !ownership.owns(slot));
-        heartbeats.note_delay(self.due_at, consumer.context().now());
-        if heartbeats.receive(consumer.brokers(), ownership, self.intent) == SessionChange::Overrun {
-            overruns.note(consumer, commits.latest());
+        let GroupConsumer { consumer, ownership, heartbeats, committer, long_jobs, .. } = self;
+        consumer.begin(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
+        ownership.apply_changes(consumer);
+        committer.forget_record_if(|slot| !ownership.is_owned(slot));
+        heartbeats.on_step(self.next_step_at, consumer.context().now());
+        let session = heartbeats.receive(consumer.brokers(), ownership, self.intent);
+        if session == GroupSessionChange::LostDuringJob {
+            long_jobs.on_session_lost(consumer, committer.latest_record());
         }
-        ownership.apply(consumer);
-        if heartbeats.check_session(consumer.brokers(), ownership) == SessionChange::Overrun {
-            overruns.note(consumer, commits.latest());
+        ownership.apply_changes(consumer);
+        let session = heartbeats.check_session_timeout(consumer.brokers(), ownership);
+        if session == GroupSessionChange::LostDuringJob {
+            long_jobs.on_session_lost(consumer, committer.latest_record());
         }
-        ownership.apply(consumer);
+        ownership.apply_changes(consumer);
     }
 
-    /// Commits, gives up the partitions that have waited for that, and tells the group.
-    fn talk_to_coordinator(&mut self) {
-        let GroupConsumer { consumer, ownership, heartbeats, commits, .. } = self;
-        commits.forget_record_if(|slot| !ownership.owns(slot));
-        if self.intent == Intent::Stay {
-            commits.check_timer(consumer);
+    /// Commits, releases the partitions that have waited for the commit, and sends a heartbeat if one is due.
+    fn commit_and_send_heartbeat(&mut self) {
+        let GroupConsumer { consumer, ownership, heartbeats, committer, .. } = self;
+        committer.forget_record_if(|slot| !ownership.is_owned(slot));
+        if self.intent == MembershipIntent::Stay {
+            committer.auto_commit_if_due(consumer);
         }
-        let is_doubted = consumer.talk_to_coordinator(heartbeats.member());
-        if commits.settle(consumer) {
-            ownership.release(consumer, self.intent == Intent::Finish);
-            if self.intent == Intent::Finish {
-                self.intent = Intent::Leave;
+        let is_membership_rejected = consumer.talk_to_coordinator(heartbeats.member());
+        if committer.poll_idle(consumer).is_ready() {
+            if self.intent == MembershipIntent::FinishBeforeLeaving {
+                ownership.release_all(consumer);
+                self.intent = MembershipIntent::Leave;
+            } else {
+                ownership.release_revoked(consumer);
             }
         }
-        if ownership.take_shrinking() || is_doubted {
-            heartbeats.hurry();
+        let has_freed_slot = ownership.take_has_freed_slot();
+        if has_freed_slot || is_membership_rejected {
+            heartbeats.request_urgent_heartbeat();
         }
         heartbeats.send(consumer.brokers(), ownership, self.intent);
     }
 
-    /// Fetches, as far as that does not get in the way of the coordinator.
-    fn talk_to_leaders(&mut self) {
+    /// Fetches, as far as fetching does not delay the requests to the coordinator.
+    fn fetch(&mut self) {
         let GroupConsumer { consumer, heartbeats, .. } = self;
-        let is_leaving = self.ownership.is_revoking() || self.intent != Intent::Stay;
-        let is_held_back = is_leaving
-            || match heartbeats.health(consumer.context()) {
-                Health::Good => false,
-                Health::Late => consumer.leaders_occupy(heartbeats.member().socket()),
-                Health::Critical => true,
+        let is_releasing_partitions = self.ownership.is_revoking() || self.intent != MembershipIntent::Stay;
+        let are_records_blocked = is_releasing_partitions
+            || match heartbeats.timeliness(consumer.context()) {
+                HeartbeatTimeliness::OnTime => false,
+                HeartbeatTimeliness::Late => consumer.leaders_occupy(heartbeats.member().socket()),
+                HeartbeatTimeliness::Urgent => true,
             };
-        self.flow = if is_held_back { Flow::HeldBack } else { Flow::Unchecked };
+        self.record_gate = if are_records_blocked { RecordGate::Blocked } else { RecordGate::EventsUnchecked };
         // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
-        let may_fetch = !(is_leaving || is_held_back && consumer.has_record());
+        let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
-        consumer.talk_to_leaders(is_held_back);
+        consumer.talk_to_leaders(are_records_blocked);
     }
 }
 

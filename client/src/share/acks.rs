@@ -1,132 +1,165 @@
-//! The acknowledgements of one partition: those that are queued, and those that have been sent.
+//! The acknowledgements of one partition.
+//!
+//! They collect in a queue, until a request takes the whole queue. The next request can take the queue only after the
+//! application has received the results of the previous one.
 
 use crate::error::Error;
 use crate::platform::SIZES;
 use core::ops::RangeInclusive;
 use kafka_view::share::{AcknowledgeType, Acknowledgements};
 
-pub(super) const ACK_RANGES: usize = SIZES.ack_ranges;
+/// The most ranges of acknowledgements in a partition's queue.
+pub(super) const MAX_ACK_RANGES: usize = SIZES.ack_ranges;
 
-pub(super) struct Acks {
-    /// Whether the queue may renew a lock.
-    renews: bool,
-    flight: Flight,
-    queued: Acknowledgements<ACK_RANGES>,
-    sent: Acknowledgements<ACK_RANGES>,
+/// A partition's queued acknowledgements, and those that have been sent.
+pub(super) struct PartitionAcks {
+    /// Whether a renewal has been queued. A later acknowledgement may have replaced the renewal.
+    has_queued_renewal: bool,
+    sent_state: SentAcksState,
+    queued: Acknowledgements<MAX_ACK_RANGES>,
+    sent: Acknowledgements<MAX_ACK_RANGES>,
 }
 
-/// What has become of `sent`.
+/// What has become of the acknowledgements that were sent.
 #[derive(Clone, Copy)]
-enum Flight {
-    Idle,
-    Sent,
-    /// The application has seen this many of the ranges.
-    Answered(Result<(), Error>, usize),
+enum SentAcksState {
+    /// There are none, or the application has received all of their results.
+    Empty,
+    InFlight,
+    /// The application has received the `result` for the first `reported_ranges`.
+    Completed {
+        result: Result<(), Error>,
+        reported_ranges: usize,
+    },
 }
 
-impl Acks {
+/// The result of acknowledging a range of offsets.
+#[derive(Debug, PartialEq)]
+pub(super) struct AckResult {
+    pub offsets: RangeInclusive<i64>,
+    pub kind: AcknowledgeType,
+    pub result: Result<(), Error>,
+}
+
+impl PartitionAcks {
     pub const fn new() -> Self {
-        Acks { renews: false, flight: Flight::Idle, queued: Acknowledgements::new(), sent: Acknowledgements::new() }
+        PartitionAcks {
+            has_queued_renewal: false,
+            sent_state: SentAcksState::Empty,
+            queued: Acknowledgements::new(),
+            sent: Acknowledgements::new(),
+        }
     }
 
-    pub fn queued(&self) -> &Acknowledgements<ACK_RANGES> {
+    pub fn queued(&self) -> &Acknowledgements<MAX_ACK_RANGES> {
         &self.queued
     }
 
-    pub fn sent(&self) -> &Acknowledgements<ACK_RANGES> {
+    pub fn sent(&self) -> &Acknowledgements<MAX_ACK_RANGES> {
         &self.sent
     }
 
-    /// Whether the queue may renew a lock.
-    pub fn renews(&self) -> bool {
-        self.renews
+    pub fn has_queued(&self) -> bool {
+        !self.queued.is_empty()
     }
 
-    /// Whether the results of all that have been sent have been taken.
-    pub fn is_idle(&self) -> bool {
-        matches!(self.flight, Flight::Idle)
+    pub fn has_queued_renewal(&self) -> bool {
+        self.has_queued_renewal
     }
 
+    /// Whether acknowledgements are in flight, or have a result that the application has not received.
+    pub fn has_sent(&self) -> bool {
+        !matches!(self.sent_state, SentAcksState::Empty)
+    }
+
+    /// Whether the application has received the result of every acknowledgement.
     pub fn is_flushed(&self) -> bool {
-        self.is_idle() && self.queued.is_empty()
+        !self.has_sent() && !self.has_queued()
     }
 
     pub fn queue(&mut self, offsets: RangeInclusive<i64>, kind: AcknowledgeType) -> Result<(), Error> {
         self.queued.add(offsets, kind).map_err(|_| Error::Full)?;
-        self.renews |= kind == AcknowledgeType::RENEW;
+        self.has_queued_renewal |= kind == AcknowledgeType::RENEW;
         Ok(())
     }
 
     /// Moves the queue to [`sent`](Self::sent).
-    pub fn send(&mut self) {
-        debug_assert!(self.is_idle(), "earlier results should have been taken");
+    pub fn mark_queue_as_sent(&mut self) {
+        debug_assert!(!self.has_sent(), "earlier results should have been taken");
         self.sent.clone_from(&self.queued);
         self.queued.clear();
-        (self.renews, self.flight) = (false, if self.sent.is_empty() { Flight::Idle } else { Flight::Sent });
+        self.has_queued_renewal = false;
+        self.sent_state = if self.sent.is_empty() { SentAcksState::Empty } else { SentAcksState::InFlight };
     }
 
-    /// Adds a renewal of the consumer's own to [`sent`](Self::sent).
-    pub fn send_renewal(&mut self, offsets: RangeInclusive<i64>) {
+    /// Adds a renewal to [`sent`](Self::sent) that the consumer makes on its own.
+    pub fn add_sent_renewal(&mut self, offsets: RangeInclusive<i64>) {
         let added = self.sent.add(offsets, AcknowledgeType::RENEW);
         debug_assert!(added.is_ok(), "the unread ranges should fit into one request");
-        self.flight = Flight::Sent;
+        self.sent_state = SentAcksState::InFlight;
     }
 
-    /// Drops what has been sent, without a result for the application.
-    pub fn forget_sent(&mut self) {
+    /// Drops the acknowledgements that were sent, without a further result for the application.
+    pub fn clear_sent(&mut self) {
         self.sent.clear();
-        self.flight = Flight::Idle;
+        self.sent_state = SentAcksState::Empty;
     }
 
-    /// Takes the result of the acknowledgements in flight, if there are any.
-    pub fn settle(&mut self, result: Result<(), Error>) {
-        if let Flight::Sent = self.flight {
-            self.flight = Flight::Answered(result, 0);
+    /// Stores the result of the acknowledgements in flight, if there are any.
+    pub fn on_result(&mut self, result: Result<(), Error>) {
+        if let SentAcksState::InFlight = self.sent_state {
+            self.sent_state = SentAcksState::Completed { result, reported_ranges: 0 };
         }
     }
 
-    /// The result that the application has yet to take.
+    /// The result that the application has yet to receive.
     pub fn result(&self) -> Option<Result<(), Error>> {
-        if let Flight::Answered(result, _) = self.flight { Some(result) } else { None }
+        match self.sent_state {
+            SentAcksState::Completed { result, .. } => Some(result),
+            _ => None,
+        }
     }
 
-    /// Takes the next of the ranges that have a result.
-    pub fn take_answered(&mut self) -> Option<(RangeInclusive<i64>, AcknowledgeType, Result<(), Error>)> {
-        let Flight::Answered(result, reported) = &mut self.flight else { return None };
-        let (result, (offsets, kind)) = (*result, self.sent.iter().nth(*reported)?);
-        *reported += 1;
-        if *reported == self.sent.len() {
-            self.forget_sent();
+    /// Removes and returns the next range that has a result.
+    pub fn take_result(&mut self) -> Option<AckResult> {
+        let SentAcksState::Completed { result, reported_ranges } = &mut self.sent_state else { return None };
+        let result = *result;
+        let (offsets, kind) = self.sent.iter().nth(*reported_ranges)?;
+        *reported_ranges += 1;
+        if *reported_ranges == self.sent.len() {
+            self.clear_sent();
         }
-        Some((offsets, kind, result))
+        Some(AckResult { offsets, kind, result })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use AcknowledgeType as Kind;
 
     #[test]
     fn each_range_gets_the_first_result_once() {
-        let mut acks = Acks::new();
-        acks.queue(0..=1, Kind::ACCEPT).unwrap();
-        acks.queue(5..=5, Kind::RENEW).unwrap();
-        assert!(acks.renews());
-        acks.send();
-        assert_eq!((acks.renews(), acks.take_answered()), (false, None));
-        acks.settle(Ok(()));
-        acks.settle(Err(Error::TimedOut));
-        let taken = [(); 3].map(|()| acks.take_answered());
-        assert_eq!(taken, [Some((0..=1, Kind::ACCEPT, Ok(()))), Some((5..=5, Kind::RENEW, Ok(()))), None]);
+        let mut acks = PartitionAcks::new();
+        acks.queue(0..=1, AcknowledgeType::ACCEPT).unwrap();
+        acks.queue(5..=5, AcknowledgeType::RENEW).unwrap();
+        assert!(acks.has_queued_renewal());
+        acks.mark_queue_as_sent();
+        assert!(!acks.has_queued_renewal());
+        assert_eq!(acks.take_result(), None);
+        acks.on_result(Ok(()));
+        acks.on_result(Err(Error::TimedOut));
+        for (offsets, kind) in [(0..=1, AcknowledgeType::ACCEPT), (5..=5, AcknowledgeType::RENEW)] {
+            assert_eq!(acks.take_result(), Some(AckResult { offsets, kind, result: Ok(()) }));
+        }
+        assert_eq!(acks.take_result(), None);
         assert!(acks.is_flushed());
     }
 
     #[test]
     fn an_empty_queue_awaits_no_result() {
-        let mut acks = Acks::new();
-        acks.send();
-        acks.settle(Err(Error::TimedOut));
+        let mut acks = PartitionAcks::new();
+        acks.mark_queue_as_sent();
+        acks.on_result(Err(Error::TimedOut));
         assert!(acks.is_flushed() && acks.result().is_none());
     }
 }

@@ -3,12 +3,17 @@
 use crate::cluster::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 use crate::config::Config;
 use crate::fetched::DEFAULT_WINDOW_LEN;
-use crate::platform::IS_HOST;
 
-/// The default's limit on a host, until it grows to whole batches.
-pub(super) const STRICT_RECORDS: u32 = 500;
-/// It differs from that limit, because an assigned 500 must not grow.
-const GROWING: u32 = STRICT_RECORDS + 1;
+/// Whether the target has the code to acquire whole batches for an application with quick jobs.
+const SUPPORTS_WHOLE_BATCHES: bool = crate::platform::IS_HOST;
+
+/// The default limit on a host, until the consumer switches to whole batches.
+pub(super) const HOST_RECORD_LIMIT: u32 = 500;
+/// The `max_records` that allows whole batches. It differs from [`HOST_RECORD_LIMIT`], because a configured 500 must not grow.
+const GROWING_MAX_RECORDS: u32 = HOST_RECORD_LIMIT + 1;
+
+/// The fewest acquired ranges that a session can hold. It leaves room for brokers that exceed `max_records`.
+const MIN_RANGES_PER_SESSION: usize = 16;
 
 /// The settings of a [`ShareConsumer`](super::ShareConsumer). Start with [`new`](Self::new), and assign to the fields.
 ///
@@ -23,8 +28,9 @@ pub struct ShareConfig<'a> {
     pub group: &'a str,
     /// The topics to subscribe to: at most 8 on microcontrollers, and 2,048 on hosts. Their names have to fit into one request.
     pub topics: &'a [&'a str],
-    /// The most records to acquire from each broker at a time. The consumer starts with one, and follows the pace of your jobs.
-    /// With ShareFetch 1, a broker exceeds it to finish a batch. Default: 64 on microcontrollers, and 501 on hosts.
+    /// The most records to acquire from each broker at a time. The consumer starts with one, and adapts to how long your jobs
+    /// take. With ShareFetch 1, a broker exceeds the limit to finish a batch. Default: 64 on microcontrollers, and 501 on
+    /// hosts.
     ///
     /// **501 stands for a limit of 500 that can grow**: with `Memory::on_heap`, jobs that take under a millisecond get
     /// thousands of records, in whole batches. Every other value is a fixed limit.
@@ -37,10 +43,10 @@ pub struct ShareConfig<'a> {
     /// It applies only while `max_wait_ms` has its default, heartbeats have a socket of their own, and the broker has
     /// ShareFetch 2. It is limited to two thirds of `request_timeout_ms`. Less than a second turns it off. Default: 20 s.
     pub idle_wait_ms: u32,
-    /// A soft limit for a response. The link limits it too, and so does the record buffer, by its bytes or by the records
-    /// that fit. Default: 50 MiB.
+    /// A soft limit for a response. The speed of the link also limits a response, and so does the record buffer, by its
+    /// bytes or by the records that fit. Default: 50 MiB.
     pub max_bytes: u32,
-    /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
+    /// The size of each socket's receive buffer. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
 }
@@ -53,7 +59,7 @@ impl<'a> ShareConfig<'a> {
             client: Config::new(bootstrap),
             group,
             topics,
-            max_records: if IS_HOST { GROWING } else { 64 },
+            max_records: if SUPPORTS_WHOLE_BATCHES { GROWING_MAX_RECORDS } else { 64 },
             max_wait_ms: DEFAULT_WAIT_MS,
             idle_wait_ms: DEFAULT_IDLE_WAIT_MS,
             max_bytes: 50 << 20,
@@ -61,17 +67,18 @@ impl<'a> ShareConfig<'a> {
         }
     }
 
-    pub(super) const fn may_grow(&self) -> bool {
-        IS_HOST && self.max_records == GROWING
+    pub(super) const fn allows_whole_batches(&self) -> bool {
+        SUPPORTS_WHOLE_BATCHES && self.max_records == GROWING_MAX_RECORDS
     }
 
-    /// The most records to acquire at a time, apart from whole batches.
-    pub(super) const fn record_limit(&self) -> u32 {
-        if self.may_grow() { STRICT_RECORDS } else { self.max_records }
+    /// The most records to acquire at a time, except with whole batches.
+    pub(super) const fn strict_record_limit(&self) -> u32 {
+        if self.allows_whole_batches() { HOST_RECORD_LIMIT } else { self.max_records }
     }
 
-    /// The acquired ranges that a session can hold. The minimum is for brokers that exceed `max_records`.
+    /// The number of acquired ranges that a session can hold.
     pub(super) const fn ranges_per_session(&self) -> usize {
-        if self.record_limit() < 16 { 16 } else { self.record_limit() as usize }
+        let limit = self.strict_record_limit() as usize;
+        if limit < MIN_RANGES_PER_SESSION { MIN_RANGES_PER_SESSION } else { limit }
     }
 }

@@ -1,71 +1,77 @@
-//! The locks on a partition's prefetched records.
+//! The acquisition locks on the records of a partition that the application has not received yet.
 //!
-//! A release, an expired lock and a lost session each use up a delivery, and after the last one the broker archives the
-//! record. The protocol does not expose the group's limit, which is at least 2. So the consumer gives up only first
+//! A release, an expired lock and a lost session each use up a delivery, and after the last delivery the broker archives the
+//! record. The protocol does not expose the group's delivery limit, which is at least 2. So the consumer gives up only first
 //! deliveries, and hands over every redelivered record, whatever has become of its lock.
 
+/// The locks on a partition's unread records. One response has acquired those records, so their locks expire together.
 #[derive(Clone, Copy)]
-pub(super) struct Locks {
-    state: State,
-    until: u64,
+pub(super) struct AcquisitionLocks {
+    state: LockState,
+    expires_at: u64,
 }
 
+/// Whether the locks last long enough, and what the consumer does if they do not.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum State {
-    /// They outlast the next job.
+pub(super) enum LockState {
+    /// The locks outlast the next job.
     Held,
-    /// They are to be renewed before the next job.
-    Short,
+    /// The locks have to be renewed before the next job.
+    RenewalDue,
     /// The renewal is in flight. It shares no request with the partition's acknowledgements, which would fail with it.
     Renewing,
-    /// They run out, or have expired.
-    Ending,
-    /// Their session has ended, so nothing can be acknowledged.
-    Lost,
+    /// The locks are left to expire, or have expired.
+    Expiring,
+    /// The session has ended, so the records cannot be acknowledged.
+    SessionLost,
 }
 
-impl Locks {
-    pub const LOST: Self = Locks { state: State::Lost, until: 0 };
+impl AcquisitionLocks {
+    pub const SESSION_LOST: Self = AcquisitionLocks { state: LockState::SessionLost, expires_at: 0 };
 
-    pub fn held_until(until: u64) -> Self {
-        Locks { state: State::Held, until }
+    pub fn held_until(expires_at: u64) -> Self {
+        AcquisitionLocks { state: LockState::Held, expires_at }
     }
 
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> LockState {
         self.state
     }
 
-    /// When they expire.
-    pub fn until(&self) -> u64 {
-        self.until
+    pub fn expires_at(&self) -> u64 {
+        self.expires_at
     }
 
-    /// Whether they can still run short.
-    pub fn are_running(&self) -> bool {
-        matches!(self.state, State::Held | State::Short)
+    /// Whether the consumer has yet to choose between sending a renewal and letting the locks expire.
+    pub fn should_check_expiry(&self) -> bool {
+        matches!(self.state, LockState::Held | LockState::RenewalDue)
     }
 
-    pub fn await_renewal(&self) -> bool {
-        matches!(self.state, State::Short | State::Renewing)
+    pub fn is_awaiting_renewal(&self) -> bool {
+        matches!(self.state, LockState::RenewalDue | LockState::Renewing)
     }
 
     /// Whether first deliveries are left to other members.
-    pub fn are_given_up(&self) -> bool {
-        matches!(self.state, State::Ending | State::Lost)
+    pub fn is_given_up(&self) -> bool {
+        matches!(self.state, LockState::Expiring | LockState::SessionLost)
     }
 
-    pub fn run_short(&mut self, renews: bool) {
-        debug_assert!(self.are_running());
-        self.state = if renews { State::Short } else { State::Ending };
+    pub fn schedule_renewal(&mut self) {
+        debug_assert!(self.should_check_expiry());
+        self.state = LockState::RenewalDue;
     }
 
-    pub fn start_renewal(&mut self, until: u64) {
-        debug_assert_eq!(self.state, State::Short);
-        *self = Locks { state: State::Renewing, until };
+    pub fn give_up(&mut self) {
+        debug_assert!(self.should_check_expiry());
+        self.state = LockState::Expiring;
     }
 
-    pub fn end_renewal(&mut self, is_renewed: bool) {
-        debug_assert_eq!(self.state, State::Renewing);
-        self.state = if is_renewed { State::Held } else { State::Ending };
+    pub fn on_renewal_sent(&mut self, expires_at: u64) {
+        debug_assert_eq!(self.state, LockState::RenewalDue);
+        *self = AcquisitionLocks { state: LockState::Renewing, expires_at };
+    }
+
+    pub fn on_renewal_result(&mut self, is_renewed: bool) {
+        debug_assert_eq!(self.state, LockState::Renewing);
+        self.state = if is_renewed { LockState::Held } else { LockState::Expiring };
     }
 }

@@ -1,25 +1,24 @@
-//! The memory of a share consumer.
+//! The memory of a share consumer, and how it is divided among the sockets, the record buffer and the acquired ranges.
 
 use super::config::ShareConfig;
 use super::partition::SharePartition;
-use super::partitions::Partitions;
-use super::ranges::{RANGE_LEN, Ranges};
-use super::session::Session;
-use super::sessions::Sessions;
+use super::partitions::SharePartitions;
+use super::ranges::{AcquiredRangeTable, RANGE_ROW_LEN};
+use super::session::ShareSession;
+use super::sessions::ShareSessions;
 use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::platform::HostOnly;
 use crate::slot::{ReadyLink, ReadySet, Reserved, TableStorage};
 
-/// For this many bytes that `on_heap` adds to a window, it adds one for acquired ranges.
-const RANGES_SHARE: usize = 4;
+/// For this many bytes that `on_heap` adds to a window, it adds one byte for acquired ranges.
+const WINDOW_BYTES_PER_RANGE_BYTE: usize = 4;
 
 /// The bytes and tables of one [`ShareConsumer`](super::ShareConsumer). `PARTITIONS` counts those that are assigned at one time.
 ///
-/// [`ShareConfig::memory_len`] has the bytes that the sockets take. The rest is the record buffer, which needs 69 bytes more
+/// [`ShareConfig::memory_len`] returns the bytes that the sockets need. The rest is the record buffer, which needs 69 bytes more
 /// than the largest record that is read as a whole.
 ///
 /// It works best with a socket for each leader and one for heartbeats. With fewer, brokers take turns between deliveries.
@@ -35,10 +34,11 @@ pub struct Memory<
     cursors: TableStorage<Cursor, PARTITIONS>,
     partitions: TableStorage<SharePartition, PARTITIONS>,
     active_partitions: TableStorage<ReadyLink, PARTITIONS>,
-    sessions: TableStorage<Session, SOCKETS>,
+    sessions: TableStorage<ShareSession, SOCKETS>,
     extras: HeapExtras<'m>,
-    /// The acquired ranges of all sockets that `on_heap` can have. Other memories keep theirs in `bytes`.
-    ranges: HostOnly<Reserved<u8>>,
+    /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Other
+    /// memories keep the table in their bytes.
+    heap_ranges: Option<Reserved<u8>>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -49,9 +49,9 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cursors: TableStorage::filled(Cursor::NEW),
             partitions: TableStorage::from_fn(SharePartition::new),
             active_partitions: TableStorage::filled(ReadyLink::NONE),
-            sessions: TableStorage::from_fn(|| Session::NONE),
+            sessions: TableStorage::from_fn(|| ShareSession::NONE),
             extras: HeapExtras::default(),
-            ranges: HostOnly::NONE,
+            heap_ranges: None,
         }
     }
 }
@@ -69,11 +69,12 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
         let extras = HeapExtras::new(len);
-        let (spare_len, ranges) = (extras.window_len(), HostOnly::new(|| Reserved::new(0)));
-        let ranges_len = if ranges.get().is_some() { 0 } else { spare_len / RANGES_SHARE };
-        let bytes = alloc::vec![0; len.saturating_add(8 * (spare_len + ranges_len))];
-        let mut memory = alloc::boxed::Box::new(Memory { extras, ranges, ..Self::new(bytes) });
-        memory.sessions.reserve(limits::SOCKETS, || Session::NONE);
+        let extra_window_len = extras.window_len();
+        let heap_ranges = crate::platform::IS_HOST.then(|| Reserved::new(0));
+        let extra_ranges_len = if heap_ranges.is_some() { 0 } else { extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE };
+        let bytes = alloc::vec![0; len.saturating_add(8 * (extra_window_len + extra_ranges_len))];
+        let mut memory = alloc::boxed::Box::new(Memory { extras, heap_ranges, ..Self::new(bytes) });
+        memory.sessions.reserve(limits::SOCKETS, || ShareSession::NONE);
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
@@ -91,8 +92,8 @@ impl ShareConfig<'_> {
     /// The bytes that a [`Memory`] with these `SOCKETS` needs for a record buffer of `buffer_len` bytes.
     #[must_use]
     pub const fn memory_len(&self, sockets: usize, buffer_len: usize) -> usize {
-        let ranges = self.ranges_per_session().saturating_mul(RANGE_LEN);
-        let per_socket = self.client.request_buffer_len.saturating_add(self.window_len).saturating_add(ranges);
+        let ranges_len = self.ranges_per_session().saturating_mul(RANGE_ROW_LEN);
+        let per_socket = self.client.request_buffer_len.saturating_add(self.window_len).saturating_add(ranges_len);
         per_socket.saturating_mul(sockets).saturating_add(buffer_len)
     }
 }
@@ -108,21 +109,26 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         &'m mut self,
         config: &'m ShareConfig<'m>,
         entropy: [u8; 32],
-    ) -> Result<(Cluster<'m>, Sessions<'m>), Error> {
-        let (client, spare_len) = (&config.client, self.extras.window_len());
-        let spare_ranges = S * (spare_len / RANGES_SHARE / RANGE_LEN);
+    ) -> Result<(Cluster<'m>, ShareSessions<'m>), Error> {
+        let client = &config.client;
+        let extra_window_len = self.extras.window_len();
+        let spare_ranges = S * (extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE / RANGE_ROW_LEN);
         let ranges_len = |sockets: usize| {
-            config.ranges_per_session().saturating_mul(sockets).saturating_add(spare_ranges).saturating_mul(RANGE_LEN)
+            config
+                .ranges_per_session()
+                .saturating_mul(sockets)
+                .saturating_add(spare_ranges)
+                .saturating_mul(RANGE_ROW_LEN)
         };
-        let window_len = config.window_len.saturating_add(spare_len);
+        let window_len = config.window_len.saturating_add(extra_window_len);
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
         let active_partitions = ReadySet::new(self.active_partitions.table(invalid_slot)?);
-        let partitions = Partitions::new(self.partitions.table(invalid_slot)?, active_partitions);
+        let partitions = SharePartitions::new(self.partitions.table(invalid_slot)?, active_partitions);
         let sessions = self.sessions.table(invalid_slot)?;
-        let reserved_len = if self.ranges.get().is_some() { 0 } else { ranges_len(S) };
+        let reserved_len = if self.heap_ranges.is_some() { 0 } else { ranges_len(S) };
         let mut layout = Layout::new(client, window_len, S, reserved_len, core.bytes)?;
-        if let Some(bytes) = self.ranges.get_mut() {
+        if let Some(bytes) = &mut self.heap_ranges {
             let len = ranges_len(sessions.capacity());
             *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
             layout.reserved = bytes;
@@ -137,6 +143,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             layout.records,
             self.extras.codecs(),
         );
-        Ok((cluster, Sessions::new(config, partitions, sessions, Ranges::new(layout.reserved), fetcher)))
+        let ranges = AcquiredRangeTable::new(layout.reserved);
+        Ok((cluster, ShareSessions::new(config, partitions, sessions, ranges, fetcher)))
     }
 }

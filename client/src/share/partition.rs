@@ -1,50 +1,55 @@
 //! One partition of a share consumer: its session, its acquired records and its acknowledgements.
+//!
+//! An acquired record is *unread* until the application receives it. The application then has a *receipt* for the record,
+//! until it acknowledges the record.
 
-use super::acks::Acks;
-use super::locks::{Locks, State};
-use super::ranges::Span;
+use super::acks::PartitionAcks;
+use super::locks::{AcquisitionLocks, LockState};
+use super::ranges::RangeRows;
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use kafka_view::Uuid;
 
+/// What a share consumer knows about one partition.
 pub(super) struct SharePartition {
     is_assigned: bool,
-    tie: Option<Tie>,
-    /// Changes when it leaves its session, which voids its receipts.
-    lease: u32,
+    session: Option<SessionAttachment>,
+    /// Grows when the partition leaves its session, which invalidates the partition's receipts.
+    session_generation: u32,
     /// The number of receipts that the application has not acknowledged.
-    held: u32,
-    /// The acquired ranges that have not been handed over, and their locks.
-    pub unread: Span,
-    pub locks: Locks,
+    open_receipts: u32,
+    /// The acquired ranges that the application has not received.
+    pub unread: RangeRows,
+    /// The locks on the unread records.
+    pub locks: AcquisitionLocks,
     /// Where the next acquired records probably start, so that the start of a large batch need not be stored. It is 0 while
-    /// all records fit, and after a wrong guess.
-    guess: i64,
-    /// The ID of its topic when it joined its latest session.
+    /// all records fit into the record buffer, and after a wrong prediction.
+    predicted_offset: i64,
+    /// The ID that the topic had when the partition joined its latest session.
     topic_id: Uuid,
-    pub acks: Acks,
+    pub acks: PartitionAcks,
 }
 
-/// The session from which a partition's records come, and to which they are acknowledged.
+/// The session that acquires a partition's records, and to which they are acknowledged.
 #[derive(Clone, Copy)]
-struct Tie {
+struct SessionAttachment {
     socket: SocketSlot,
     /// Whether the broker's side of the session has the partition.
-    is_listed: bool,
+    is_in_broker_session: bool,
 }
 
 impl SharePartition {
     pub const fn new() -> Self {
         SharePartition {
             is_assigned: false,
-            tie: None,
-            lease: 0,
-            held: 0,
-            unread: Span::EMPTY,
-            locks: Locks::LOST,
-            guess: 0,
+            session: None,
+            session_generation: 0,
+            open_receipts: 0,
+            unread: RangeRows::EMPTY,
+            locks: AcquisitionLocks::SESSION_LOST,
+            predicted_offset: 0,
             topic_id: Uuid::ZERO,
-            acks: Acks::new(),
+            acks: PartitionAcks::new(),
         }
     }
 
@@ -52,32 +57,41 @@ impl SharePartition {
         self.is_assigned
     }
 
-    pub fn set_assigned(&mut self, is_assigned: bool) {
-        self.is_assigned = is_assigned;
+    pub fn assign(&mut self) {
+        self.is_assigned = true;
     }
 
-    /// Whether it needs a session, to acquire records or to read those that it has.
+    pub fn revoke(&mut self) {
+        self.is_assigned = false;
+    }
+
+    pub fn has_unread(&self) -> bool {
+        !self.unread.is_empty()
+    }
+
+    /// Whether the partition needs a session, to acquire records or to read those that it has acquired.
     pub fn is_in_use(&self) -> bool {
-        self.is_assigned || !self.unread.is_empty()
+        self.is_assigned || self.has_unread()
     }
 
-    /// Whether its slot can go to another partition.
-    pub fn is_done(&self) -> bool {
-        !self.is_in_use() && self.tie.is_none() && self.acks.is_flushed()
+    /// Whether another partition can have this partition's slot.
+    pub fn can_reuse_slot(&self) -> bool {
+        !self.is_in_use() && self.session.is_none() && self.acks.is_flushed()
     }
 
-    /// Whether it has no records, receipts or acknowledgements.
+    /// Whether the partition has no records, receipts or acknowledgements.
     pub fn is_idle(&self) -> bool {
-        self.unread.is_empty() && !self.is_held() && self.acks.is_flushed() && !self.locks.await_renewal()
+        !self.has_unread() && !self.has_open_receipts() && self.acks.is_flushed() && !self.locks.is_awaiting_renewal()
     }
 
-    // Its session
+    // The session
 
+    /// The socket of the partition's session.
     pub fn socket(&self) -> Option<SocketSlot> {
-        self.tie.map(|tie| tie.socket)
+        self.session.map(|session| session.socket)
     }
 
-    pub fn is_at(&self, socket: SocketSlot) -> bool {
+    pub fn is_attached_to(&self, socket: SocketSlot) -> bool {
         self.socket() == Some(socket)
     }
 
@@ -85,95 +99,111 @@ impl SharePartition {
         self.topic_id
     }
 
+    /// Joins the session on a socket. The broker learns of that from the next ShareFetch.
     pub fn attach(&mut self, socket: SocketSlot, topic_id: Uuid) {
-        debug_assert!(self.tie.is_none() && self.acks.is_flushed(), "the previous session should be over");
-        if core::mem::replace(&mut self.topic_id, topic_id) != topic_id {
-            self.unread = Span::EMPTY; // they were deleted with their topic
+        debug_assert!(self.session.is_none() && self.acks.is_flushed(), "the previous session should be over");
+        if self.topic_id != topic_id {
+            self.topic_id = topic_id;
+            self.unread = RangeRows::EMPTY; // the records were deleted with their topic
         }
-        self.tie = Some(Tie { socket, is_listed: false });
+        self.session = Some(SessionAttachment { socket, is_in_broker_session: false });
     }
 
     /// Leaves the session. The unread ranges stay, because they may be last deliveries.
     pub fn detach(&mut self) {
-        (self.tie, self.lease, self.held, self.locks) = (None, self.lease.wrapping_add(1), 0, Locks::LOST);
+        self.session = None;
+        self.session_generation = self.session_generation.wrapping_add(1);
+        self.open_receipts = 0;
+        self.locks = AcquisitionLocks::SESSION_LOST;
     }
 
     /// Whether the broker's side of the session has the partition.
-    pub fn is_listed(&self) -> bool {
-        self.tie.is_some_and(|tie| tie.is_listed)
+    pub fn is_in_broker_session(&self) -> bool {
+        self.session.is_some_and(|session| session.is_in_broker_session)
     }
 
-    /// Whether the broker may acquire records for it, although it cannot take any before its unread ones.
-    pub fn is_listed_with_unread(&self) -> bool {
-        self.is_listed() && !self.unread.is_empty()
+    /// Whether a ShareFetch may acquire records that the partition cannot store, because it still has unread records.
+    pub fn is_in_broker_session_with_unread(&self) -> bool {
+        self.is_in_broker_session() && self.has_unread()
     }
 
-    pub fn set_listed(&mut self, is_listed: bool) {
-        debug_assert!(self.tie.is_some());
-        self.tie = self.tie.map(|tie| Tie { is_listed, ..tie });
-    }
-
-    /// Takes the result of the acknowledgements in flight, if there are any.
-    #[inline(never)]
-    pub fn settle(&mut self, result: Result<(), Error>) {
-        if self.locks.state() == State::Renewing {
-            self.locks.end_renewal(result.is_ok());
-            self.acks.forget_sent(); // the application did not ask for this
-        } else {
-            self.acks.settle(result);
+    pub fn set_in_broker_session(&mut self, is_in_broker_session: bool) {
+        debug_assert!(self.session.is_some());
+        if let Some(session) = &mut self.session {
+            session.is_in_broker_session = is_in_broker_session;
         }
     }
 
-    // Its records
-
-    /// The lease for a new receipt. It is void already if the record's session has ended.
-    pub fn lease(&self) -> u32 {
-        self.lease.wrapping_sub((self.locks.state() == State::Lost).into())
+    /// Stores the result of the acknowledgements or of the renewal in flight, if there are any.
+    #[inline(never)]
+    pub fn on_ack_result(&mut self, result: Result<(), Error>) {
+        if self.locks.state() == LockState::Renewing {
+            self.locks.on_renewal_result(result.is_ok());
+            self.acks.clear_sent(); // the application did not ask for this renewal
+        } else {
+            self.acks.on_result(result);
+        }
     }
 
-    /// The session that can acknowledge a receipt with this lease.
-    pub fn socket_for(&self, lease: u32) -> Option<SocketSlot> {
-        self.socket().filter(|_| self.lease == lease)
+    // The records
+
+    /// The session generation for a new receipt. It is outdated already if the session that acquired the record has ended.
+    pub fn receipt_generation(&self) -> u32 {
+        match self.locks.state() {
+            LockState::SessionLost => self.session_generation.wrapping_sub(1),
+            _ => self.session_generation,
+        }
+    }
+
+    /// The socket of the session that can acknowledge a receipt of this generation.
+    pub fn socket_for_generation(&self, session_generation: u32) -> Option<SocketSlot> {
+        self.socket().filter(|_| self.session_generation == session_generation)
     }
 
     /// Whether the application has records that it has not acknowledged.
-    pub fn is_held(&self) -> bool {
-        self.held > 0
+    pub fn has_open_receipts(&self) -> bool {
+        self.open_receipts > 0
     }
 
-    pub fn hand_over(&mut self) {
-        self.held = self.held.saturating_add(1);
+    pub fn on_receipt_issued(&mut self) {
+        self.open_receipts = self.open_receipts.saturating_add(1);
     }
 
-    /// Counts an acknowledgement of the application. After a renewal it still holds the record.
-    pub fn acknowledged(&mut self, is_renewal: bool) {
-        self.held = if is_renewal { self.held.max(1) } else { self.held.saturating_sub(1) };
+    /// Notes that the application has accepted, released or rejected a record.
+    pub fn on_receipt_acknowledged(&mut self) {
+        self.open_receipts = self.open_receipts.saturating_sub(1);
     }
 
-    pub fn expire_held(&mut self) {
-        self.held = 0;
+    /// Notes that the application has renewed a lock. It still has the record, even if the receipt was counted as expired.
+    pub fn on_receipt_renewed(&mut self) {
+        self.open_receipts = self.open_receipts.max(1);
     }
 
-    /// Whether closing its session would release records.
-    pub fn holds_records(&self, now: u64) -> bool {
-        self.is_held() || !self.unread.is_empty() && self.locks.until() > now || !self.acks.queued().is_empty()
+    pub fn on_receipts_expired(&mut self) {
+        self.open_receipts = 0;
     }
 
-    /// Where the next acquired records probably start.
-    pub fn guess(&self) -> i64 {
-        self.guess
+    /// Whether closing the partition's session would release records.
+    pub fn has_locked_records(&self, now: u64) -> bool {
+        let has_locked_unread = self.has_unread() && self.locks.expires_at() > now;
+        self.has_open_receipts() || has_locked_unread || self.acks.has_queued()
     }
 
-    /// Takes the `first` and `last` acquired offsets of a response, which was stored from the guess up to `stored`.
-    /// Returns whether the guess was too high, so that records have been dropped.
-    pub fn update_guess(&mut self, first: i64, last: i64, stored: i64) -> bool {
-        let was_wrong = first < self.guess;
-        if was_wrong {
-            self.guess = 0;
-        } else if self.guess > 0 || stored <= last {
-            self.guess = last + 1;
+    /// Where the next acquired records probably start. The records of a response are stored from this offset on.
+    pub fn predicted_offset(&self) -> i64 {
+        self.predicted_offset
+    }
+
+    /// Updates the prediction after a response that acquired the offsets from `first` to `last`, and whose records were stored
+    /// up to `stored_until`. Returns whether the prediction was too high, so that acquired records have been dropped.
+    pub fn update_prediction(&mut self, first: i64, last: i64, stored_until: i64) -> bool {
+        let was_too_high = first < self.predicted_offset;
+        if was_too_high {
+            self.predicted_offset = 0;
+        } else if self.predicted_offset > 0 || stored_until <= last {
+            self.predicted_offset = last + 1;
         }
-        was_wrong
+        was_too_high
     }
 }
 
@@ -183,41 +213,45 @@ mod tests {
 
     const SOCKET: SocketSlot = SocketSlot::FIRST;
 
-    fn acquired() -> SharePartition {
+    fn partition_with_locks() -> SharePartition {
         let mut partition = SharePartition::new();
         partition.attach(SOCKET, Uuid([1; 16]));
-        partition.locks = Locks::held_until(100);
+        partition.locks = AcquisitionLocks::held_until(100);
         partition
     }
 
     #[test]
     fn a_receipt_is_good_only_in_the_session_that_acquired_its_record() {
-        let mut partition = acquired();
-        let early = partition.lease();
-        assert_eq!(partition.socket_for(early), Some(SOCKET));
+        let mut partition = partition_with_locks();
+        let earlier = partition.receipt_generation();
+        assert_eq!(partition.socket_for_generation(earlier), Some(SOCKET));
         partition.detach();
         partition.attach(SOCKET, Uuid([1; 16]));
-        assert_eq!([early, partition.lease()].map(|lease| partition.socket_for(lease)), [None, None]);
+        assert_eq!(partition.socket_for_generation(earlier), None);
+        assert_eq!(partition.socket_for_generation(partition.receipt_generation()), None);
     }
 
     #[test]
     fn the_application_does_not_see_the_consumers_own_renewal() {
-        for (result, state) in [(Ok(()), State::Held), (Err(Error::TimedOut), State::Ending)] {
-            let mut partition = acquired();
-            partition.locks.run_short(true);
-            partition.acks.send_renewal(0..=9);
-            partition.locks.start_renewal(200);
-            partition.settle(result);
-            assert_eq!((partition.locks.state(), partition.acks.is_flushed()), (state, true));
+        for (result, state) in [(Ok(()), LockState::Held), (Err(Error::TimedOut), LockState::Expiring)] {
+            let mut partition = partition_with_locks();
+            partition.locks.schedule_renewal();
+            partition.acks.add_sent_renewal(0..=9);
+            partition.locks.on_renewal_sent(200);
+            partition.on_ack_result(result);
+            assert_eq!(partition.locks.state(), state);
+            assert!(partition.acks.is_flushed());
         }
     }
 
     #[test]
-    fn guessing_starts_when_records_do_not_fit_and_stops_when_it_is_wrong() {
-        let mut partition = acquired();
-        let responses = [(0, 9, 10), (10, 19, 15), (20, 29, 30), (5, 5, 30)];
-        let guesses =
-            responses.map(|(first, last, stored)| (partition.update_guess(first, last, stored), partition.guess()));
-        assert_eq!(guesses, [(false, 0), (false, 20), (false, 30), (true, 0)]);
+    fn predicting_starts_when_records_do_not_fit_and_stops_when_it_is_wrong() {
+        let mut partition = partition_with_locks();
+        for (first, last, stored_until, was_too_high, predicted) in
+            [(0, 9, 10, false, 0), (10, 19, 15, false, 20), (20, 29, 30, false, 30), (5, 5, 30, true, 0)]
+        {
+            assert_eq!(partition.update_prediction(first, last, stored_until), was_too_high);
+            assert_eq!(partition.predicted_offset(), predicted);
+        }
     }
 }

@@ -8,7 +8,7 @@ use crate::slot::{PartitionSlot, ReadySet, Table, slots};
 use core::ops::{Index, IndexMut};
 
 /// The state of each partition, and which partitions are active.
-pub(super) struct Partitions<'m> {
+pub(super) struct SharePartitions<'m> {
     table: Table<'m, PartitionSlot, SharePartition>,
     /// The number of partitions that have a slot.
     len: usize,
@@ -16,11 +16,11 @@ pub(super) struct Partitions<'m> {
 }
 
 /// A position among the active partitions. It borrows nothing, so a loop can change the partitions.
-pub(super) struct Walk(Option<PartitionSlot>);
+pub(super) struct ActivePartitionCursor(Option<PartitionSlot>);
 
-impl<'m> Partitions<'m> {
+impl<'m> SharePartitions<'m> {
     pub fn new(table: Table<'m, PartitionSlot, SharePartition>, active: ReadySet<'m>) -> Self {
-        Partitions { table, len: 0, active }
+        SharePartitions { table, len: 0, active }
     }
 
     pub fn set_len(&mut self, len: usize) {
@@ -32,27 +32,27 @@ impl<'m> Partitions<'m> {
     }
 
     /// The slots of all partitions, including the inactive ones.
-    pub fn all(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
+    pub fn all_slots(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
         slots(self.len)
     }
 
     /// The slots of the active partitions, in the order of their activation.
-    pub fn active(&self) -> impl Iterator<Item = PartitionSlot> {
-        let mut walk = self.walk();
-        core::iter::from_fn(move || walk.next(self))
+    pub fn active_slots(&self) -> impl Iterator<Item = PartitionSlot> {
+        let mut cursor = self.active_cursor();
+        core::iter::from_fn(move || cursor.next(self))
     }
 
     /// The active partitions.
-    pub fn iter(&self) -> impl Iterator<Item = &SharePartition> {
-        self.active().map(|slot| &self.table[slot])
+    pub fn active(&self) -> impl Iterator<Item = &SharePartition> {
+        self.active_slots().map(|slot| &self.table[slot])
     }
 
-    pub fn walk(&self) -> Walk {
-        Walk(self.active.first())
+    pub fn active_cursor(&self) -> ActivePartitionCursor {
+        ActivePartitionCursor(self.active.first())
     }
 
     /// Makes a partition active. Returns whether it was inactive.
-    pub fn wake(&mut self, slot: PartitionSlot) -> bool {
+    pub fn activate(&mut self, slot: PartitionSlot) -> bool {
         self.active.insert(slot)
     }
 
@@ -62,15 +62,15 @@ impl<'m> Partitions<'m> {
     }
 }
 
-impl Walk {
-    pub fn next(&mut self, partitions: &Partitions<'_>) -> Option<PartitionSlot> {
+impl ActivePartitionCursor {
+    pub fn next(&mut self, partitions: &SharePartitions<'_>) -> Option<PartitionSlot> {
         let slot = self.0?;
         self.0 = partitions.active.after(slot);
         Some(slot)
     }
 }
 
-impl Index<PartitionSlot> for Partitions<'_> {
+impl Index<PartitionSlot> for SharePartitions<'_> {
     type Output = SharePartition;
 
     fn index(&self, slot: PartitionSlot) -> &SharePartition {
@@ -78,7 +78,7 @@ impl Index<PartitionSlot> for Partitions<'_> {
     }
 }
 
-impl IndexMut<PartitionSlot> for Partitions<'_> {
+impl IndexMut<PartitionSlot> for SharePartitions<'_> {
     fn index_mut(&mut self, slot: PartitionSlot) -> &mut SharePartition {
         &mut self.table[slot]
     }
@@ -95,12 +95,12 @@ mod tests {
         let mut rows = [(); 5].map(|()| SharePartition::new());
         let mut links = [ReadyLink::NONE; 5];
         let active = ReadySet::new(Table::new(&mut links).unwrap());
-        let mut partitions = Partitions::new(Table::new(&mut rows).unwrap(), active);
+        let mut partitions = SharePartitions::new(Table::new(&mut rows).unwrap(), active);
         partitions.set_len(5);
-        let were_inactive = [4, 3, 1, 3, 0].map(|index| partitions.wake(Slot::at(index)));
+        let were_inactive = [4, 3, 1, 3, 0].map(|index| partitions.activate(Slot::at(index)));
         assert_eq!(were_inactive, [true, true, true, false, true]);
         partitions.retain_active(|slot, _| ![0, 3].contains(&slot.index()));
-        assert_eq!(Vec::from_iter(partitions.active().map(Slot::index)), [4, 1]);
-        assert!(partitions.wake(Slot::at(3)));
+        assert_eq!(Vec::from_iter(partitions.active_slots().map(Slot::index)), [4, 1]);
+        assert!(partitions.activate(Slot::at(3)));
     }
 }

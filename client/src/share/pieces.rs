@@ -1,13 +1,15 @@
-//! Streams an acquired record that is larger than the record buffer. A program that does not use this links none of it.
+//! Streams an acquired record that is larger than the record buffer.
+//!
+//! The reader fetches the record's batch on the connection of the record's session, and passes the record's bytes on as they
+//! arrive. A program that does not use the reader links none of this code.
 
-use super::receipt::{EXPIRED, Receipt, SESSION_LOST};
-use super::sessions::Sessions;
+use super::receipt::{LOCK_EXPIRED, Receipt, SESSION_LOST};
+use super::sessions::ShareSessions;
 use super::state::ShareConsumer;
 use crate::cluster::{Brokers, Channel, Lane, Ticket};
 use crate::error::{Error, Invalid, ProtocolError};
 use crate::fetched::{BY_ID, ConsumeError, Problem, Unreadable};
 use crate::machine::{Machine, Socket};
-use crate::slot::SocketSlot;
 use crate::time::Time;
 use core::fmt;
 use core::task::{Poll, ready};
@@ -39,33 +41,35 @@ pub struct Piece<'a> {
 ///
 /// **The pieces come before the checksum of their batch.** Act on them only once the result is `Ok`.
 ///
-/// An uncompressed record can have any size. In a compressed batch, it and those before it must each fit into the
+/// An uncompressed record can have any size. In a compressed batch, the record and each record before it must fit into the
 /// decompressor's memory. Messages of magic 0 and 1 are not supported. The receipt still has to be acknowledged.
 pub struct PieceReader<'a, 'm, F> {
     consumer: &'a mut ShareConsumer<'m>,
     receipt: Receipt,
-    progress: Progress,
-    search: Search<F>,
+    state: PieceFetchState,
+    search: RecordSearch<F>,
 }
 
+/// The state of the Fetch for the record.
 #[derive(Clone, Copy)]
-enum Progress {
+enum PieceFetchState {
     Unsent,
     Sent(Ticket),
-    Done(Result<(), Failure>),
+    Done(Result<(), PieceFailure>),
 }
 
-/// Looks for the record in a Fetch response.
-struct Search<F> {
+/// Looks for the record in a Fetch response, and passes its pieces to `sink`.
+struct RecordSearch<F> {
     sink: F,
     offset: i64,
     /// The timestamp of the record, once it is found.
-    found: Option<i64>,
+    record_timestamp: Option<i64>,
     throttle_time_ms: i32,
 }
 
+/// Why the record could not be read.
 #[derive(Clone, Copy)]
-enum Failure {
+enum PieceFailure {
     Client(Error),
     Unreadable(Unreadable),
     /// The response has no batch, for example because of a quota.
@@ -73,12 +77,18 @@ enum Failure {
 }
 
 impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
-    /// Starts to read the record of a receipt into `sink`. It makes one attempt, so no piece is repeated.
+    /// Starts to read the record of a receipt into `sink`. The reader makes one attempt, so no piece is repeated.
     pub fn new(consumer: &'a mut ShareConsumer<'m>, receipt: Receipt, sink: F) -> Self {
         consumer.set_wants_records(false);
         let (offset, last) = receipt.offsets().into_inner();
-        let progress = if offset == last { Progress::Unsent } else { Progress::failed(Invalid::Receipt.into()) };
-        PieceReader { consumer, receipt, progress, search: Search { sink, offset, found: None, throttle_time_ms: 0 } }
+        let state =
+            if offset == last { PieceFetchState::Unsent } else { PieceFetchState::failed(Invalid::Receipt.into()) };
+        PieceReader {
+            consumer,
+            receipt,
+            state,
+            search: RecordSearch { sink, offset, record_timestamp: None, throttle_time_ms: 0 },
+        }
     }
 
     /// The consumer, whose [results](ShareConsumer::acknowledged) have to be taken in the meantime.
@@ -89,11 +99,14 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
     /// Whether the record is complete and its checksum has matched, once that is known.
     #[must_use]
     pub fn result(&self) -> Option<Result<(), ConsumeError>> {
-        let (Progress::Done(result), topics) = (self.progress, self.consumer.topics()) else { return None };
+        let PieceFetchState::Done(result) = self.state else { return None };
+        let topics = self.consumer.topics();
         Some(result.map_err(|failure| match failure {
-            Failure::Client(error) => error.into(),
-            Failure::Unreadable(cause) => self.receipt.error(topics, Problem::Unreadable(cause, self.search.offset)),
-            Failure::Empty => self.receipt.error(topics, Problem::OutOfRange),
+            PieceFailure::Client(error) => error.into(),
+            PieceFailure::Unreadable(cause) => {
+                self.receipt.error(topics, Problem::Unreadable(cause, self.search.offset))
+            }
+            PieceFailure::Empty => self.receipt.error(topics, Problem::OutOfRange),
         }))
     }
 }
@@ -101,23 +114,24 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
 impl<F> PieceReader<'_, '_, F> {
     /// Ends the attempt, and skips what is left of its response.
     fn abandon(&mut self) {
-        if let Progress::Sent(ticket) = core::mem::replace(&mut self.progress, Progress::failed(SESSION_LOST)) {
+        if let PieceFetchState::Sent(ticket) = self.state {
             ticket.abandon(&mut self.consumer.brokers().links);
         }
+        self.state = PieceFetchState::failed(SESSION_LOST);
     }
 }
 
 impl<'m, F: FnMut(Piece<'_>)> Machine<'m> for PieceReader<'_, 'm, F> {
     fn advance(&mut self, now: Time) -> u64 {
-        let wake_at = self.consumer.round(now, |brokers, sessions| {
-            self.progress = match self.progress {
-                Progress::Unsent => self.search.send(brokers, sessions, &self.receipt),
-                Progress::Sent(ticket) => self.search.receive(brokers, sessions, ticket),
-                done @ Progress::Done(_) => done,
+        let wake_at = self.consumer.step(now, |brokers, sessions| {
+            self.state = match self.state {
+                PieceFetchState::Unsent => self.search.send(brokers, sessions, &self.receipt),
+                PieceFetchState::Sent(ticket) => self.search.receive(brokers, sessions, ticket),
+                done @ PieceFetchState::Done(_) => done,
             };
         });
-        if !matches!(self.progress, Progress::Done(_)) && session_of(self.consumer.sessions(), &self.receipt).is_none()
-        {
+        let is_done = matches!(self.state, PieceFetchState::Done(_));
+        if !is_done && self.consumer.sessions().socket_for_receipt(&self.receipt).is_none() {
             self.abandon();
         }
         wake_at
@@ -134,43 +148,46 @@ impl<F> Drop for PieceReader<'_, '_, F> {
     }
 }
 
-impl Progress {
+impl PieceFetchState {
     fn failed(error: Error) -> Self {
-        Progress::Done(Err(Failure::Client(error)))
+        PieceFetchState::Done(Err(PieceFailure::Client(error)))
     }
 }
 
-fn session_of(sessions: &Sessions<'_>, receipt: &Receipt) -> Option<SocketSlot> {
-    let (slot, lease) = receipt.lease();
-    sessions.partitions.checked(slot)?.socket_for(lease)
-}
-
-impl<F: FnMut(Piece<'_>)> Search<F> {
-    /// Asks for the one batch, on the connection of the record's session.
-    fn send(&self, brokers: &mut Brokers<'_>, sessions: &Sessions<'_>, receipt: &Receipt) -> Progress {
-        let Some(session) = session_of(sessions, receipt).map(|socket| &sessions.sockets[socket]) else {
-            return Progress::failed(SESSION_LOST);
-        };
+impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
+    /// Fetches only the record's batch, on the connection of the record's session.
+    fn send(&self, brokers: &mut Brokers<'_>, sessions: &ShareSessions<'_>, receipt: &Receipt) -> PieceFetchState {
+        let Some(socket) = sessions.socket_for_receipt(receipt) else { return PieceFetchState::failed(SESSION_LOST) };
+        let session = &sessions.sockets[socket];
         // This ends the retries for a batch that a quota never admits.
-        if self.throttle_time_ms > 0 && brokers.context.poll_timer(session.held_until()).is_ready() {
-            return Progress::failed(EXPIRED);
+        if self.throttle_time_ms > 0 && brokers.context.poll_timer(session.receipts_expire_at()).is_ready() {
+            return PieceFetchState::failed(LOCK_EXPIRED);
         }
-        let (partition, topic_id) = (receipt.partition(), sessions.partitions[receipt.lease().0].topic_id());
+        let partition = receipt.partition();
+        let topic_id = sessions.partitions[receipt.slot()].topic_id();
         let partitions =
             [FetchPartition { partition, fetch_offset: self.offset, partition_max_bytes: 1, ..Default::default() }];
         let topics = [FetchTopic { topic_id, partitions: (&partitions).into(), ..Default::default() }];
         let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
-        let socket = session.peer().and_then(|peer| brokers.socket_to(peer.node, Lane::Data));
+        let socket = session.connection().and_then(|connection| brokers.socket_to(connection.node, Lane::Data));
         let channel = socket.and_then(|socket| Channel::open(&mut brokers.links, socket, API, BY_ID..=BY_ID));
-        channel
-            .and_then(|channel| channel.send(&mut brokers.links, &request, 0))
-            .map_or(Progress::Unsent, Progress::Sent)
+        let Some(channel) = channel else { return PieceFetchState::Unsent };
+        match channel.send(&mut brokers.links, &request, 0) {
+            Some(ticket) => PieceFetchState::Sent(ticket),
+            None => PieceFetchState::Unsent,
+        }
     }
 
-    fn receive(&mut self, brokers: &mut Brokers<'_>, sessions: &mut Sessions<'_>, ticket: Ticket) -> Progress {
+    fn receive(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        ticket: Ticket,
+    ) -> PieceFetchState {
         let result = ticket.poll(brokers, |brokers, arriving| {
             let (events, codecs) = ready!(sessions.fetcher.poll_lend(&brokers.links, ticket, arriving));
-            let (events, mut result) = (events.ok_or(ProtocolError::Malformed(API))?, Poll::Pending);
+            let events = events.ok_or(ProtocolError::Malformed(API))?;
+            let mut result = Poll::Pending;
             let window = brokers.links[ticket.socket()].connection.window();
             match codecs {
                 Some(codecs) => codecs.lend(&mut |codecs| result = self.read(events, window, Some(codecs))),
@@ -181,20 +198,21 @@ impl<F: FnMut(Piece<'_>)> Search<F> {
             Poll::Ready(Ok(result))
         });
         match result {
-            Poll::Pending => Progress::Sent(ticket),
-            Poll::Ready(Ok(Err(Failure::Empty))) if self.throttle_time_ms > 0 => Progress::Unsent,
-            Poll::Ready(Ok(result)) => Progress::Done(result),
+            Poll::Pending => PieceFetchState::Sent(ticket),
+            Poll::Ready(Ok(Err(PieceFailure::Empty))) if self.throttle_time_ms > 0 => PieceFetchState::Unsent,
+            Poll::Ready(Ok(result)) => PieceFetchState::Done(result),
             // The session ends with its connection.
-            Poll::Ready(Err(_)) => Progress::failed(SESSION_LOST),
+            Poll::Ready(Err(_)) => PieceFetchState::failed(SESSION_LOST),
         }
     }
 
+    /// Reads the response up to the end of its first batch.
     fn read(
         &mut self,
         events: &mut ChunkedEvents<FetchResponseView<'static>>,
         window: &mut Window<'_>,
         mut decompressor: Option<&mut Decompressor<'_>>,
-    ) -> Poll<Result<(), Failure>> {
+    ) -> Poll<Result<(), PieceFailure>> {
         let failure = loop {
             let next = match &mut decompressor {
                 Some(decompressor) => events.next_with(window, decompressor),
@@ -204,37 +222,47 @@ impl<F: FnMut(Piece<'_>)> Search<F> {
             match &next {
                 Ok(Next::More) => return Poll::Pending,
                 Ok(Next::Event(Event::FetchResponse(part))) if part.is_start() => {
-                    (code, self.throttle_time_ms) = (part.error_code(), part.throttle_time_ms().unwrap_or(0));
+                    code = part.error_code();
+                    self.throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
                 }
                 Ok(Next::Event(Event::PartitionData(part))) => code = part.error_code(),
-                Ok(Next::Records(Ok(BatchEvent::End))) if self.found.is_some() => return Poll::Ready(Ok(())),
-                Ok(Next::Records(Ok(BatchEvent::End))) => break Failure::Unreadable(Unreadable::Inconsistent),
-                Ok(Next::Records(Ok(BatchEvent::Whole(batch)))) => break Failure::Unreadable(unsupported(batch)),
-                Ok(Next::Records(Ok(event))) if self.take(event) => events.skip_batch(),
-                Ok(Next::Records(Err(error))) => break Failure::Unreadable(Unreadable::Batch(*error)),
-                Ok(Next::End) => break Failure::Empty,
+                Ok(Next::Records(Ok(BatchEvent::End))) if self.record_timestamp.is_some() => {
+                    return Poll::Ready(Ok(()));
+                }
+                Ok(Next::Records(Ok(BatchEvent::End))) => break PieceFailure::Unreadable(Unreadable::Inconsistent),
+                Ok(Next::Records(Ok(BatchEvent::Whole(batch)))) => {
+                    break PieceFailure::Unreadable(why_not_streamed(batch));
+                }
+                Ok(Next::Records(Ok(event))) => {
+                    let is_record_complete = self.on_batch_event(event);
+                    if is_record_complete {
+                        events.skip_batch();
+                    }
+                }
+                Ok(Next::Records(Err(error))) => break PieceFailure::Unreadable(Unreadable::Batch(*error)),
+                Ok(Next::End) => break PieceFailure::Empty,
                 Ok(_) => {}
-                Err(error) => break Failure::Client(Error::reading(API, error)),
+                Err(error) => break PieceFailure::Client(Error::reading(API, error)),
             }
             if let Some(code) = code.filter(|code| *code != ErrorCode::NONE) {
-                break Failure::Client(Error::Broker(API, code));
+                break PieceFailure::Client(Error::Broker(API, code));
             }
         };
         Poll::Ready(Err(failure))
     }
 
-    /// Returns whether the rest of the batch matters only for its checksum.
-    fn take(&mut self, event: &BatchEvent<'_>) -> bool {
-        match (event, self.found) {
+    /// Passes on what belongs to the record. Returns whether the record is complete, so that only the checksum is left to read.
+    fn on_batch_event(&mut self, event: &BatchEvent<'_>) -> bool {
+        match (event, self.record_timestamp) {
             (&BatchEvent::Piece { part, bytes, left }, Some(timestamp)) => {
                 (self.sink)(Piece { part, bytes, left, timestamp })
             }
             (_, Some(_)) => return true,
             (BatchEvent::LargeRecord { numbers, .. }, _) if numbers.offset == self.offset => {
-                self.found = Some(numbers.timestamp)
+                self.record_timestamp = Some(numbers.timestamp)
             }
             (BatchEvent::Record(record), _) if record.offset == self.offset => {
-                self.take_whole(record);
+                self.emit_whole_record(record);
                 return true;
             }
             _ => {}
@@ -242,24 +270,25 @@ impl<F: FnMut(Piece<'_>)> Search<F> {
         false
     }
 
-    fn take_whole(&mut self, record: &Record<'_>) {
-        let timestamp = *self.found.insert(record.timestamp);
-        let mut pass = |part, bytes: Option<&[u8]>| {
+    fn emit_whole_record(&mut self, record: &Record<'_>) {
+        let timestamp = record.timestamp;
+        self.record_timestamp = Some(timestamp);
+        let mut emit = |part, bytes: Option<&[u8]>| {
             if let Some(bytes) = bytes {
                 (self.sink)(Piece { part, bytes, left: 0, timestamp });
             }
         };
-        pass(RecordPart::Key, record.key);
-        pass(RecordPart::Value, record.value);
+        emit(RecordPart::Key, record.key);
+        emit(RecordPart::Value, record.value);
         for header in record.headers {
-            pass(RecordPart::HeaderKey, Some(header.key.as_bytes()));
-            pass(RecordPart::HeaderValue, header.value);
+            emit(RecordPart::HeaderKey, Some(header.key.as_bytes()));
+            emit(RecordPart::HeaderValue, header.value);
         }
     }
 }
 
 /// Why a batch is not read record by record.
-fn unsupported(batch: &RecordBatch<'_>) -> Unreadable {
+fn why_not_streamed(batch: &RecordBatch<'_>) -> Unreadable {
     match batch.magic() {
         2 => Unreadable::Compressed(batch.codec()),
         _ => Unreadable::TooLarge { needed: batch.size() },

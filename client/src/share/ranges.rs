@@ -1,59 +1,73 @@
-//! The acquired offsets that have not been handed over.
+//! The table of acquired offsets whose records the application has not received yet.
+//!
+//! Each socket has its own part of the table. All sockets share the spare rows after those parts, which `Memory::on_heap`
+//! adds. A response appends the ranges of each partition to adjacent rows, and the consumer removes them from the front.
+//! The ranges of a partition stay where they are when the partition leaves its session.
 
 use crate::slot::{Slot, SocketSlot};
 use core::ops::Range;
 use zerocopy::native_endian::{I16, I64, U32};
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};
 
-/// The bytes of one range.
-pub(super) const RANGE_LEN: usize = size_of::<Row>();
+/// The bytes of one row of the table.
+pub(super) const RANGE_ROW_LEN: usize = size_of::<StoredRange>();
 
-/// Each socket has its own part of the table. All share the spare rows after those parts, which `Memory::on_heap` adds.
-/// Unread ranges stay where they are when their partition leaves the session.
-pub(super) struct Ranges<'m>(&'m mut [Row]);
+/// The acquired ranges of all partitions. Each partition knows its own [`RangeRows`].
+pub(super) struct AcquiredRangeTable<'m>(&'m mut [StoredRange]);
 
+/// An [`AcquiredRange`] as the table stores it.
 #[derive(FromBytes, IntoBytes, Immutable, KnownLayout, Unaligned)]
-#[repr(C)] // It lies in the application's bytes.
-struct Row {
+#[repr(C)] // The table lies in the application's bytes.
+struct StoredRange {
     first: I64,
-    /// The offsets after the first. A broker counts the records of a response in 31 bits.
-    others: U32,
+    /// The last offset minus the first. A broker counts the records of a response in 31 bits.
+    last_offset_delta: U32,
     delivery_count: I16,
 }
 
-impl Row {
-    fn new(run: Run) -> Option<Self> {
-        let others = u32::try_from(run.last - run.first).ok()?;
-        Some(Row { first: run.first.into(), others: others.into(), delivery_count: run.delivery_count.into() })
+impl StoredRange {
+    /// Returns `None` if the range is empty, or too long for a row.
+    fn new(range: AcquiredRange) -> Option<Self> {
+        let last_offset_delta = u32::try_from(range.last - range.first).ok()?;
+        Some(StoredRange {
+            first: range.first.into(),
+            last_offset_delta: last_offset_delta.into(),
+            delivery_count: range.delivery_count.into(),
+        })
     }
 
-    fn run(&self) -> Run {
+    fn range(&self) -> AcquiredRange {
         let first = self.first.get();
-        Run { first, last: first + i64::from(self.others.get()), delivery_count: self.delivery_count.get() }
+        let last = first + i64::from(self.last_offset_delta.get());
+        AcquiredRange { first, last, delivery_count: self.delivery_count.get() }
     }
 }
 
-/// Consecutive offsets with the same delivery count.
+/// Consecutive acquired offsets with the same delivery count. Both ends are inclusive.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Run {
+pub(super) struct AcquiredRange {
     pub first: i64,
     pub last: i64,
     pub delivery_count: i16,
 }
 
-impl Run {
-    /// Whether this may be the last delivery of its records.
+impl AcquiredRange {
+    /// Whether the records have been delivered before, so that this delivery may be their last.
     pub fn is_redelivered(&self) -> bool {
         self.delivery_count > 1
     }
+
+    fn can_merge_with(&self, next: &AcquiredRange) -> bool {
+        self.last + 1 == next.first && self.delivery_count == next.delivery_count
+    }
 }
 
-/// Adjacent rows of the table: the unread ranges of a partition, or the room for new ones.
+/// Adjacent rows of the table: the unread ranges of a partition, or the free rows for a response.
 #[derive(Clone)]
-pub(super) struct Span(Range<usize>);
+pub(super) struct RangeRows(Range<usize>);
 
-impl Span {
-    pub const EMPTY: Self = Span(0..0);
+impl RangeRows {
+    pub const EMPTY: Self = RangeRows(0..0);
 
     pub fn len(&self) -> usize {
         self.0.len()
@@ -63,69 +77,79 @@ impl Span {
         self.0.is_empty()
     }
 
-    /// An empty span that can grow into this one.
-    pub fn start(&self) -> Span {
-        Span(self.0.start..self.0.start)
+    /// An empty list of rows that starts where these rows start, and can grow into them.
+    pub fn empty_at_start(&self) -> RangeRows {
+        RangeRows(self.0.start..self.0.start)
     }
 }
 
-/// A response has used up its room, or has a range that no row can hold.
+/// A response has used up its free rows, or has a range that no row can hold.
 #[derive(Debug, PartialEq)]
-pub(super) struct Full;
+pub(super) struct RangeTableFull;
 
-impl<'m> Ranges<'m> {
+impl<'m> AcquiredRangeTable<'m> {
     pub fn new(bytes: &'m mut [u8]) -> Self {
-        Ranges(<[Row]>::mut_from_bytes(bytes).unwrap_or_default())
+        AcquiredRangeTable(<[StoredRange]>::mut_from_bytes(bytes).unwrap_or_default())
     }
 
-    /// The room after all `unread` ranges: in the part of one of the `sockets`, or in the spare rows if they have more.
-    pub fn room<'a>(
+    /// The free rows after all `unread` ranges: in the part of `socket`, or among the spare rows if more of those are free.
+    pub fn free_rows<'a>(
         &self,
         socket: SocketSlot,
-        (sockets, part_len): (usize, usize),
-        unread: impl Iterator<Item = &'a Span>,
-    ) -> Span {
-        let (mut own, mut spare) =
-            (socket.index() * part_len..(socket.index() + 1) * part_len, sockets * part_len..self.0.len());
-        for Span(unread) in unread.filter(|unread| !unread.is_empty()) {
-            if own.contains(&unread.start) {
-                own.start = unread.end;
-            } else if spare.contains(&unread.start) {
-                spare.start = unread.end;
+        sockets: usize,
+        rows_per_socket: usize,
+        unread: impl Iterator<Item = &'a RangeRows>,
+    ) -> RangeRows {
+        let mut own = socket.index() * rows_per_socket..(socket.index() + 1) * rows_per_socket;
+        let mut spare = sockets * rows_per_socket..self.0.len();
+        for RangeRows(used) in unread.filter(|rows| !rows.is_empty()) {
+            if own.contains(&used.start) {
+                own.start = used.end;
+            } else if spare.contains(&used.start) {
+                spare.start = used.end;
             }
         }
-        Span(if spare.len() > own.len() { spare } else { own })
+        RangeRows(if spare.len() > own.len() { spare } else { own })
     }
 
-    pub fn iter(&self, unread: &Span) -> impl Iterator<Item = Run> {
-        self.0.get(unread.0.clone()).unwrap_or_default().iter().map(Row::run)
+    pub fn iter(&self, unread: &RangeRows) -> impl Iterator<Item = AcquiredRange> {
+        self.0.get(unread.0.clone()).unwrap_or_default().iter().map(StoredRange::range)
     }
 
-    pub fn first(&self, unread: &Span) -> Option<Run> {
+    pub fn first(&self, unread: &RangeRows) -> Option<AcquiredRange> {
         self.iter(unread).next()
     }
 
-    /// Appends a range to `unread`, which ends where `room` starts.
-    pub fn push(&mut self, unread: &mut Span, room: &mut Span, run: Run) -> Result<(), Full> {
-        debug_assert_eq!(unread.0.end, room.0.start);
-        let continues = |row: Run| row.last + 1 == run.first && row.delivery_count == run.delivery_count;
-        match self.0.get_mut(unread.0.clone()).and_then(<[Row]>::last_mut) {
-            Some(row) if continues(row.run()) => *row = Row::new(Run { first: row.first.get(), ..run }).ok_or(Full)?,
+    /// Appends a range to `unread`, which ends where `free` starts.
+    pub fn push(
+        &mut self,
+        unread: &mut RangeRows,
+        free: &mut RangeRows,
+        range: AcquiredRange,
+    ) -> Result<(), RangeTableFull> {
+        debug_assert_eq!(unread.0.end, free.0.start);
+        match self.0.get_mut(unread.0.clone()).and_then(<[StoredRange]>::last_mut) {
+            Some(last_row) if last_row.range().can_merge_with(&range) => {
+                let merged = AcquiredRange { first: last_row.first.get(), ..range };
+                *last_row = StoredRange::new(merged).ok_or(RangeTableFull)?;
+            }
             _ => {
-                let row = Row::new(run).ok_or(Full)?;
-                *room.0.next().and_then(|index| self.0.get_mut(index)).ok_or(Full)? = row;
+                let stored = StoredRange::new(range).ok_or(RangeTableFull)?;
+                let index = free.0.next().ok_or(RangeTableFull)?;
+                *self.0.get_mut(index).ok_or(RangeTableFull)? = stored;
                 unread.0.end += 1;
             }
         }
         Ok(())
     }
 
-    /// Takes the offsets of the first unread range, through `last` at most.
-    pub fn take(&mut self, unread: &mut Span, last: i64) -> Option<Run> {
-        let (run, row) = (self.first(unread)?, self.0.get_mut(unread.0.start)?);
-        let taken = Run { last: run.last.min(last), ..run };
-        match Row::new(Run { first: taken.last + 1, ..run }) {
-            Some(rest) => *row = rest,
+    /// Removes and returns the offsets of the first unread range, through `last` at most.
+    pub fn take_through(&mut self, unread: &mut RangeRows, last: i64) -> Option<AcquiredRange> {
+        let range = self.first(unread)?;
+        let row = self.0.get_mut(unread.0.start)?;
+        let taken = AcquiredRange { last: range.last.min(last), ..range };
+        match StoredRange::new(AcquiredRange { first: taken.last + 1, ..range }) {
+            Some(remainder) => *row = remainder,
             None => unread.0.start += 1,
         }
         Some(taken)
@@ -136,43 +160,47 @@ impl<'m> Ranges<'m> {
 mod tests {
     use super::*;
 
-    fn run(first: i64, last: i64, delivery_count: i16) -> Run {
-        Run { first, last, delivery_count }
+    fn range(first: i64, last: i64, delivery_count: i16) -> AcquiredRange {
+        AcquiredRange { first, last, delivery_count }
     }
 
     #[test]
     fn neighbors_of_the_same_delivery_share_a_row_and_a_socket_keeps_to_its_part() {
-        let mut bytes = [0; 4 * RANGE_LEN];
-        let mut ranges = Ranges::new(&mut bytes);
-        let mut room = ranges.room(SocketSlot::FIRST, (2, 2), [].iter());
-        let mut unread = room.start();
-        let runs = [run(0, 1, 1), run(2, 3, 1), run(4, 4, 2), run(6, 6, 2)];
-        assert_eq!(runs.map(|run| ranges.push(&mut unread, &mut room, run)), [Ok(()), Ok(()), Ok(()), Err(Full)]);
-        let rooms = |ranges: &Ranges<'_>, unread: &Span| {
-            [0, 1].map(|at| ranges.room(Slot::at(at), (2, 2), [unread].into_iter()).len())
+        let mut bytes = [0; 4 * RANGE_ROW_LEN];
+        let mut table = AcquiredRangeTable::new(&mut bytes);
+        let mut free = table.free_rows(SocketSlot::FIRST, 2, 2, [].iter());
+        let mut unread = free.empty_at_start();
+        let ranges = [range(0, 1, 1), range(2, 3, 1), range(4, 4, 2), range(6, 6, 2)];
+        let results = ranges.map(|range| table.push(&mut unread, &mut free, range));
+        assert_eq!(results, [Ok(()), Ok(()), Ok(()), Err(RangeTableFull)]);
+        let free_per_socket = |table: &AcquiredRangeTable<'_>, unread: &RangeRows| {
+            [0, 1].map(|socket| table.free_rows(Slot::at(socket), 2, 2, [unread].into_iter()).len())
         };
-        assert_eq!(rooms(&ranges, &unread), [0, 2]);
+        assert_eq!(free_per_socket(&table, &unread), [0, 2]);
 
-        let taken = [0, i64::MAX, i64::MAX, i64::MAX].map(|last| ranges.take(&mut unread, last));
-        assert_eq!(taken, [Some(run(0, 0, 1)), Some(run(1, 3, 1)), Some(run(4, 4, 2)), None]);
-        assert_eq!(rooms(&ranges, &unread), [2, 2]);
+        let taken = [0, i64::MAX, i64::MAX, i64::MAX].map(|last| table.take_through(&mut unread, last));
+        assert_eq!(taken, [Some(range(0, 0, 1)), Some(range(1, 3, 1)), Some(range(4, 4, 2)), None]);
+        assert_eq!(free_per_socket(&table, &unread), [2, 2]);
     }
 
     #[test]
     fn a_range_that_no_row_can_hold_is_refused() {
-        let mut bytes = [0; 2 * RANGE_LEN];
-        let mut ranges = Ranges::new(&mut bytes);
-        let (mut unread, mut room, longest) = (Span::EMPTY, Span(0..2), run(0, u32::MAX.into(), 1));
-        let runs = [run(0, i64::MAX - 1, 1), longest, run(1 << 32, 1 << 32, 1)];
-        assert_eq!(runs.map(|run| ranges.push(&mut unread, &mut room, run)), [Err(Full), Ok(()), Err(Full)]);
-        assert!(ranges.iter(&unread).eq([longest]));
+        let mut bytes = [0; 2 * RANGE_ROW_LEN];
+        let mut table = AcquiredRangeTable::new(&mut bytes);
+        let mut unread = RangeRows::EMPTY;
+        let mut free = RangeRows(0..2);
+        let longest = range(0, u32::MAX.into(), 1);
+        let ranges = [range(0, i64::MAX - 1, 1), longest, range(1 << 32, 1 << 32, 1)];
+        let results = ranges.map(|range| table.push(&mut unread, &mut free, range));
+        assert_eq!(results, [Err(RangeTableFull), Ok(()), Err(RangeTableFull)]);
+        assert!(table.iter(&unread).eq([longest]));
     }
 
     #[test]
     fn a_socket_gets_the_spare_rows_while_they_have_more_room_than_its_part() {
-        let mut bytes = [0; 7 * RANGE_LEN];
-        let ranges = Ranges::new(&mut bytes);
-        let room = |unread| ranges.room(Slot::at(1), (2, 2), [Span(unread)].iter()).0;
-        assert_eq!([room(0..0), room(2..3), room(5..6)], [4..7, 4..7, 2..4]);
+        let mut bytes = [0; 7 * RANGE_ROW_LEN];
+        let table = AcquiredRangeTable::new(&mut bytes);
+        let free = |unread| table.free_rows(Slot::at(1), 2, 2, [RangeRows(unread)].iter()).0;
+        assert_eq!([free(0..0), free(2..3), free(5..6)], [4..7, 4..7, 2..4]);
     }
 }

@@ -1,8 +1,8 @@
-//! What the application acknowledges a record with, and what it gets back.
+//! The receipt with which the application acknowledges a record, and the result that it gets back.
 
-use super::ranges::Run;
+use super::ranges::AcquiredRange;
 use crate::cluster::Topics;
-use crate::error::Error;
+use crate::error::{Error, ProtocolError};
 use crate::fetched::{ConsumeError, Problem};
 use crate::slot::{PartitionSlot, TopicSlot};
 use core::ops::RangeInclusive;
@@ -12,16 +12,25 @@ use kafka_view::{ApiKey, ErrorCode};
 /// The result of an acknowledgement whose session has ended. The broker delivers the record again.
 pub(super) const SESSION_LOST: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::SHARE_SESSION_NOT_FOUND);
 
-/// What the broker says about a record whose lock has expired.
-pub(super) const EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
+/// The broker's error for a record whose lock has expired.
+pub(super) const LOCK_EXPIRED: Error = Error::Broker(ApiKey::SHARE_FETCH, ErrorCode::INVALID_RECORD_STATE);
+
+/// The error for an invalid response, such as one that leaves out the result of an acknowledgement.
+pub(super) const MALFORMED: Error = Error::Protocol(ProtocolError::Malformed(ApiKey::SHARE_FETCH));
+
+/// Converts a broker's error code. The error names ShareFetch, whichever request carried the acknowledgements.
+pub(super) fn error_code_to_result(code: ErrorCode) -> Result<(), Error> {
+    if code.is_ok() { Ok(()) } else { Err(Error::Broker(ApiKey::SHARE_FETCH, code)) }
+}
 
 /// Identifies a delivery to the consumer that made it. Unlike the record, it borrows nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 pub struct Receipt {
     slot: PartitionSlot,
+    /// The partition's session generation when the record was handed over.
     lease: u32,
-    // The slot may go to another partition.
+    // The receipt keeps the topic and the index, because the slot may go to another partition.
     topic: TopicSlot,
     partition: i32,
     delivery_count: i16,
@@ -30,9 +39,17 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    pub(super) fn new(topics: &Topics<'_>, slot: PartitionSlot, lease: u32, run: Run) -> Self {
-        let (found, Run { first: first_offset, last: last_offset, delivery_count }) = (&topics[slot], run);
-        Receipt { slot, lease, topic: found.topic, partition: found.index, delivery_count, first_offset, last_offset }
+    pub(super) fn new(topics: &Topics<'_>, slot: PartitionSlot, session_generation: u32, range: AcquiredRange) -> Self {
+        let metadata = &topics[slot];
+        Receipt {
+            slot,
+            lease: session_generation,
+            topic: metadata.topic,
+            partition: metadata.index,
+            delivery_count: range.delivery_count,
+            first_offset: range.first,
+            last_offset: range.last,
+        }
     }
 
     /// The number of deliveries so far, including this one.
@@ -41,9 +58,12 @@ impl Receipt {
         self.delivery_count
     }
 
-    /// The slot of its partition, and that partition's lease when the record was handed over.
-    pub(super) fn lease(&self) -> (PartitionSlot, u32) {
-        (self.slot, self.lease)
+    pub(super) fn slot(&self) -> PartitionSlot {
+        self.slot
+    }
+
+    pub(super) fn session_generation(&self) -> u32 {
+        self.lease
     }
 
     pub(super) fn partition(&self) -> i32 {
@@ -54,12 +74,12 @@ impl Receipt {
         self.first_offset..=self.last_offset
     }
 
-    /// The name of its topic. It is empty if the receipt comes from another consumer, which has more topics.
+    /// The name of the topic. It is empty if the receipt comes from another consumer, which has more topics.
     pub(super) fn topic<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
         topics.checked_name(self.topic)
     }
 
-    /// The error for a problem at its first offset.
+    /// The error for a problem at the receipt's first offset.
     pub(super) fn error(&self, topics: &Topics<'_>, problem: Problem) -> ConsumeError {
         problem.of(topics, self.topic, self.partition, self.first_offset)
     }
@@ -67,9 +87,9 @@ impl Receipt {
 
 /// The result of acknowledging a range of offsets, which may include some without a record.
 ///
-/// The consumer adds its own: gaps for offsets without a record, and releases for first deliveries that have left their
-/// broker, or whose locks would not last at the pace of the application. If such a lock has expired, the release is a
-/// failed one.
+/// The consumer adds acknowledgements of its own. It reports gaps for offsets without a record. It releases first deliveries
+/// whose partition has moved to another broker, or whose locks would expire before the application gets to them. If such a
+/// lock has expired already, the release has an error as its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -82,7 +102,7 @@ pub struct Acknowledged<'a> {
     pub first_offset: i64,
     /// The last offset, inclusive.
     pub last_offset: i64,
-    /// How they were acknowledged.
+    /// How the offsets were acknowledged.
     pub kind: AcknowledgeType,
     /// After an error, expect the records to be delivered again. If only the response was lost, they are not.
     /// A broker's error names ShareFetch, whichever request carried the acknowledgement.

@@ -1,172 +1,172 @@
-//! The share session on one socket. It ends with its connection.
+//! The share session on one socket.
+//!
+//! A session has at most one request in flight, and each request has the next epoch. The session ends with its connection.
 
 use crate::cluster::Ticket;
 
+/// The client's side of the share session with one broker.
 #[derive(Clone, Copy)]
-pub(super) struct Session {
-    peer: Option<Peer>,
+pub(super) struct ShareSession {
+    /// The connection that the session belongs to, or `None` if the socket has no session.
+    connection: Option<SessionConnection>,
     /// The epoch of the next request.
     epoch: i32,
-    request: Option<(Ticket, Purpose)>,
+    request: Option<(Ticket, ShareRequestKind)>,
     can_renew: bool,
     /// Whether another broker was waiting for the socket when records were last acquired.
-    must_yield: bool,
-    /// Whether the response in flight brings whole batches, and none of it has been read.
-    awaits_batches: bool,
-    /// Whether the latest ShareFetch has added partitions, and had no room for all.
-    is_growing: bool,
-    /// The number of its partitions that rest. The broker's side has all of them.
-    resting: u32,
+    pub is_socket_contended: bool,
+    /// Whether the request in flight asks for whole batches, and none of its response has been read.
+    pub is_awaiting_whole_batches: bool,
+    /// Whether the latest ShareFetch added partitions to the session, and had no room for all of them.
+    pub has_more_partitions_to_add: bool,
+    /// The number of the session's partitions that are inactive. The broker's side of the session has all of them.
+    inactive_partitions: u32,
     /// When the latest ShareFetch or ShareAcknowledge was sent.
     sent_at: u64,
-    /// When the last of the locks that the application holds expires.
-    held_until: u64,
+    /// When the last lock expires on a record that the application has received.
+    receipts_expire_at: u64,
 }
 
+/// Identifies the connection of a session among all connections that its socket has had.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) struct Peer {
+pub(super) struct SessionConnection {
     pub node: i32,
-    /// The connection's generation.
     pub generation: u32,
 }
 
+/// What a request on a session's connection is for.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Purpose {
+pub(super) enum ShareRequestKind {
+    /// A ShareFetch that acquires records. It also carries acknowledgements.
     Acquire,
+    /// A ShareAcknowledge with acknowledgements or renewals.
     Acknowledge,
+    /// A ShareAcknowledge that closes the session.
     Close,
-    /// A Fetch for acquired records that found no room.
-    Reread,
-    /// An idle poll, which acquires nothing.
-    Watch(Watch),
+    /// A Fetch for acquired records that did not fit into the record buffer.
+    Refetch,
+    /// A ShareFetch that waits for records, but acquires none.
+    IdlePoll(IdlePollState),
 }
 
-/// What is known of a watch in flight.
+/// What is known about the time at which the response to an idle poll arrives.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Watch {
-    /// Its response may have come early. A late read does not rule that out, because the application may have been busy.
-    Started,
-    /// A round in the second half of its wait has found no response.
-    Silent,
+pub(super) enum IdlePollState {
+    /// The response may come early. Reading it late does not rule that out, because the application may have been busy.
+    Sent,
+    /// A step in the second half of the wait has found no response.
+    UnansweredAtHalfway,
 }
 
-impl Session {
-    pub const NONE: Self = Session {
-        peer: None,
+impl ShareSession {
+    pub const NONE: Self = ShareSession {
+        connection: None,
         epoch: 0,
         request: None,
         can_renew: false,
-        must_yield: false,
-        awaits_batches: false,
-        is_growing: false,
-        resting: 0,
+        is_socket_contended: false,
+        is_awaiting_whole_batches: false,
+        has_more_partitions_to_add: false,
+        inactive_partitions: 0,
         sent_at: 0,
-        held_until: 0,
+        receipts_expire_at: 0,
     };
 
-    pub fn peer(&self) -> Option<Peer> {
-        self.peer
+    pub fn connection(&self) -> Option<SessionConnection> {
+        self.connection
     }
 
-    /// Starts the session, unless it is under way.
-    pub fn open(&mut self, peer: Peer) {
-        self.peer = Some(peer);
+    /// Starts the session, unless it is open already.
+    pub fn open(&mut self, connection: SessionConnection) {
+        self.connection = Some(connection);
     }
 
-    /// Whether the broker may know the session.
-    pub fn has_begun(&self) -> bool {
+    pub fn is_open(&self) -> bool {
+        self.connection.is_some()
+    }
+
+    /// Whether the session has sent a request, so that the broker may know the session.
+    pub fn has_sent_request(&self) -> bool {
         self.epoch != 0
     }
 
-    /// Takes the epoch for a request. After the largest comes 1, because 0 opens a session.
+    /// Returns the epoch for a request that is sent `now`. The largest epoch is followed by 1, because 0 opens a session.
     pub fn next_epoch(&mut self, now: u64) -> i32 {
-        let next = self.epoch.checked_add(1).unwrap_or(1);
+        let epoch = self.epoch;
+        self.epoch = epoch.checked_add(1).unwrap_or(1);
         self.sent_at = now;
-        core::mem::replace(&mut self.epoch, next)
+        epoch
     }
 
     pub fn sent_at(&self) -> u64 {
         self.sent_at
     }
 
-    pub fn request(&self) -> Option<(Ticket, Purpose)> {
+    /// The request in flight.
+    pub fn request(&self) -> Option<(Ticket, ShareRequestKind)> {
         self.request
     }
 
-    pub fn start_request(&mut self, ticket: Ticket, purpose: Purpose) {
-        debug_assert!(self.request.is_none() && self.peer.is_some(), "a session has one request at a time");
-        self.request = Some((ticket, purpose));
+    pub fn request_kind(&self) -> Option<ShareRequestKind> {
+        self.request.map(|(_, kind)| kind)
     }
 
-    pub fn set_purpose(&mut self, purpose: Purpose) {
-        self.request = self.request.map(|(ticket, _)| (ticket, purpose));
+    pub fn on_request_sent(&mut self, ticket: Ticket, kind: ShareRequestKind) {
+        debug_assert!(self.request.is_none() && self.is_open(), "a session has one request at a time");
+        self.request = Some((ticket, kind));
     }
 
-    /// The state of the request in flight, if that is a watch.
-    pub fn watch(&self) -> Option<Watch> {
-        if let Some((_, Purpose::Watch(watch))) = self.request { Some(watch) } else { None }
+    pub fn set_request_kind(&mut self, kind: ShareRequestKind) {
+        self.request = self.request.map(|(ticket, _)| (ticket, kind));
     }
 
-    pub fn end_request(&mut self) {
+    /// The state of the request in flight, if that request is an idle poll.
+    pub fn idle_poll(&self) -> Option<IdlePollState> {
+        match self.request_kind() {
+            Some(ShareRequestKind::IdlePoll(state)) => Some(state),
+            _ => None,
+        }
+    }
+
+    pub fn on_request_finished(&mut self) {
         self.request = None;
     }
 
+    /// Whether the broker can renew locks.
     pub fn can_renew(&self) -> bool {
         self.can_renew
     }
 
-    /// Takes the version of ShareFetch. Renewals (KIP-1222) came with 2.
-    pub fn set_version(&mut self, version: i16) {
+    /// Notes the version of ShareFetch that the session uses. Renewals (KIP-1222) need version 2.
+    pub fn set_share_fetch_version(&mut self, version: i16) {
         self.can_renew = version >= 2;
     }
 
-    pub fn must_yield(&self) -> bool {
-        self.must_yield
-    }
-
-    pub fn set_must_yield(&mut self, must_yield: bool) {
-        self.must_yield = must_yield;
-    }
-
-    pub fn awaits_batches(&self) -> bool {
-        self.awaits_batches
-    }
-
-    pub fn set_awaits_batches(&mut self, awaits_batches: bool) {
-        self.awaits_batches = awaits_batches;
-    }
-
-    pub fn is_growing(&self) -> bool {
-        self.is_growing
-    }
-
-    pub fn set_growing(&mut self, is_growing: bool) {
-        self.is_growing = is_growing;
-    }
-
-    pub fn has_resting(&self) -> bool {
-        self.resting > 0
+    pub fn has_inactive_partitions(&self) -> bool {
+        self.inactive_partitions > 0
     }
 
     pub fn on_partition_deactivated(&mut self) {
-        self.resting += 1;
+        self.inactive_partitions += 1;
     }
 
     pub fn on_partition_activated(&mut self) {
-        self.resting -= 1;
+        debug_assert!(self.has_inactive_partitions(), "the partition should have been counted");
+        self.inactive_partitions = self.inactive_partitions.saturating_sub(1);
     }
 
-    pub fn held_until(&self) -> u64 {
-        self.held_until
+    pub fn receipts_expire_at(&self) -> u64 {
+        self.receipts_expire_at
     }
 
-    /// Notes the lock of a record that the application gets.
-    pub fn hold(&mut self, until: u64) {
-        self.held_until = self.held_until.max(until);
+    /// Notes that the application has received a record whose lock ends at `expires_at`.
+    pub fn on_receipt_issued(&mut self, expires_at: u64) {
+        self.receipts_expire_at = self.receipts_expire_at.max(expires_at);
     }
 
-    pub fn renew_held(&mut self, until: u64) {
-        self.held_until = until;
+    /// Notes that the application renews a lock until `expires_at`.
+    pub fn on_receipt_renewed(&mut self, expires_at: u64) {
+        self.receipts_expire_at = expires_at;
     }
 }
 
@@ -176,7 +176,7 @@ mod tests {
 
     #[test]
     fn the_epoch_wraps_past_the_one_that_opens_a_session() {
-        let mut session = Session { epoch: i32::MAX, ..Session::NONE };
+        let mut session = ShareSession { epoch: i32::MAX, ..ShareSession::NONE };
         assert_eq!([(); 3].map(|()| session.next_epoch(0)), [i32::MAX, 1, 2]);
     }
 }

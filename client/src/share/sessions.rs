@@ -1,13 +1,16 @@
-//! Which partition belongs to which share session, when sessions end, and when locks run short.
+//! The share sessions of a consumer, with their partitions and acquired records.
+//!
+//! Each assigned partition is attached to the session with its leader. This file attaches and detaches partitions, ends
+//! sessions, and notices locks that are about to expire.
 
-use super::acks::ACK_RANGES;
+use super::acks::MAX_ACK_RANGES;
+use super::application::ApplicationState;
 use super::config::ShareConfig;
-use super::demand::Demand;
 use super::partition::SharePartition;
-use super::partitions::Partitions;
-use super::ranges::{Ranges, Run, Span};
-use super::receipt::SESSION_LOST;
-use super::session::{Peer, Purpose, Session};
+use super::partitions::SharePartitions;
+use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeRows};
+use super::receipt::{Receipt, SESSION_LOST};
+use super::session::{SessionConnection, ShareRequestKind, ShareSession};
 use crate::cluster::{Brokers, Context, Lane, Topics};
 use crate::error::{Error, Resource};
 use crate::fetched::{Allowance, Fetcher};
@@ -15,34 +18,39 @@ use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 use kafka_view::messages::share_group_heartbeat::AssignmentView;
 
-pub(super) struct Sessions<'m> {
+/// The state that a share consumer's requests, responses and polls work on.
+pub(super) struct ShareSessions<'m> {
     config: &'m ShareConfig<'m>,
-    pub partitions: Partitions<'m>,
-    pub sockets: Table<'m, SocketSlot, Session>,
-    pub ranges: Ranges<'m>,
+    pub partitions: SharePartitions<'m>,
+    /// The session on each socket.
+    pub sockets: Table<'m, SocketSlot, ShareSession>,
+    pub ranges: AcquiredRangeTable<'m>,
     /// How long a lock lasts, or 0 until a broker has said so.
     lock_ms: u32,
-    /// Whether a broker has acquired records for a watch, or has refused one.
-    lacks_watches: bool,
+    /// Whether a broker has acquired records for an idle poll, or has refused an idle poll.
+    are_idle_polls_disabled: bool,
+    /// The index of the socket that may acquire first, so that brokers take turns. It follows the one that acquired last.
+    pub first_socket_to_acquire: usize,
     pub allowance: Allowance,
     pub fetcher: Fetcher<'m>,
 }
 
-impl<'m> Sessions<'m> {
+impl<'m> ShareSessions<'m> {
     pub fn new(
         config: &'m ShareConfig<'m>,
-        partitions: Partitions<'m>,
-        sockets: Table<'m, SocketSlot, Session>,
-        ranges: Ranges<'m>,
+        partitions: SharePartitions<'m>,
+        sockets: Table<'m, SocketSlot, ShareSession>,
+        ranges: AcquiredRangeTable<'m>,
         fetcher: Fetcher<'m>,
     ) -> Self {
-        Sessions {
+        ShareSessions {
             config,
             partitions,
             sockets,
             ranges,
             lock_ms: 0,
-            lacks_watches: false,
+            are_idle_polls_disabled: false,
+            first_socket_to_acquire: 0,
             allowance: Allowance::NEW,
             fetcher,
         }
@@ -56,244 +64,336 @@ impl<'m> Sessions<'m> {
         self.lock_ms
     }
 
-    /// Takes the lock duration of a response. Without one, it uses the request timeout.
+    /// Stores the lock duration that a response states. If it states none, the request timeout is used instead.
     pub fn set_lock_ms(&mut self, lock_ms: i32) {
         self.lock_ms = if lock_ms > 0 { lock_ms.unsigned_abs() } else { self.config.client.request_timeout_ms };
     }
 
-    /// The most bytes that the link should have to carry in one response.
-    pub fn link_limit(&self) -> u32 {
-        self.allowance.limit(self.fetcher.field.batch_len())
+    /// The most bytes that the settings and the link allow for one response.
+    pub fn max_response_bytes(&self) -> u32 {
+        self.config.max_bytes.min(self.allowance.limit(self.fetcher.field.batch_len()))
+    }
+
+    pub fn has_buffered_records(&mut self) -> bool {
+        self.fetcher.field.buffer.front().is_some()
     }
 
     /// Whether the first buffered record can be handed over. That needs the acquired offsets, which follow the records.
-    pub fn has_deliverable(&mut self) -> bool {
+    pub fn has_record_to_hand_over(&mut self) -> bool {
         self.fetcher.field.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_waiting())
     }
+}
 
-    // Partitions
-
-    /// Has the rounds look at a partition again. Whatever changes a partition from outside a round's loops calls this first.
-    pub fn wake(&mut self, slot: PartitionSlot) {
-        if self.partitions.wake(slot) {
-            if let Some(socket) = self.partitions[slot].socket() {
-                self.sockets[socket].on_partition_activated();
-            }
+/// Active and inactive partitions.
+impl ShareSessions<'_> {
+    /// Makes the steps visit a partition again. Call this before changing a partition that may be inactive.
+    pub fn activate(&mut self, slot: PartitionSlot) {
+        let was_inactive = self.partitions.activate(slot);
+        if !was_inactive {
+            return;
+        }
+        if let Some(socket) = self.partitions[slot].socket() {
+            self.sockets[socket].on_partition_activated();
         }
     }
 
-    pub fn wake_all(&mut self) {
-        for slot in self.partitions.all() {
-            self.wake(slot);
+    pub fn activate_all(&mut self) {
+        for slot in self.partitions.all_slots() {
+            self.activate(slot);
         }
     }
 
-    /// Lets the partitions rest that only wait for records, or are no longer in use.
-    pub fn retire(&mut self, brokers: &Brokers<'_>) {
-        let Sessions { partitions, sockets, fetcher, .. } = self;
+    /// Deactivates the partitions that only wait for records, or are no longer in use.
+    pub fn deactivate_idle_partitions(&mut self, brokers: &Brokers<'_>) {
+        let ShareSessions { partitions, sockets, fetcher, .. } = self;
         partitions.retain_active(|slot, partition| {
-            let is_in_place = match partition.socket() {
+            let is_in_right_session = match partition.socket() {
                 Some(_) => {
                     partition.is_assigned()
-                        && partition.is_listed()
-                        && is_at_leader(&brokers.topics, sockets, slot, partition)
+                        && partition.is_in_broker_session()
+                        && is_attached_to_leader(&brokers.topics, sockets, slot, partition)
                 }
                 None => !partition.is_assigned(),
             };
-            let rests = is_in_place && partition.is_idle() && fetcher.cursors[slot].is_free(brokers.context.now());
-            if let Some(socket) = partition.socket().filter(|_| rests) {
+            let is_idle =
+                is_in_right_session && partition.is_idle() && fetcher.cursors[slot].is_free(brokers.context.now());
+            if !is_idle {
+                return true;
+            }
+            if let Some(socket) = partition.socket() {
                 sockets[socket].on_partition_deactivated();
             }
-            !rests
+            false
         });
     }
 
-    /// Finds a partition of the session on a socket.
-    pub fn find(&self, topics: &Topics<'_>, socket: SocketSlot, topic_id: &Uuid, index: i32) -> Option<PartitionSlot> {
-        let is_it = |slot: &PartitionSlot| {
-            let partition = &self.partitions[*slot];
-            topics[*slot].index == index && partition.is_at(socket) && partition.topic_id() == *topic_id
-        };
-        let known = topics.find_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
-        // The metadata may have another ID for the topic by now.
-        known.filter(is_it).or_else(|| self.partitions.all().find(is_it))
+    /// The active partitions of the session on a socket. Most sockets of a host have no session, and cost no search.
+    pub fn active_partitions_on(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
+        let is_open = self.sockets[socket].is_open();
+        self.partitions.active().take_while(move |_| is_open).filter(move |partition| partition.is_attached_to(socket))
     }
+}
 
-    /// The active partitions of the session on a socket. Most sockets of a host have none, and cost no search.
-    pub fn at(&self, socket: SocketSlot) -> impl Iterator<Item = &SharePartition> {
-        let is_open = self.sockets[socket].peer().is_some();
-        self.partitions.iter().take_while(move |_| is_open).filter(move |partition| partition.is_at(socket))
-    }
-
-    /// The first range of a partition that has not been handed over.
-    pub fn next_range(&self, slot: PartitionSlot) -> Option<Run> {
-        self.ranges.first(&self.partitions[slot].unread)
-    }
-
-    /// The ranges that a response on the socket can fill.
-    pub fn room(&self, socket: SocketSlot) -> Span {
-        let parts = (self.sockets.capacity(), self.config.ranges_per_session());
-        self.ranges.room(socket, parts, self.partitions.iter().map(|partition| &partition.unread))
+/// The assignment.
+impl ShareSessions<'_> {
+    pub fn has_assigned_partitions(&self) -> bool {
+        self.partitions.all_slots().any(|slot| self.partitions[slot].is_assigned())
     }
 
     pub fn revoke_all(&mut self) {
-        self.wake_all();
-        self.partitions.all().for_each(|slot| self.partitions[slot].set_assigned(false));
+        self.activate_all();
+        for slot in self.partitions.all_slots() {
+            self.partitions[slot].revoke();
+        }
     }
 
     /// Marks the assigned partitions. Returns `false` if some have to wait for metadata, or for the slots of revoked ones.
     pub fn assign(&mut self, topics: &mut Topics<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
-        let (mut count, mut is_complete) = (0, true);
+        let mut count = 0;
+        let mut is_complete = true;
         self.revoke_all();
         for assigned in assignment.topic_partitions {
             let topic = topics.find_id(assigned.topic_id);
             for index in assigned.partitions {
                 count += 1;
-                match topic.and_then(|topic| self.find_slot(topics, topic, index)) {
-                    Some(slot) => self.partitions[slot].set_assigned(true),
+                match topic.and_then(|topic| self.find_or_add_slot(topics, topic, index)) {
+                    Some(slot) => self.partitions[slot].assign(),
                     None => is_complete = false,
                 }
             }
         }
-        self.wake_all(); // some are new
+        self.activate_all(); // some partitions may be new
         debug!("the group assigns {} partitions", count);
-        Resource::Partitions.check(topics.partition_capacity(), count).map(|()| is_complete)
+        Resource::Partitions.check(topics.partition_capacity(), count)?;
+        Ok(is_complete)
     }
 
     /// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
-    fn find_slot(&mut self, topics: &mut Topics<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
+    fn find_or_add_slot(&mut self, topics: &mut Topics<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         if let Ok(slot) = topics.add_partition(topic, index) {
             self.partitions.set_len(topics.partition_len());
             return Some(slot);
         }
-        let slot = self.partitions.all().find(|slot| self.partitions[*slot].is_done()).filter(|_| index >= 0)?;
+        if index < 0 {
+            return None;
+        }
+        let slot = self.partitions.all_slots().find(|slot| self.partitions[*slot].can_reuse_slot())?;
         topics.replace_partition(slot, topic, index);
         Some(slot)
     }
+}
 
-    /// Whether the partition's session is with its leader, and the topic has not been created anew.
-    pub fn is_at_leader(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
-        is_at_leader(topics, &self.sockets, slot, &self.partitions[slot])
+/// Which session a partition belongs to.
+impl ShareSessions<'_> {
+    /// Finds a partition of the session on a socket.
+    pub fn find_partition(
+        &self,
+        topics: &Topics<'_>,
+        socket: SocketSlot,
+        topic_id: &Uuid,
+        index: i32,
+    ) -> Option<PartitionSlot> {
+        let is_match = |slot: &PartitionSlot| {
+            let partition = &self.partitions[*slot];
+            topics[*slot].index == index && partition.is_attached_to(socket) && partition.topic_id() == *topic_id
+        };
+        let from_metadata = topics.find_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
+        // The metadata may have another ID for the topic by now.
+        from_metadata.filter(is_match).or_else(|| self.partitions.all_slots().find(is_match))
     }
 
-    /// Whether the next acquired record of a partition has to be fetched, and can be.
-    pub fn needs_reread(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
-        let cursor = &self.fetcher.cursors[slot];
-        self.next_range(slot).is_some_and(|range| range.first == cursor.position().offset)
-            && cursor.is_free(brokers.context.now())
-            && self.is_at_leader(&brokers.topics, slot)
+    /// The socket of the session that acquired the record of a receipt, unless the partition has left that session.
+    pub fn socket_for_receipt(&self, receipt: &Receipt) -> Option<SocketSlot> {
+        self.partitions.checked(receipt.slot())?.socket_for_generation(receipt.session_generation())
     }
 
-    /// Moves a partition out of a session that is done with it, and into its leader's session.
-    pub fn place(&mut self, brokers: &mut Brokers<'_>, demand: &Demand, slot: PartitionSlot) {
-        let is_at_leader = self.is_at_leader(&brokers.topics, slot);
-        let (partition, context) = (&mut self.partitions[slot], &mut brokers.context);
+    /// Whether the partition's session is with its leader, and the topic has not been recreated.
+    pub fn is_attached_to_leader(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
+        is_attached_to_leader(topics, &self.sockets, slot, &self.partitions[slot])
+    }
+
+    /// Whether the partition's session is with its leader, and the partition is not backing off.
+    pub fn is_fetchable(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+        self.fetcher.cursors[slot].backoff.until() <= brokers.context.now()
+            && self.is_attached_to_leader(&brokers.topics, slot)
+    }
+
+    /// Whether the broker should acquire records of the partition. A partition that backs off is left out, because its error
+    /// would end each long poll.
+    pub fn should_be_in_broker_session(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+        self.partitions[slot].is_assigned() && self.is_fetchable(brokers, slot)
+    }
+
+    /// Whether the next ShareFetch has to add the partition to the broker's side of its session, or remove it from there.
+    pub fn is_broker_session_outdated(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+        self.partitions[slot].is_in_broker_session() != self.should_be_in_broker_session(brokers, slot)
+    }
+
+    /// Detaches a partition from a session that it no longer needs, or attaches it to its leader's session.
+    pub fn update_attachment(&mut self, brokers: &mut Brokers<'_>, app: &ApplicationState, slot: PartitionSlot) {
+        let partition = &mut self.partitions[slot];
         // One broker's metadata may lag, so the coordinator has to agree that the topic is gone.
-        if !partition.is_assigned()
-            && partition.locks.are_given_up()
-            && brokers.topics.is_missing(brokers.topics[slot].topic)
-        {
-            partition.unread = Span::EMPTY;
+        let is_topic_deleted = !partition.is_assigned() && brokers.topics.is_missing(brokers.topics[slot].topic);
+        if is_topic_deleted && partition.locks.is_given_up() {
+            partition.unread = RangeRows::EMPTY;
         }
         if let Some(socket) = partition.socket() {
-            let session = &self.sockets[socket];
-            if partition.is_held() && context.poll_timer(session.held_until()).is_ready() {
-                partition.expire_held();
-            }
-            let is_needed = is_at_leader && (partition.is_in_use() || partition.is_held());
-            if !is_needed && !partition.is_listed() && partition.acks.is_flushed() && session.request().is_none() {
-                partition.detach();
-                context.wake();
-            }
+            self.detach_if_unneeded(brokers, slot, socket);
         } else if !partition.acks.is_flushed() {
-            if partition.acks.is_idle() {
-                partition.acks.send();
-                partition.settle(Err(SESSION_LOST));
+            // The queued acknowledgements belong to a session that has ended.
+            if !partition.acks.has_sent() {
+                partition.acks.mark_queue_as_sent();
+                partition.on_ack_result(Err(SESSION_LOST));
             }
-        } else if partition.is_in_use()
-            && demand.wants_records()
-            && !demand.is_closing()
-            && context.poll_timer(self.fetcher.cursors[slot].backoff.until()).is_ready()
-        {
-            let found = brokers.topics[slot];
-            let Some(socket) = brokers.socket_to(found.leader, Lane::Data) else { return };
-            let generation = brokers.links[socket].connection.generation();
-            self.sockets[socket].open(Peer { node: found.leader, generation });
-            partition.attach(socket, brokers.topics.id(found.topic));
+        } else if partition.is_in_use() && app.wants_records() && !app.is_closing() {
+            self.attach_to_leader(brokers, slot);
         }
     }
 
-    /// Notices locks that would expire during the next job, or soon in the current one.
-    pub fn check_locks(&mut self, context: &mut Context<'_>, demand: &Demand, slot: PartitionSlot) {
-        let (partition, pace) = (&self.partitions[slot], &demand.pace);
-        let (Some(range), Some(socket)) = (self.next_range(slot), partition.socket()) else { return };
-        let until = partition.locks.until();
-        let margin_ms = if demand.wants_records() { pace.needed_ms(until, self.lock_ms) } else { self.lock_ms / 8 };
-        if !partition.locks.are_running()
-            || self.fetcher.cursors[slot].is_waiting()
-            || context.poll_timer(until.saturating_sub(margin_ms.into())).is_pending()
-        {
+    fn detach_if_unneeded(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, socket: SocketSlot) {
+        let is_attached_to_leader = self.is_attached_to_leader(&brokers.topics, slot);
+        let partition = &mut self.partitions[slot];
+        let session = &self.sockets[socket];
+        if partition.has_open_receipts() && brokers.context.poll_timer(session.receipts_expire_at()).is_ready() {
+            partition.on_receipts_expired();
+        }
+        let is_needed = is_attached_to_leader && (partition.is_in_use() || partition.has_open_receipts());
+        let can_detach =
+            !partition.is_in_broker_session() && partition.acks.is_flushed() && session.request().is_none();
+        if !is_needed && can_detach {
+            partition.detach();
+            brokers.context.wake();
+        }
+    }
+
+    /// Attaches a partition to its leader's session, once its backoff has ended and the leader has a socket.
+    fn attach_to_leader(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot) {
+        if brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.until()).is_pending() {
             return;
         }
-        let can_renew = context.poll_timer(until).is_pending()
-            && self.sockets[socket].can_renew()
-            && partition.unread.len() <= ACK_RANGES;
-        // First deliveries that would outlast a lock go to other members. A paused consumer renews nothing.
-        let is_working = demand.wants_records() || self.partitions.iter().any(SharePartition::is_held);
-        let others = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
-        let keeps = is_working && (range.is_redelivered() || !pace.outlasts(others, self.lock_ms));
-        self.partitions[slot].locks.run_short(can_renew && keeps);
+        let metadata = brokers.topics[slot];
+        let Some(socket) = brokers.socket_to(metadata.leader, Lane::Data) else { return };
+        let generation = brokers.links[socket].connection.generation();
+        self.sockets[socket].open(SessionConnection { node: metadata.leader, generation });
+        self.partitions[slot].attach(socket, brokers.topics.id(metadata.topic));
+    }
+}
+
+/// Acquired records and their locks.
+impl ShareSessions<'_> {
+    pub fn first_unread_range(&self, slot: PartitionSlot) -> Option<AcquiredRange> {
+        self.ranges.first(&self.partitions[slot].unread)
     }
 
-    // Sessions
-
-    #[inline(never)]
-    pub fn count(&self) -> u32 {
-        self.sockets.iter().map(|session| u32::from(session.peer().is_some())).sum()
+    /// The rows of the range table that a response on the socket can fill.
+    pub fn free_range_rows(&self, socket: SocketSlot) -> RangeRows {
+        let unread = self.partitions.active().map(|partition| &partition.unread);
+        self.ranges.free_rows(socket, self.sockets.capacity(), self.config.ranges_per_session(), unread)
     }
 
-    pub fn has_request(&self, purpose: Purpose) -> bool {
-        self.sockets.iter().any(|session| session.request().is_some_and(|(_, sent)| sent == purpose))
+    /// Whether the next acquired record of a partition is missing from the record buffer, and can be fetched now.
+    pub fn should_refetch(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
+        let cursor = &self.fetcher.cursors[slot];
+        self.first_unread_range(slot).is_some_and(|range| range.first == cursor.position().offset)
+            && cursor.is_free(brokers.context.now())
+            && self.is_attached_to_leader(&brokers.topics, slot)
     }
 
-    /// Whether the broker at a socket supports watches. They need ShareFetch 2, as renewals do.
-    ///
-    /// With ShareFetch 1, the broker could close the next session when it notices that an interrupted watch has disconnected.
-    pub fn may_watch(&self, socket: SocketSlot) -> bool {
-        self.sockets[socket].can_renew() && !self.lacks_watches
+    /// Renews or gives up the locks of unread records if they would expire during the next job, or soon in the current job.
+    pub fn check_lock_expiry(&mut self, context: &mut Context<'_>, app: &ApplicationState, slot: PartitionSlot) {
+        let partition = &self.partitions[slot];
+        let Some(range) = self.first_unread_range(slot) else { return };
+        let Some(socket) = partition.socket() else { return };
+        if !partition.locks.should_check_expiry() || self.fetcher.cursors[slot].is_waiting() {
+            return;
+        }
+        let expires_at = partition.locks.expires_at();
+        let margin_ms = if app.wants_records() {
+            app.job_time.required_lock_time_ms(expires_at, self.lock_ms)
+        } else {
+            self.lock_ms / 8
+        };
+        if context.poll_timer(expires_at.saturating_sub(margin_ms.into())).is_pending() {
+            return;
+        }
+        let has_expired = context.poll_timer(expires_at).is_ready();
+        let can_renew = !has_expired && self.sockets[socket].can_renew() && partition.unread.len() <= MAX_ACK_RANGES;
+        if can_renew && self.should_keep_range(app, range) {
+            self.partitions[slot].locks.schedule_renewal();
+        } else {
+            self.partitions[slot].locks.give_up();
+        }
     }
 
-    pub fn stop_watching(&mut self) {
-        info!("the broker cannot wait for records without acquiring them, so idle_wait_ms is not used");
-        self.lacks_watches = true;
+    /// Whether to renew the locks of a range. First deliveries whose jobs would outlast a lock go to other members instead.
+    /// Nothing is renewed for an application that has paused.
+    fn should_keep_range(&self, app: &ApplicationState, range: AcquiredRange) -> bool {
+        let is_working = app.wants_records() || self.partitions.active().any(SharePartition::has_open_receipts);
+        let jobs_before_last = u32::try_from(range.last - range.first).unwrap_or(u32::MAX);
+        is_working && (range.is_redelivered() || !app.job_time.would_outlast_lock(jobs_before_last, self.lock_ms))
+    }
+
+    /// Stores the result that a response has for a partition's acknowledgements.
+    pub fn on_ack_result(&mut self, slot: PartitionSlot, result: Result<(), Error>) {
+        self.activate(slot);
+        self.partitions[slot].on_ack_result(result);
     }
 
     /// Whether closing the socket would release records.
     #[inline(never)]
-    pub fn holds_records(&self, socket: SocketSlot, now: u64) -> bool {
-        self.at(socket).any(|partition| partition.holds_records(now))
+    pub fn has_locked_records(&self, socket: SocketSlot, now: u64) -> bool {
+        self.active_partitions_on(socket).any(|partition| partition.has_locked_records(now))
+    }
+}
+
+/// The sessions themselves.
+impl ShareSessions<'_> {
+    #[inline(never)]
+    pub fn open_count(&self) -> u32 {
+        self.sockets.iter().map(|session| u32::from(session.is_open())).sum()
     }
 
-    /// Ends a session whose connection has closed, or that has nothing to close.
-    pub fn check(&mut self, brokers: &mut Brokers<'_>, demand: &Demand, socket: SocketSlot) {
+    /// Whether any session has a request of this kind in flight.
+    pub fn has_request(&self, kind: ShareRequestKind) -> bool {
+        self.sockets.iter().any(|session| session.request_kind() == Some(kind))
+    }
+
+    /// Whether the broker on a socket supports idle polls. They need ShareFetch 2, as renewals do.
+    ///
+    /// With ShareFetch 1, the broker could close the next session when it notices that an interrupted poll has disconnected.
+    pub fn supports_idle_polls(&self, socket: SocketSlot) -> bool {
+        self.sockets[socket].can_renew() && !self.are_idle_polls_disabled
+    }
+
+    pub fn disable_idle_polls(&mut self) {
+        info!("the broker cannot wait for records without acquiring them, so idle_wait_ms is not used");
+        self.are_idle_polls_disabled = true;
+    }
+
+    /// Ends a session whose connection has closed. While the consumer closes, also ends one that the broker does not know.
+    pub fn end_session_if_obsolete(&mut self, brokers: &mut Brokers<'_>, app: &ApplicationState, socket: SocketSlot) {
         let session = &self.sockets[socket];
-        let (Some(peer), None) = (session.peer(), session.request()) else { return };
-        let is_connected = brokers.links.to_node(peer.node, Lane::Data) == Some(socket)
-            && brokers.links[socket].connection.generation() == peer.generation;
-        if !is_connected || demand.is_closing() && !session.has_begun() {
-            self.end(&mut brokers.context, socket, SESSION_LOST);
+        let Some(connection) = session.connection() else { return };
+        if session.request().is_some() {
+            return;
+        }
+        let is_connected = brokers.links.to_node(connection.node, Lane::Data) == Some(socket)
+            && brokers.links[socket].connection.generation() == connection.generation;
+        let has_nothing_to_close = app.is_closing() && !session.has_sent_request();
+        if !is_connected || has_nothing_to_close {
+            self.end_session(&mut brokers.context, socket, SESSION_LOST);
         }
     }
 
-    /// Ends a session, and fails its acknowledgements in flight. The broker releases its records.
-    pub fn end(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
+    /// Ends a session, and fails its acknowledgements in flight. The broker releases the session's records.
+    pub fn end_session(&mut self, context: &mut Context<'_>, socket: SocketSlot, cause: Error) {
         debug!("the share session on socket {:?} ends: {}", socket, cause);
-        self.wake_all();
-        self.sockets[socket] = Session::NONE;
-        for slot in self.partitions.all() {
+        self.activate_all();
+        self.sockets[socket] = ShareSession::NONE;
+        for slot in self.partitions.all_slots() {
             let partition = &mut self.partitions[slot];
-            if partition.is_at(socket) {
-                partition.settle(Err(cause));
+            if partition.is_attached_to(socket) {
+                partition.on_ack_result(Err(cause));
                 partition.detach();
                 context.back_off(&mut self.fetcher.cursors[slot].backoff);
                 context.wake();
@@ -301,37 +401,48 @@ impl<'m> Sessions<'m> {
         }
     }
 
-    /// Keeps the connection open while the session holds records. Returns whether the next job has to wait, because it
-    /// would delay a renewal, or the acknowledgements of earlier jobs.
-    pub fn guard(&self, brokers: &mut Brokers<'_>, demand: &Demand, socket: SocketSlot) -> bool {
-        let (session, holds_records) = (&self.sockets[socket], self.holds_records(socket, brokers.context.now()));
+    /// Keeps the connection on a socket open, and the socket with its broker, while the session has locked records.
+    pub fn keep_connection_while_locked(&self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
+        let has_locked_records = self.has_locked_records(socket, brokers.context.now());
         let link = &mut brokers.links[socket];
-        let (mut has_unsent, mut renews) = (session.request().is_some() && link.connection.is_writing(), false);
-        for partition in self.at(socket) {
-            has_unsent |= !partition.acks.queued().is_empty();
-            renews |= partition.locks.await_renewal();
-            if holds_records {
-                link.connection.keep_open_until(session.held_until().max(partition.locks.until()));
+        if has_locked_records {
+            let receipts_expire_at = self.sockets[socket].receipts_expire_at();
+            for partition in self.active_partitions_on(socket) {
+                link.connection.keep_open_until(receipts_expire_at.max(partition.locks.expires_at()));
             }
         }
-        link.pin(holds_records);
-        renews || has_unsent && demand.pace.is_slow()
+        link.pin(has_locked_records);
+    }
+
+    /// Whether the next job has to wait, because it would delay a session's renewal or the acknowledgements of earlier jobs.
+    pub fn should_delay_next_job(&self, brokers: &Brokers<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
+        let mut has_unsent = self.sockets[socket].request().is_some() && brokers.links[socket].connection.is_writing();
+        for partition in self.active_partitions_on(socket) {
+            if partition.locks.is_awaiting_renewal() {
+                return true;
+            }
+            has_unsent |= partition.acks.has_queued();
+        }
+        has_unsent && app.job_time.is_slow()
     }
 }
 
-fn is_at_leader(
+fn is_attached_to_leader(
     topics: &Topics<'_>,
-    sockets: &Table<'_, SocketSlot, Session>,
+    sockets: &Table<'_, SocketSlot, ShareSession>,
     slot: PartitionSlot,
     partition: &SharePartition,
 ) -> bool {
-    let (found, peer) = (&topics[slot], partition.socket().and_then(|socket| sockets[socket].peer()));
-    peer.is_some_and(|peer| peer.node == found.leader) && topics.id(found.topic) == partition.topic_id()
+    let metadata = &topics[slot];
+    let connection = partition.socket().and_then(|socket| sockets[socket].connection());
+    connection.is_some_and(|connection| connection.node == metadata.leader)
+        && topics.id(metadata.topic) == partition.topic_id()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::locks::{Locks, State};
+    use super::super::job_time::JobTimeEstimator;
+    use super::super::locks::{AcquisitionLocks, LockState};
     use super::super::memory::Memory;
     use super::*;
     use crate::cluster::Coverage;
@@ -340,37 +451,39 @@ mod tests {
     const SOCKET: SocketSlot = SocketSlot::FIRST;
 
     /// Runs a test with one partition that has an unread record, whose lock of 1,000 ms ends at 1000.
-    fn with_record(version: i16, test: impl FnOnce(&mut Sessions<'_>, PartitionSlot)) {
+    fn with_record(version: i16, test: impl FnOnce(&mut ShareSessions<'_>, PartitionSlot)) {
         let config = ShareConfig::new("bootstrap", "group", &["t"]);
         let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(2, 1000)]);
         let (mut cluster, mut sessions) = memory.divide(&config, [0; 32]).unwrap();
         let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
-        let slot = sessions.find_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
-        sessions.wake(slot);
+        let slot = sessions.find_or_add_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
+        sessions.activate(slot);
         sessions.set_lock_ms(1000);
-        sessions.sockets[SOCKET].open(Peer { node: 1, generation: 1 });
-        sessions.sockets[SOCKET].set_version(version);
-        let (mut room, partition) = (sessions.room(SOCKET), &mut sessions.partitions[slot]);
+        sessions.sockets[SOCKET].open(SessionConnection { node: 1, generation: 1 });
+        sessions.sockets[SOCKET].set_share_fetch_version(version);
+        let mut free_rows = sessions.free_range_rows(SOCKET);
+        let partition = &mut sessions.partitions[slot];
         partition.attach(SOCKET, Uuid::ZERO);
-        partition.locks = Locks::held_until(1000);
-        sessions.ranges.push(&mut partition.unread, &mut room, Run { first: 5, last: 5, delivery_count: 2 }).unwrap();
+        partition.locks = AcquisitionLocks::held_until(1000);
+        let range = AcquiredRange { first: 5, last: 5, delivery_count: 2 };
+        sessions.ranges.push(&mut partition.unread, &mut free_rows, range).unwrap();
         test(&mut sessions, slot);
     }
 
     #[test]
     fn a_lock_is_renewed_shortly_before_its_end_if_the_broker_can_and_the_application_works() {
         for (version, wants_records, now, state) in [
-            (2, true, 900, State::Held),
-            (2, true, 950, State::Short),
-            (2, true, 1000, State::Ending),
-            (1, true, 950, State::Ending),
-            (2, false, 950, State::Ending),
+            (2, true, 900, LockState::Held),
+            (2, true, 950, LockState::RenewalDue),
+            (2, true, 1000, LockState::Expiring),
+            (1, true, 950, LockState::Expiring),
+            (2, false, 950, LockState::Expiring),
         ] {
             with_record(version, |sessions, slot| {
-                let mut demand = Demand::new(false);
-                demand.pace.hand_over(0);
-                demand.set_wants_records(wants_records);
-                sessions.check_locks(&mut Context::at(now), &demand, slot);
+                let mut app = ApplicationState::new(JobTimeEstimator::WITHOUT_HISTORY);
+                app.on_job_started(0);
+                app.set_wants_records(wants_records);
+                sessions.check_lock_expiry(&mut Context::at(now), &app, slot);
                 assert_eq!(sessions.partitions[slot].locks.state(), state, "at {now}");
             });
         }
@@ -381,11 +494,13 @@ mod tests {
         with_record(2, |sessions, slot| {
             let acks = &mut sessions.partitions[slot].acks;
             acks.queue(4..=4, AcknowledgeType::ACCEPT).unwrap();
-            acks.send();
-            assert!(sessions.holds_records(SOCKET, 0));
-            sessions.end(&mut Context::at(0), SOCKET, Error::TimedOut);
+            acks.mark_queue_as_sent();
+            assert!(sessions.has_locked_records(SOCKET, 0));
+            sessions.end_session(&mut Context::at(0), SOCKET, Error::TimedOut);
             assert_eq!(sessions.partitions[slot].acks.result(), Some(Err(Error::TimedOut)));
-            assert!(sessions.count() == 0 && !sessions.holds_records(SOCKET, 0) && sessions.next_range(slot).is_some());
+            assert_eq!(sessions.open_count(), 0);
+            assert!(!sessions.has_locked_records(SOCKET, 0));
+            assert!(sessions.first_unread_range(slot).is_some());
         });
     }
 }

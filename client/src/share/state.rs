@@ -1,17 +1,21 @@
-//! The public face of the share consumer, and its round.
+//! The public interface of the share consumer.
+//!
+//! Each step receives the responses of all sessions, keeps up the heartbeats, checks the locks, and sends the next requests.
 
+use super::application::ApplicationState;
+use super::collector::{Acquired, ShareRecordCollector};
 use super::config::ShareConfig;
-use super::demand::Demand;
-use super::handover::{Acquired, Handover};
 use super::heartbeat;
+use super::job_time::JobTimeEstimator;
 use super::memory::Memory;
 use super::receipt::{Acknowledged, Receipt};
 use super::request::{self, MIN_REQUEST_LEN};
-use super::response::Responses;
-use super::sessions::Sessions;
+use super::response;
+use super::sessions::ShareSessions;
+use super::share_fetch_reader::ShareFetchReader;
 use crate::cluster::{Brokers, Cluster, Context, Coverage, Topics};
 use crate::connection::LoginFailure;
-use crate::coordination::{Intent, MAX_TOPICS, Membership};
+use crate::coordination::{MAX_TOPICS, Membership, MembershipIntent};
 use crate::error::{Error, Invalid, Resource};
 use crate::fetched::{AssignedBy, ConsumeError, TopicName};
 use crate::machine::{Machine, Socket};
@@ -26,21 +30,21 @@ use kafka_view::share::AcknowledgeType;
 /// A sans-IO member of a share group. Drive it as a [`Machine`].
 ///
 /// After each advance, [`poll`](Self::poll) for records, [`acknowledge`](Self::acknowledge) them, and take all results
-/// from [`acknowledged`](Self::acknowledged). It hands over a record only if this member has acquired it, and the checksum of
-/// its batch has matched.
+/// from [`acknowledged`](Self::acknowledged). The consumer hands over a record only if this member has acquired it, and the
+/// checksum of its batch has matched.
 pub struct ShareConsumer<'m> {
     /// Whether the next job waits for a renewal, or until the acknowledgements of earlier jobs have been written.
-    is_held_back: bool,
-    /// Whether it leaves the group without waiting for its sessions to close.
+    is_next_job_delayed: bool,
+    /// Whether the member leaves the group without waiting for its sessions to close.
     is_abandoned: bool,
-    /// The revision of the topics that the resting partitions agree with.
-    revision: Option<u64>,
-    demand: Demand,
+    /// The revision of the topics at the start of the latest step. Inactive partitions are up to date with it.
+    topics_revision: Option<u64>,
+    app: ApplicationState,
     cluster: Cluster<'m>,
-    sessions: Sessions<'m>,
+    sessions: ShareSessions<'m>,
     member: Membership,
-    handover: Handover,
-    responses: Responses,
+    collector: ShareRecordCollector,
+    fetch_reader: ShareFetchReader,
 }
 
 impl<'m> ShareConsumer<'m> {
@@ -69,16 +73,21 @@ impl<'m> ShareConsumer<'m> {
         for topic in config.topics {
             cluster.brokers.topics.add(topic, Coverage::Chosen)?;
         }
+        let job_time = if config.allows_whole_batches() {
+            JobTimeEstimator::with_history()
+        } else {
+            JobTimeEstimator::WITHOUT_HISTORY
+        };
         Ok(ShareConsumer {
-            is_held_back: false,
+            is_next_job_delayed: false,
             is_abandoned: false,
-            revision: None,
-            demand: Demand::new(config.may_grow()),
+            topics_revision: None,
+            app: ApplicationState::new(job_time),
             member: Membership::new(&mut cluster.brokers.context),
             cluster,
             sessions,
-            handover: Handover::NEW,
-            responses: Responses::new(),
+            collector: ShareRecordCollector::NEW,
+            fetch_reader: ShareFetchReader::new(),
         })
     }
 
@@ -93,7 +102,7 @@ impl<'m> ShareConsumer<'m> {
         self.cluster.last_error()
     }
 
-    /// The broker's reason for a failed login, its mechanisms, or a hint at what it expects.
+    /// The broker's reason for a failed login, its mechanisms, or a hint at what the broker expects.
     #[must_use]
     pub fn login_failure(&self) -> Option<LoginFailure<'_>> {
         self.cluster.login_failure()
@@ -145,13 +154,13 @@ impl ShareConsumer<'_> {
     /// The assigned topics and partitions. Other members may have the same ones.
     pub fn assignment(&self) -> impl Iterator<Item = (&str, i32)> {
         let assigned = self.topics().partitions().filter(|(slot, _)| self.sessions.partitions[*slot].is_assigned());
-        assigned.map(|(_, found)| (self.topics().name(found.topic), found.index))
+        assigned.map(|(_, partition)| (self.topics().name(partition.topic), partition.index))
     }
 
     /// Starts to send the remaining acknowledgements, close the sessions and leave the group. The brokers release all other
     /// records of this member. An outage is retried without limit, so set a deadline of your own.
     pub fn close(&mut self) {
-        self.demand.close();
+        self.app.start_closing();
     }
 
     /// Like [`close`](Self::close), but waits for no response before it asks to leave.
@@ -163,28 +172,31 @@ impl ShareConsumer<'_> {
     }
 
     pub(crate) fn is_closing(&self) -> bool {
-        self.demand.is_closing()
+        self.app.is_closing()
     }
 
     /// Whether [`close`](Self::close) has finished, and all results have been taken.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.is_closing() && self.sessions.count() == 0 && !self.member.has_joined() && self.is_flushed()
+        self.is_closing() && self.sessions.open_count() == 0 && !self.member.has_joined() && self.is_flushed()
     }
 
-    fn intent(&self) -> Intent {
-        match self.is_closing() {
-            false => Intent::Stay,
-            true if self.sessions.count() > 0 && !self.is_abandoned => Intent::Finish,
-            true => Intent::Leave,
+    fn intent(&self) -> MembershipIntent {
+        if !self.is_closing() {
+            MembershipIntent::Stay
+        } else if self.sessions.open_count() > 0 && !self.is_abandoned {
+            MembershipIntent::FinishBeforeLeaving
+        } else {
+            MembershipIntent::Leave
         }
     }
 }
 
-/// Taking and acknowledging records.
+/// Receiving and acknowledging records.
 impl ShareConsumer<'_> {
-    /// Takes the next record. Unless you acknowledge it before its lock expires, it is delivered again.
-    /// After `None`, advance the consumer. It may have records, but first send what must not wait for another job.
+    /// Returns the next record. Unless you acknowledge it before its lock expires, it is delivered again.
+    /// After `None`, advance the consumer. It may have records, but first has to send requests that must not wait for another
+    /// job.
     ///
     /// # Errors
     ///
@@ -196,12 +208,14 @@ impl ShareConsumer<'_> {
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
     pub fn poll_ready(&mut self) -> Poll<()> {
-        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
-        let result = match self.handover.poll_record(brokers, sessions, demand) {
-            Poll::Ready(()) if !self.is_held_back && !demand.pace.needs_round() => Poll::Ready(()),
-            _ => sessions.fetcher.next_error.poll(&mut brokers.context),
+        let brokers = &mut self.cluster.brokers;
+        let has_record = self.collector.poll_record(brokers, &mut self.sessions, &mut self.app).is_ready();
+        let result = if has_record && !self.is_next_job_delayed && !self.app.job_time.should_step_before_next_job() {
+            Poll::Ready(())
+        } else {
+            self.sessions.fetcher.next_error.poll(&mut brokers.context)
         };
-        demand.set_wants_records(result.is_pending());
+        self.app.set_wants_records(result.is_pending());
         result
     }
 
@@ -211,20 +225,21 @@ impl ShareConsumer<'_> {
         self.poll_ready().is_ready()
     }
 
-    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    /// Returns the record or the error that [`poll_ready`](Self::poll_ready) has found.
     pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        self.handover.take(&self.cluster.brokers, &mut self.sessions, &mut self.demand)
+        self.collector.take_record(&self.cluster.brokers, &mut self.sessions, &mut self.app)
     }
 
-    /// Tells the next round whether the application is waiting for a record, without a poll.
+    /// Tells the next step whether the application is waiting for a record, without a poll.
     pub(crate) fn set_wants_records(&mut self, wants_records: bool) {
-        self.demand.set_wants_records(wants_records);
+        self.app.set_wants_records(wants_records);
     }
 
-    /// Takes the receipt for the latest [`ConsumeError::Unreadable`]. Reject it, or release it to a member that can read it.
+    /// Returns the receipt for the latest [`ConsumeError::Unreadable`], once. Reject the records, or release them to a member
+    /// that can read them.
     /// A record that is [too large](super::Unreadable::TooLarge) can be [read in pieces](super::PieceReader).
     pub fn unreadable(&mut self) -> Option<Receipt> {
-        self.handover.take_unreadable()
+        self.collector.take_unreadable()
     }
 
     /// Queues an acknowledgement. It is sent before the next record is handed over. If recent jobs took under a
@@ -235,44 +250,54 @@ impl ShareConsumer<'_> {
     ///
     /// # Errors
     ///
-    /// `kind` is none of these four, or the broker cannot renew. If you hold several receipts or have left a result, it
-    /// can also be [`Error::Full`]: advance the consumer, take the results, and repeat the call.
+    /// `kind` is none of these four, or the broker cannot renew. If you hold several receipts or have not taken a result,
+    /// the error can also be [`Error::Full`]: advance the consumer, take the results, and repeat the call.
     pub fn acknowledge(&mut self, receipt: Receipt, kind: AcknowledgeType) -> Result<(), Error> {
         if !(AcknowledgeType::ACCEPT.0..=AcknowledgeType::RENEW.0).contains(&kind.0) {
             return Err(Invalid::AcknowledgeType.into());
         }
-        self.handover.acknowledge(&mut self.sessions, receipt, kind)
+        self.collector.acknowledge(&mut self.sessions, receipt, kind)
     }
 
-    /// Takes the next result. A session waits until all of its results have been taken.
+    /// Removes and returns the next result of an acknowledgement. A session waits until all of its results have been taken.
     pub fn acknowledged(&mut self) -> Option<Acknowledged<'_>> {
-        self.handover.take_result(&self.cluster.brokers.topics, &mut self.sessions)
+        self.collector.take_ack_result(&self.cluster.brokers.topics, &mut self.sessions)
     }
 
     /// Sends the queued acknowledgements without delay, and acquires no records until the next poll.
     pub fn flush(&mut self) {
-        self.demand.flush();
+        self.app.start_flushing();
     }
 
-    /// Whether all of its acknowledgements have been reported.
+    /// Whether the results of all acknowledgements have been taken.
     #[must_use]
     pub fn is_flushed(&self) -> bool {
-        self.handover.is_flushed(&self.sessions)
+        self.collector.is_flushed(&self.sessions)
     }
 }
 
+/// The parts of a step.
 impl<'m> ShareConsumer<'m> {
-    /// Does a round. A request that is not the consumer's own gets its turn in `first`.
-    pub(super) fn round(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut Sessions<'m>)) -> u64 {
+    /// Runs one step, and returns when the next one is due. `first` can handle a request that is not the consumer's own.
+    pub(super) fn step(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>)) -> u64 {
         self.cluster.begin(now);
-        self.begin();
+        self.follow_metadata();
         first(&mut self.cluster.brokers, &mut self.sessions);
-        self.receive();
-        self.send();
+        self.receive_responses();
+        let intent = self.intent();
+        heartbeat::advance(&mut self.member, &mut self.cluster.brokers, &mut self.sessions, intent);
+        self.check_lock_expiry();
+        self.queue_gaps_and_releases();
+        self.update_attachments();
+        self.send_requests();
+        if self.collector.has_ack_result(&self.sessions) {
+            self.context().wake(); // work continues once the application has taken the results
+        }
+        self.sessions.deactivate_idle_partitions(&self.cluster.brokers);
         self.cluster.end()
     }
 
-    pub(super) fn sessions(&self) -> &Sessions<'m> {
+    pub(super) fn sessions(&self) -> &ShareSessions<'m> {
         &self.sessions
     }
 
@@ -280,65 +305,70 @@ impl<'m> ShareConsumer<'m> {
         &mut self.cluster.brokers
     }
 
-    fn begin(&mut self) {
-        let (brokers, sessions) = (&mut self.cluster.brokers, &mut self.sessions);
-        if self.revision.is_none() || self.revision != brokers.topics.revision() {
-            sessions.wake_all(); // leaders may have moved
+    /// Activates all partitions if their leaders may have moved, and asks for a step at the end of each backoff.
+    fn follow_metadata(&mut self) {
+        let brokers = &mut self.cluster.brokers;
+        // Without a revision, any step may follow a change.
+        if self.topics_revision.is_none() || self.topics_revision != brokers.topics.revision() {
+            self.sessions.activate_all();
         }
-        sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
-        self.revision = brokers.topics.revision();
-        for slot in sessions.partitions.active() {
-            let _ = brokers.context.poll_timer(sessions.fetcher.cursors[slot].backoff.until()); // for the wake-up
-        }
-    }
-
-    fn receive(&mut self) {
-        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
-        demand.pace.update(brokers.context.now(), demand.wants_records());
-        if let Some(intake) = demand.intake.get_mut() {
-            intake.update(brokers.context.now(), sessions.has_deliverable());
-        }
-        for socket in sessions.sockets.slots() {
-            self.responses.receive(brokers, sessions, demand, socket);
-            sessions.check(brokers, demand, socket);
+        self.sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
+        self.topics_revision = brokers.topics.revision();
+        for slot in self.sessions.partitions.active_slots() {
+            let _ = brokers.context.poll_timer(self.sessions.fetcher.cursors[slot].backoff.until());
         }
     }
 
-    fn send(&mut self) {
-        let intent = self.intent();
-        let (brokers, sessions, demand) = (&mut self.cluster.brokers, &mut self.sessions, &mut self.demand);
-        heartbeat::advance(&mut self.member, brokers, sessions, intent);
-        let mut walk = sessions.partitions.walk();
-        while let Some(slot) = walk.next(&sessions.partitions) {
-            sessions.check_locks(&mut brokers.context, demand, slot);
+    fn receive_responses(&mut self) {
+        let brokers = &mut self.cluster.brokers;
+        let is_waiting = self.app.wants_records();
+        self.app.job_time.on_step(brokers.context.now(), is_waiting, || self.sessions.has_record_to_hand_over());
+        for socket in self.sessions.sockets.slots() {
+            response::receive(&mut self.fetch_reader, brokers, &mut self.sessions, &self.app, socket);
+            self.sessions.end_session_if_obsolete(brokers, &self.app, socket);
         }
-        let may_block = demand.intake.get().is_some() && sessions.fetcher.field.buffer.front().is_some();
-        let _ = self.handover.poll_record(brokers, sessions, demand); // for the gaps and releases that it queues
-        if may_block && sessions.fetcher.field.buffer.front().is_none() {
-            brokers.context.wake(); // for a response that waits for an empty buffer
+    }
+
+    fn check_lock_expiry(&mut self) {
+        let mut active = self.sessions.partitions.active_cursor();
+        while let Some(slot) = active.next(&self.sessions.partitions) {
+            self.sessions.check_lock_expiry(&mut self.cluster.brokers.context, &self.app, slot);
         }
-        if self.handover.is_flushed(sessions) {
-            demand.flushed();
+    }
+
+    /// Queues the acknowledgements for offsets that the application does not see, so that this step can send them.
+    fn queue_gaps_and_releases(&mut self) {
+        let may_block_response = self.app.may_acquire_whole_batches() && self.sessions.has_buffered_records();
+        let _ = self.collector.poll_record(&mut self.cluster.brokers, &mut self.sessions, &mut self.app);
+        if may_block_response && !self.sessions.has_buffered_records() {
+            self.context().wake(); // a response with whole batches may be waiting for an empty buffer
         }
-        let mut walk = sessions.partitions.walk();
-        while let Some(slot) = walk.next(&sessions.partitions) {
-            sessions.place(brokers, demand, slot);
+        if self.collector.is_flushed(&self.sessions) {
+            self.app.on_flushed();
         }
-        self.is_held_back = false;
-        for socket in slots_from(demand.pace.next_socket(), sessions.sockets.len()) {
-            request::send(brokers, sessions, demand, self.member.id(), socket);
-            self.is_held_back |= sessions.guard(brokers, demand, socket);
+    }
+
+    fn update_attachments(&mut self) {
+        let mut active = self.sessions.partitions.active_cursor();
+        while let Some(slot) = active.next(&self.sessions.partitions) {
+            self.sessions.update_attachment(&mut self.cluster.brokers, &self.app, slot);
         }
-        if self.handover.has_result(sessions) {
-            brokers.context.wake(); // work continues once the application has taken the results
+    }
+
+    fn send_requests(&mut self) {
+        let brokers = &mut self.cluster.brokers;
+        self.is_next_job_delayed = false;
+        for socket in slots_from(self.sessions.first_socket_to_acquire, self.sessions.sockets.len()) {
+            request::send_next(brokers, &mut self.sessions, &mut self.app, self.member.id(), socket);
+            self.sessions.keep_connection_while_locked(brokers, socket);
+            self.is_next_job_delayed |= self.sessions.should_delay_next_job(brokers, &self.app, socket);
         }
-        sessions.retire(brokers);
     }
 }
 
 impl<'m> Machine<'m> for ShareConsumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.round(now, |_, _| ())
+        self.step(now, |_, _| ())
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {

@@ -1,35 +1,39 @@
-//! Notices a job that keeps outlasting the session. Its record would otherwise come again forever, without an error.
+//! Detects a job that keeps outlasting the group's session.
+//!
+//! The member then loses its partitions before it can commit the job's record. Without an error, the application would get the
+//! same record again forever.
 
 use crate::consumer::Consumer;
 use crate::error::Error;
 use crate::fetched::Position;
 use crate::slot::{PartitionSlot, TopicSlot};
 
-/// The record of the latest job that has outlasted a session.
-pub(super) struct Overruns(Option<Record>);
+/// Remembers the record of the latest job that has outlasted a session.
+pub(super) struct LongJobDetector(Option<LongJobRecord>);
 
 /// Identifies a record without a `PartitionSlot`, because the member loses its slots with the session.
 #[derive(Clone, Copy)]
-struct Record {
+struct LongJobRecord {
     topic: TopicSlot,
     partition: i32,
     /// The consumer's position before the record.
     offset: i64,
 }
 
-impl Overruns {
-    pub const NONE: Self = Overruns(None);
+impl LongJobDetector {
+    pub const NONE: Self = LongJobDetector(None);
 
-    /// Notes that the session has ended while the application was away. `latest` is the position before its latest record.
+    /// Handles a session that has ended while the application was busy. `latest` is the position before its latest record.
     ///
-    /// Reports `JobTooLong` if the member has not moved past the record of the previous overrun.
-    pub fn note(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, Position)>) {
+    /// Reports `JobTooLong` if the member has not moved past the record during which the previous session ended.
+    pub fn on_session_lost(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, Position)>) {
         let Some((slot, Position { offset, .. })) = latest else { return };
         if is_committed(consumer, slot, offset) {
             return;
         }
-        let found = consumer.topics()[slot];
-        let previous = self.0.replace(Record { topic: found.topic, partition: found.index, offset });
+        let metadata = consumer.topics()[slot];
+        let previous = self.0;
+        self.0 = Some(LongJobRecord { topic: metadata.topic, partition: metadata.index, offset });
         let Some(previous) = previous else { return };
         let Some(previous_slot) = consumer.topics().find_partition(previous.topic, previous.partition) else { return };
         let reached = if previous_slot == slot { Some(offset) } else { consumer.position(previous_slot) };

@@ -1,0 +1,181 @@
+//! Encodes OffsetCommit and OffsetFetch, and reads their responses.
+//!
+//! A group member needs version 9 or later, which carries its ID and epoch. A standalone consumer also works with older
+//! brokers, and uses the older layout of OffsetFetch. Each `poll_` function adds the partitions of a response to `answers`, and
+//! returns the error code of the whole response.
+
+use super::membership::Membership;
+use crate::cluster::{Brokers, Channel, Ticket};
+use crate::error::Error;
+use crate::fetched::{Answers, Position, Selection};
+use crate::slot::{PartitionSlot, SocketSlot};
+use core::task::Poll;
+use kafka_view::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_view::messages::offset_fetch::{
+    OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+};
+use kafka_view::{ApiKey, ErrorCode};
+
+/// The first version of both APIs for a member of a consumer group (KIP-848).
+const FIRST_MEMBER_VERSION: i16 = 9;
+
+/// Where a request is sent, and which group and partitions it is about.
+#[derive(Clone, Copy)]
+pub(super) struct OffsetRequestTarget<'a> {
+    pub socket: SocketSlot,
+    pub group: &'a str,
+    pub selection: &'a Selection,
+}
+
+/// The newest version that can name the selected topics. Version 10 of both APIs has topic IDs instead of names.
+fn newest_version(selection: &Selection) -> i16 {
+    if selection.has_topic_ids() { 10 } else { 9 }
+}
+
+/// Commits the position that `pending_commit` returns for each selected partition.
+pub(super) fn send_commit(
+    brokers: &mut Brokers<'_>,
+    target: OffsetRequestTarget<'_>,
+    member: Option<&Membership>,
+    pending_commit: impl Fn(PartitionSlot) -> Option<Position>,
+) -> Option<Ticket> {
+    let oldest_version = if member.is_some() { FIRST_MEMBER_VERSION } else { 2 };
+    let versions = oldest_version..=newest_version(target.selection);
+    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
+    let metadata = &brokers.topics;
+    let mut partition_entries = Selection::room::<OffsetCommitRequestPartition<'_>>();
+    let mut topic_entries = Selection::room::<OffsetCommitRequestTopic<'_>>();
+    let topics = target.selection.group(
+        metadata,
+        (&mut partition_entries, &mut topic_entries),
+        |entry, slot, partition| {
+            let position = pending_commit(slot);
+            debug_assert!(position.is_some(), "only partitions with a commit should be selected");
+            let position = position.unwrap_or(Position::at(-1));
+            entry.partition_index = partition.index;
+            entry.committed_offset = position.offset;
+            entry.committed_leader_epoch = position.leader_epoch;
+        },
+        |entry, topic, partitions| {
+            entry.name = metadata.name(topic).into();
+            entry.topic_id = metadata.id(topic);
+            entry.partitions = partitions.into();
+        },
+    );
+    let mut request =
+        OffsetCommitRequest { group_id: target.group.into(), topics: topics.into(), ..Default::default() };
+    if let Some(member) = member {
+        request.member_id = member.id();
+        request.generation_id_or_member_epoch = member.epoch();
+    }
+    channel.send(&mut brokers.links, &request, 0)
+}
+
+pub(super) fn poll_commit(
+    brokers: &mut Brokers<'_>,
+    ticket: Ticket,
+    answers: &mut Answers,
+) -> Poll<Result<ErrorCode, Error>> {
+    ticket.poll_whole::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
+        for topic in response.topics {
+            let topic_slot = known.topics.find_either(topic.name, topic.topic_id);
+            for partition in topic.partitions {
+                answers.add(
+                    known.topics,
+                    topic_slot,
+                    partition.partition_index,
+                    partition.error_code,
+                    Position::at(-1),
+                );
+            }
+        }
+        ErrorCode::NONE
+    })
+}
+
+#[inline(never)]
+pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetRequestTarget<'_>) -> Option<Ticket> {
+    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
+    let metadata = &brokers.topics;
+    let mut indexes = Selection::room::<i32>();
+    let mut topic_entries = Selection::room::<OffsetFetchRequestTopic<'_>>();
+    let topics = target.selection.group(
+        metadata,
+        (&mut indexes, &mut topic_entries),
+        |index, _, partition| *index = partition.index,
+        |entry, topic, indexes| {
+            entry.name = metadata.name(topic).into();
+            entry.partition_indexes = indexes.into();
+        },
+    );
+    let request = OffsetFetchRequest::single_group(target.group, Some(topics.into()), channel.version);
+    channel.send(&mut brokers.links, &request, 0)
+}
+
+pub(super) fn poll_standalone_fetch(
+    brokers: &mut Brokers<'_>,
+    ticket: Ticket,
+    answers: &mut Answers,
+) -> Poll<Result<ErrorCode, Error>> {
+    ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+        for topic in response.topics {
+            let topic_slot = known.topics.find(topic.name.as_bytes());
+            for partition in topic.partitions {
+                let position =
+                    Position { offset: partition.committed_offset, leader_epoch: partition.committed_leader_epoch };
+                answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+            }
+        }
+        response.error_code
+    })
+}
+
+#[inline(never)]
+pub(super) fn send_member_fetch(
+    brokers: &mut Brokers<'_>,
+    target: OffsetRequestTarget<'_>,
+    member: &Membership,
+) -> Option<Ticket> {
+    let versions = FIRST_MEMBER_VERSION..=newest_version(target.selection);
+    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_FETCH, versions)?;
+    let metadata = &brokers.topics;
+    let mut indexes = Selection::room::<i32>();
+    let mut topic_entries = Selection::room::<OffsetFetchRequestTopics<'_>>();
+    let topics = target.selection.group(
+        metadata,
+        (&mut indexes, &mut topic_entries),
+        |index, _, partition| *index = partition.index,
+        |entry, topic, indexes| {
+            entry.name = metadata.name(topic).into();
+            entry.topic_id = metadata.id(topic);
+            entry.partition_indexes = indexes.into();
+        },
+    );
+    let groups = [OffsetFetchRequestGroup {
+        member_id: Some(member.id()),
+        member_epoch: member.epoch(),
+        ..OffsetFetchRequestGroup::new(target.group, topics)
+    }];
+    channel.send(&mut brokers.links, &OffsetFetchRequest::new(&groups), 0)
+}
+
+pub(super) fn poll_member_fetch(
+    brokers: &mut Brokers<'_>,
+    ticket: Ticket,
+    answers: &mut Answers,
+) -> Poll<Result<ErrorCode, Error>> {
+    ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+        let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
+        for topic in group.topics {
+            let topic_slot = known.topics.find_either(topic.name, topic.topic_id);
+            for partition in topic.partitions {
+                let position =
+                    Position { offset: partition.committed_offset, leader_epoch: partition.committed_leader_epoch };
+                answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+            }
+        }
+        group.error_code
+    })
+}

@@ -1,0 +1,218 @@
+//! Decides how many records a ShareFetch acquires, from the job times that the [`JobTimeEstimator`] has measured.
+//!
+//! The jobs for all acquired records should take half a lock at most. There are two ways to ask for them:
+//!
+//! - **Slow start** uses a strict record limit. The limit starts at 1 and grows with each job, like TCP's congestion window.
+//! - **Whole batches** are for jobs of under a millisecond, on a host. A broker sends a whole batch even if it acquires only a
+//!   few of its records, so a strict limit transfers a large batch many times. Without a strict limit, the broker acquires the
+//!   rest of the batch in which it reaches the requested number.
+
+use super::config::HOST_RECORD_LIMIT;
+use super::job_time::{JobHistory, JobTimeEstimator, TICK_US};
+use crate::fetched::signed;
+use kafka_view::messages::share_fetch::ShareAcquireMode;
+
+/// The largest batch that other clients write by default, before compression.
+const MAX_BATCH_LEN: u64 = 1 << 20;
+/// The most records to ask for with whole batches.
+const MAX_WHOLE_BATCH_RECORDS: u64 = 16_000;
+/// The free rows that whole batches need in the range table: one for each requested record, and one for each record of a
+/// further batch of the smallest records.
+const MIN_WHOLE_BATCH_RANGES: usize = 128_000;
+/// The number of partitions whose acknowledgements fit into one request.
+const PARTITIONS_PER_ACK_REQUEST: u64 = 128;
+/// The number of jobs after which their average time counts as known.
+const MIN_SAMPLE_JOBS: u32 = 32;
+/// The number of requests that are limited to the size of the record buffer after whole batches have overflowed it.
+const REQUESTS_LIMITED_AFTER_OVERFLOW: u8 = 64;
+
+/// Chooses the limits of each ShareFetch that acquires records.
+pub(super) struct AcquisitionSizer {
+    /// The number of records to acquire from a broker in slow start.
+    slow_start_limit: u32,
+    /// Whether the latest request was for whole batches.
+    requested_whole_batches: bool,
+    /// How many more requests are limited to the size of the record buffer. An overflow has shown that the sizes of recent
+    /// records do not predict the size of a response.
+    buffer_limited_requests: u8,
+}
+
+/// What the records of one response have to fit into.
+#[derive(Clone, Copy)]
+pub(super) struct AcquisitionBudget {
+    /// The duration of a lock.
+    pub lock_ms: u32,
+    /// The number of open sessions, whose records share the application's time.
+    pub sessions: u32,
+    /// The configured limit, which does not apply to whole batches.
+    pub max_records: u32,
+    /// The free rows of the range table. In the worst case, each record needs one.
+    pub free_ranges: usize,
+    /// The capacity of the record buffer.
+    pub buffer_len: usize,
+    /// The most bytes that the settings and the link allow.
+    pub max_response_bytes: u32,
+}
+
+/// What a ShareFetch asks for.
+pub(super) struct AcquisitionLimits {
+    pub records: u32,
+    pub bytes: u32,
+    /// Whether the broker may exceed `records` to finish a batch.
+    pub mode: ShareAcquireMode,
+}
+
+impl AcquisitionLimits {
+    /// Limits that the broker does not exceed to finish a batch.
+    pub fn strict(records: u32, bytes: u32) -> Self {
+        AcquisitionLimits { records, bytes, mode: ShareAcquireMode::RECORD_LIMIT }
+    }
+}
+
+impl AcquisitionSizer {
+    pub const NEW: Self =
+        AcquisitionSizer { slow_start_limit: 1, requested_whole_batches: false, buffer_limited_requests: 0 };
+
+    pub fn on_job_started(&mut self) {
+        self.slow_start_limit = self.slow_start_limit.saturating_add(1);
+    }
+
+    /// Notes that acquired records did not fit into the record buffer, and have to be fetched again.
+    pub fn on_buffer_overflow(&mut self) {
+        if self.requested_whole_batches {
+            self.buffer_limited_requests = REQUESTS_LIMITED_AFTER_OVERFLOW;
+        }
+    }
+
+    /// Returns the limits of the next request.
+    pub fn next_limits(&mut self, job_time: &mut JobTimeEstimator, budget: &AcquisitionBudget) -> AcquisitionLimits {
+        let whole_batches = self.next_whole_batch_limits(job_time, budget);
+        self.cap_slow_start_limit(job_time.job_ms(), budget);
+        let max_bytes = max_buffered_bytes(budget.max_response_bytes, budget.buffer_len);
+        whole_batches.unwrap_or(AcquisitionLimits::strict(self.slow_start_limit, max_bytes))
+    }
+
+    /// Lowers the limit so that the jobs for the records of all sessions take half a lock at most.
+    fn cap_slow_start_limit(&mut self, job_ms: u32, budget: &AcquisitionBudget) {
+        let fit_in_time = (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.sessions)).unwrap_or(u32::MAX);
+        let fit_in_table = signed(budget.free_ranges).unsigned_abs();
+        self.slow_start_limit = self.slow_start_limit.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1);
+    }
+
+    /// Returns the limits of a request for whole batches, if the application is quick enough for them.
+    fn next_whole_batch_limits(
+        &mut self,
+        job_time: &mut JobTimeEstimator,
+        budget: &AcquisitionBudget,
+    ) -> Option<AcquisitionLimits> {
+        let history = job_time.history()?;
+        if budget.free_ranges < MIN_WHOLE_BATCH_RANGES {
+            return None;
+        }
+        if history.has_only_instant_jobs() {
+            // Skip the first requests of the slow start, because each of them would transfer a whole batch.
+            self.slow_start_limit = self.slow_start_limit.max(MIN_SAMPLE_JOBS);
+        }
+        let records = whole_batch_records(history, job_time.job_ms(), budget);
+        job_time.decay_history();
+        self.requested_whole_batches = records.is_some();
+        self.buffer_limited_requests = self.buffer_limited_requests.saturating_sub(1);
+        // Kafka divides the bytes among the partitions, and ends each part that it uses up with a truncated batch. So the
+        // number of records should normally end a response before the number of bytes does.
+        let bytes = if self.buffer_limited_requests > 0 {
+            max_buffered_bytes(budget.max_response_bytes, budget.buffer_len)
+        } else {
+            budget.max_response_bytes.max(1)
+        };
+        Some(AcquisitionLimits { records: records?, bytes, mode: ShareAcquireMode::BATCH_OPTIMIZED })
+    }
+}
+
+/// The byte limit of a response that should fit into a record buffer of `buffer_len` bytes.
+pub(super) fn max_buffered_bytes(max_response_bytes: u32, buffer_len: usize) -> u32 {
+    max_response_bytes.min(signed(buffer_len).unsigned_abs()).max(1)
+}
+
+/// The number of records to ask for, if those records and one more batch fit into the budget.
+fn whole_batch_records(history: &JobHistory, latest_job_ms: u32, budget: &AcquisitionBudget) -> Option<u32> {
+    let job_us = history.average_job_us()?;
+    let is_sample_complete = history.records() >= MIN_SAMPLE_JOBS.into();
+    // The latest measurement can be off by one tick of the clock.
+    let are_jobs_quick = job_us < TICK_US && latest_job_ms <= 1;
+    if !is_sample_complete || !are_jobs_quick {
+        return None;
+    }
+    let record_len = history.average_record_len()?;
+    let records_per_batch = MAX_BATCH_LEN.checked_div(record_len)?;
+    let time_us = u64::from((budget.lock_ms / 2).checked_div(budget.sessions)?) * TICK_US;
+    let fit_in_time = time_us.checked_div(job_us)?.checked_sub(records_per_batch)?;
+
+    let buffer_len = budget.buffer_len as u64;
+    let fit_in_buffer = buffer_len.saturating_sub(MAX_BATCH_LEN).max(buffer_len / 4).checked_div(record_len)?;
+    let fit_in_ack_request = history.records_spanning(PARTITIONS_PER_ACK_REQUEST)?.max(HOST_RECORD_LIMIT.into());
+
+    let records = fit_in_time.min(fit_in_buffer).min(fit_in_ack_request);
+    u32::try_from(records.clamp(1, MAX_WHOLE_BATCH_RECORDS)).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const BUDGET: AcquisitionBudget = AcquisitionBudget {
+        lock_ms: 30_000,
+        sessions: 1,
+        max_records: 20,
+        free_ranges: MIN_WHOLE_BATCH_RANGES,
+        buffer_len: 2 << 20,
+        max_response_bytes: 50 << 20,
+    };
+
+    /// The limits of successive requests, if each response reaches its limit and each job takes `job_ms`.
+    fn slow_start_limits<const N: usize>(job_ms: u64, sessions: u32) -> [u32; N] {
+        let mut sizer = AcquisitionSizer::NEW;
+        let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
+        let mut now = 0;
+        core::array::from_fn(|_| {
+            let limit = sizer.next_limits(&mut job_time, &AcquisitionBudget { sessions, ..BUDGET }).records;
+            for _ in 0..limit {
+                sizer.on_job_started();
+                job_time.on_job_started(now);
+                now += job_ms;
+                job_time.on_step(now, true, || false);
+            }
+            limit
+        })
+    }
+
+    #[test]
+    fn the_limit_doubles_up_to_half_a_lock_or_the_setting() {
+        assert_eq!(slow_start_limits(0, 1), [1, 2, 4, 8, 16, 20, 20]);
+        assert_eq!(slow_start_limits(1000, 1), [1, 2, 4, 8, 12, 12]);
+        assert_eq!(slow_start_limits(1000, 3), [1, 2, 4, 4]);
+        assert_eq!(slow_start_limits(60_000, 1), [1, 1, 1]);
+    }
+
+    #[test]
+    fn whole_batches_need_a_known_job_time_at_which_a_batch_fits_into_half_a_lock() {
+        let records_after = |jobs, record_len, job_us, latest_job_ms| {
+            whole_batch_records(&JobHistory::of_equal_jobs(jobs, record_len, job_us, 1), latest_job_ms, &BUDGET)
+        };
+        assert_eq!(records_after(31, 128, 0, 0), None);
+        assert_eq!(records_after(1000, 128, 0, 0), Some(8192));
+        assert_eq!(records_after(1000, 128, 0, 2), None);
+        assert_eq!(records_after(1000, 128, 999, 0), None);
+        assert_eq!(records_after(1000, 128, 959, 1), Some(15_625 - 8192));
+        assert_eq!(records_after(1000, 16, 499, 0), None);
+    }
+
+    #[test]
+    fn large_records_and_many_partitions_lower_the_number() {
+        let records_after = |record_len, partition_changes| {
+            whole_batch_records(&JobHistory::of_equal_jobs(1000, record_len, 0, partition_changes), 0, &BUDGET)
+        };
+        assert_eq!(records_after(1 << 16, 1), Some(16));
+        assert_eq!(records_after(128, 100), Some(1280));
+        assert_eq!(records_after(128, 1000), Some(500));
+    }
+}

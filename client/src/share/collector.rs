@@ -1,0 +1,333 @@
+//! Hands acquired records over to the application, and accepts their acknowledgements.
+//!
+//! `matching.rs` decides what happens to each acquired offset, and the collector carries that out. It issues a [`Receipt`] for
+//! each record, and acknowledges gaps and released records itself.
+
+use super::acks::{AckResult, MAX_ACK_RANGES};
+use super::application::ApplicationState;
+use super::locks::LockState;
+use super::matching::{self, BufferFront, OffsetAction};
+use super::ranges::AcquiredRange;
+use super::receipt::{Acknowledged, LOCK_EXPIRED, Receipt, SESSION_LOST};
+use super::sessions::ShareSessions;
+use crate::cluster::{Brokers, Topics};
+use crate::error::Error;
+use crate::fetched::{ConsumeError, Position, Problem, Unreadable};
+use crate::slot::PartitionSlot;
+use core::ops::Deref;
+use core::task::Poll;
+use kafka_view::ApiKey;
+use kafka_view::records::Record;
+use kafka_view::share::AcknowledgeType;
+
+/// A record that this member has acquired. It dereferences to the [`Record`], and borrows from the consumer.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[cfg_attr(feature = "defmt", derive(defmt::Format))]
+#[non_exhaustive]
+pub struct Acquired<'a> {
+    /// The name of the topic.
+    pub topic: &'a str,
+    /// The index of the partition.
+    pub partition: i32,
+    /// The number of deliveries so far, including this one.
+    pub delivery_count: i16,
+    /// The receipt with which to acknowledge the record.
+    pub receipt: Receipt,
+    /// The offset, timestamp, key, value and headers.
+    pub record: Record<'a>,
+}
+
+impl<'a> Deref for Acquired<'a> {
+    type Target = Record<'a>;
+
+    fn deref(&self) -> &Record<'a> {
+        &self.record
+    }
+}
+
+/// Collects the records, errors and acknowledgement results that a share consumer returns to the application.
+pub(super) struct ShareRecordCollector {
+    /// The receipt for the latest [`ConsumeError::Unreadable`] that the application has received.
+    unreadable: Option<Receipt>,
+    /// The receipt for the [`ConsumeError::Unreadable`] that the next poll returns.
+    next_unreadable: Option<Receipt>,
+    failed_ack: Option<FailedAck>,
+}
+
+/// An acknowledgement that has failed without being sent, and whose result the application has yet to receive.
+struct FailedAck {
+    receipt: Receipt,
+    kind: AcknowledgeType,
+    error: Error,
+}
+
+/// How the search for the application's next record continues after one [`OffsetAction`].
+#[derive(Clone, Copy, PartialEq)]
+enum MatchProgress {
+    /// An acquired record is at the front of the buffer.
+    RecordReady,
+    Continue,
+    Blocked,
+}
+
+/// Records.
+impl ShareRecordCollector {
+    pub const NEW: Self = ShareRecordCollector { unreadable: None, next_unreadable: None, failed_ack: None };
+
+    /// Skips other members' records and offsets without a record. Ready if an acquired record is next in the buffer.
+    pub fn poll_record(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        app: &mut ApplicationState,
+    ) -> Poll<()> {
+        if app.is_closing() {
+            return Poll::Pending;
+        }
+        while let Some(slot) = sessions.fetcher.field.buffer.front() {
+            match self.process_next_offset(brokers, sessions, app, slot, BufferFront::OwnRecord) {
+                MatchProgress::RecordReady => return Poll::Ready(()),
+                MatchProgress::Continue => {}
+                MatchProgress::Blocked => return Poll::Pending,
+            }
+        }
+        let mut active = sessions.partitions.active_cursor();
+        while let Some(slot) = active.next(&sessions.partitions) {
+            let mut progress = MatchProgress::Continue;
+            while progress == MatchProgress::Continue {
+                progress = self.process_next_offset(brokers, sessions, app, slot, BufferFront::Empty);
+            }
+        }
+        Poll::Pending
+    }
+
+    /// Carries out the action for the next acquired offset of a partition.
+    fn process_next_offset(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        app: &mut ApplicationState,
+        slot: PartitionSlot,
+        front: BufferFront,
+    ) -> MatchProgress {
+        match matching::next_action(brokers, sessions, app, slot, front) {
+            OffsetAction::HandOver => MatchProgress::RecordReady,
+            OffsetAction::MatchAgain => MatchProgress::Continue,
+            OffsetAction::Wait => MatchProgress::Blocked,
+            OffsetAction::Skip { last, kind } => skip_offsets(sessions, slot, last, kind),
+            OffsetAction::ReportUnreadable { last, cause } => {
+                self.report_unreadable(brokers, sessions, app, slot, last, cause);
+                MatchProgress::Blocked
+            }
+            OffsetAction::ReportExpired => self.report_expired(&brokers.topics, sessions, slot),
+        }
+    }
+
+    /// Makes the next poll return an error for the next offsets of a partition, through `last` at most.
+    fn report_unreadable(
+        &mut self,
+        brokers: &Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        app: &mut ApplicationState,
+        slot: PartitionSlot,
+        last: i64,
+        cause: Unreadable,
+    ) {
+        self.next_unreadable = start_job(brokers, sessions, app, slot, last);
+        if let Some(receipt) = &self.next_unreadable {
+            let problem = Problem::Unreadable(cause, *receipt.offsets().end());
+            sessions.fetcher.next_error.set(receipt.error(&brokers.topics, problem));
+        }
+        // Otherwise this step would acquire more records, whose locks would run during the job.
+        app.set_wants_records(false);
+    }
+
+    /// Drops the first unread range of a partition, and reports it to the application as a release that has failed.
+    fn report_expired(
+        &mut self,
+        topics: &Topics<'_>,
+        sessions: &mut ShareSessions<'_>,
+        slot: PartitionSlot,
+    ) -> MatchProgress {
+        if self.failed_ack.is_some() {
+            return MatchProgress::Blocked;
+        }
+        warn!("{}: locks have expired before their records were polled", topics.describe(slot));
+        let receipt = take_offsets(topics, sessions, slot, i64::MAX);
+        self.failed_ack =
+            receipt.map(|receipt| FailedAck { receipt, kind: AcknowledgeType::RELEASE, error: LOCK_EXPIRED });
+        MatchProgress::Continue
+    }
+
+    /// Removes and returns the record that `poll_record` has found, or the next error.
+    #[inline(never)]
+    pub fn take_record<'a>(
+        &mut self,
+        brokers: &'a Brokers<'_>,
+        sessions: &'a mut ShareSessions<'_>,
+        app: &mut ApplicationState,
+    ) -> Result<Acquired<'a>, ConsumeError> {
+        let receipt = match next_buffered_offset(sessions) {
+            Some((slot, offset)) => start_job(brokers, sessions, app, slot, offset),
+            None => None,
+        };
+        let Some(receipt) = receipt else {
+            self.unreadable = self.next_unreadable.take().or(self.unreadable);
+            return Err(sessions.fetcher.next_error.take(&brokers.context));
+        };
+        let offset = *receipt.offsets().start();
+        match sessions.fetcher.field.buffer.pop(offset) {
+            Ok((record, _)) => {
+                app.job_time.on_record_taken(receipt.slot(), &record);
+                Ok(Acquired {
+                    topic: receipt.topic(&brokers.topics),
+                    partition: receipt.partition(),
+                    delivery_count: receipt.delivery_count(),
+                    receipt,
+                    record,
+                })
+            }
+            Err((cause, _)) => {
+                sessions.fetcher.cursors[receipt.slot()].restart(Position::at(offset));
+                self.unreadable = Some(receipt);
+                Err(receipt.error(&brokers.topics, Problem::Unreadable(cause, offset)))
+            }
+        }
+    }
+
+    pub fn take_unreadable(&mut self) -> Option<Receipt> {
+        self.unreadable.take()
+    }
+}
+
+/// Acknowledgements.
+impl ShareRecordCollector {
+    /// Queues the application's acknowledgement. If the record's session has ended, the acknowledgement gets a failed result.
+    pub fn acknowledge(
+        &mut self,
+        sessions: &mut ShareSessions<'_>,
+        receipt: Receipt,
+        kind: AcknowledgeType,
+    ) -> Result<(), Error> {
+        let Some(socket) = sessions.socket_for_receipt(&receipt) else {
+            if self.failed_ack.is_some() {
+                return Err(Error::Full);
+            }
+            self.failed_ack = Some(FailedAck { receipt, kind, error: SESSION_LOST });
+            return Ok(());
+        };
+        let is_renewal = kind == AcknowledgeType::RENEW;
+        if is_renewal && !sessions.sockets[socket].can_renew() {
+            return Err(Error::Unsupported(ApiKey::SHARE_FETCH));
+        }
+        sessions.activate(receipt.slot());
+        let partition = &mut sessions.partitions[receipt.slot()];
+        partition.acks.queue(receipt.offsets(), kind)?;
+        if is_renewal {
+            partition.on_receipt_renewed();
+        } else {
+            partition.on_receipt_acknowledged();
+        }
+        Ok(())
+    }
+
+    pub fn has_ack_result(&self, sessions: &ShareSessions<'_>) -> bool {
+        self.failed_ack.is_some() || sessions.partitions.active().any(|partition| partition.acks.result().is_some())
+    }
+
+    pub fn take_ack_result<'a>(
+        &mut self,
+        topics: &'a Topics<'_>,
+        sessions: &mut ShareSessions<'_>,
+    ) -> Option<Acknowledged<'a>> {
+        if let Some(FailedAck { receipt, kind, error }) = self.failed_ack.take() {
+            let ack = AckResult { offsets: receipt.offsets(), kind, result: Err(error) };
+            return Some(acknowledged(receipt.topic(topics), receipt.partition(), ack));
+        }
+        let partitions = &mut sessions.partitions;
+        let slot = partitions.active_slots().find(|slot| partitions[*slot].acks.result().is_some())?;
+        let ack = partitions[slot].acks.take_result()?;
+        Some(acknowledged(topics.name(topics[slot].topic), topics[slot].index, ack))
+    }
+
+    /// Whether the application has received the result of every acknowledgement.
+    pub fn is_flushed(&self, sessions: &ShareSessions<'_>) -> bool {
+        self.failed_ack.is_none() && sessions.partitions.active().all(|partition| partition.acks.is_flushed())
+    }
+}
+
+fn acknowledged(topic: &str, partition: i32, ack: AckResult) -> Acknowledged<'_> {
+    let (first_offset, last_offset) = ack.offsets.into_inner();
+    Acknowledged { topic, partition, first_offset, last_offset, kind: ack.kind, result: ack.result }
+}
+
+/// The partition and the acquired offset of the record at the front of the buffer, unless an error comes first.
+fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSlot, i64)> {
+    let slot = sessions.fetcher.field.buffer.front()?;
+    if !sessions.fetcher.next_error.is_none() {
+        return None;
+    }
+    Some((slot, sessions.first_unread_range(slot)?.first))
+}
+
+/// Acknowledges the next offsets of a partition, through `last` at most, without showing them to the application.
+fn skip_offsets(
+    sessions: &mut ShareSessions<'_>,
+    slot: PartitionSlot,
+    last: i64,
+    mut kind: AcknowledgeType,
+) -> MatchProgress {
+    let next_range = sessions.first_unread_range(slot);
+    let partition = &mut sessions.partitions[slot];
+    let queued = partition.acks.queued();
+    // The application may just have finished an earlier delivery of this offset. A release must not replace its acknowledgement.
+    let may_overlap_queue = |range: AcquiredRange| queued.iter().any(|(offsets, _)| *offsets.end() >= range.first);
+    if kind == AcknowledgeType::RELEASE && next_range.is_some_and(may_overlap_queue) {
+        return MatchProgress::Blocked;
+    }
+    // There can be a gap after every record. Accepting a gap affects no record, and lets the ranges around it merge.
+    if kind == AcknowledgeType::GAP && queued.len() > MAX_ACK_RANGES / 2 {
+        kind = AcknowledgeType::ACCEPT;
+    }
+    let Some(skipped) = sessions.ranges.take_through(&mut partition.unread, last) else {
+        return MatchProgress::Blocked;
+    };
+    if partition.locks.state() == LockState::SessionLost {
+        return MatchProgress::Continue;
+    }
+    match partition.acks.queue(skipped.first..=skipped.last, kind) {
+        Ok(()) => MatchProgress::Continue,
+        Err(_) => MatchProgress::Blocked,
+    }
+}
+
+/// Gives the next offsets of a partition, through `last` at most, to the application, which has to acknowledge them.
+#[cfg_attr(target_pointer_width = "64", inline(always))]
+fn start_job(
+    brokers: &Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &mut ApplicationState,
+    slot: PartitionSlot,
+    last: i64,
+) -> Option<Receipt> {
+    let partition = &mut sessions.partitions[slot];
+    if let Some(socket) = partition.socket().filter(|_| partition.locks.state() != LockState::SessionLost) {
+        partition.on_receipt_issued();
+        sessions.sockets[socket].on_receipt_issued(partition.locks.expires_at());
+    }
+    app.on_job_started(brokers.context.now());
+    take_offsets(&brokers.topics, sessions, slot, last)
+}
+
+/// Removes the offsets of a partition's first unread range, through `last` at most, and returns their receipt.
+#[cfg_attr(target_pointer_width = "64", inline(always))]
+fn take_offsets(
+    topics: &Topics<'_>,
+    sessions: &mut ShareSessions<'_>,
+    slot: PartitionSlot,
+    last: i64,
+) -> Option<Receipt> {
+    let partition = &mut sessions.partitions[slot];
+    let range = sessions.ranges.take_through(&mut partition.unread, last)?;
+    Some(Receipt::new(topics, slot, partition.receipt_generation(), range))
+}

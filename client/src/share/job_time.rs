@@ -1,0 +1,235 @@
+//! Estimates how long the application takes for a *job*, which is its work on one record.
+//!
+//! The consumer reads the clock only at the start of a step. It therefore divides the time between two steps by the number of
+//! jobs that started in between. That estimate follows changes at once, but cannot resolve jobs of under a millisecond. A
+//! consumer that may acquire whole batches needs to know those too, so its estimator also keeps a [`JobHistory`].
+
+use crate::platform::HostOnly;
+use crate::slot::PartitionSlot;
+use kafka_view::records::Record;
+
+/// The resolution of the clock, in microseconds.
+pub(super) const TICK_US: u64 = 1000;
+
+/// The weight of the history against the next response, in records.
+const HISTORY_RECORDS: u64 = 1024;
+
+/// The approximate bytes of a record besides its key, value and headers.
+const RECORD_OVERHEAD: usize = 10;
+
+/// Measures the application's jobs.
+pub(super) struct JobTimeEstimator {
+    /// The average time of the latest jobs, plus a margin of a quarter. It is 0 for jobs of under a millisecond.
+    job_ms: u32,
+    activity: ApplicationActivity,
+    history: HostOnly<JobHistory>,
+}
+
+/// What the application is doing, as far as the steps of the consumer can tell.
+#[derive(Clone, Copy)]
+enum ApplicationActivity {
+    /// The step at `since` found the application waiting for a record.
+    Waiting { since: u64 },
+    /// The application has started `jobs` since the step at `since`.
+    Busy { since: u64, jobs: u32 },
+}
+
+impl JobTimeEstimator {
+    pub const WITHOUT_HISTORY: Self =
+        JobTimeEstimator { job_ms: 0, activity: ApplicationActivity::Waiting { since: 0 }, history: HostOnly::NONE };
+
+    /// An estimator that also keeps a history, unless it runs on a microcontroller.
+    pub fn with_history() -> Self {
+        JobTimeEstimator { history: HostOnly::new(JobHistory::default), ..Self::WITHOUT_HISTORY }
+    }
+
+    /// Updates the estimates at the start of a step. `has_records` returns whether records are ready for the application.
+    pub fn on_step(&mut self, now: u64, is_waiting: bool, has_records: impl FnOnce() -> bool) {
+        if let ApplicationActivity::Busy { since, jobs } = self.activity {
+            let elapsed_ms = u32::try_from(now.saturating_sub(since)).unwrap_or(u32::MAX);
+            let average_ms = elapsed_ms.checked_div(jobs).unwrap_or(elapsed_ms);
+            self.job_ms = average_ms.saturating_add(average_ms / 4);
+            if is_waiting {
+                self.activity = ApplicationActivity::Waiting { since: now };
+            }
+        }
+        if let Some(history) = self.history.get_mut() {
+            history.on_step(now, has_records());
+        }
+    }
+
+    /// Counts a job. `now` is the time of the latest step.
+    pub fn on_job_started(&mut self, now: u64) {
+        let earlier_jobs = match self.activity {
+            ApplicationActivity::Busy { since, jobs } if since == now => jobs,
+            _ => 0,
+        };
+        self.activity = ApplicationActivity::Busy { since: now, jobs: earlier_jobs.saturating_add(1) };
+    }
+
+    /// Adds the record of the latest job to the history. A job for unreadable records has none.
+    pub fn on_record_taken(&mut self, slot: PartitionSlot, record: &Record<'_>) {
+        if let Some(history) = self.history.get_mut() {
+            history.add_record(slot, record);
+        }
+    }
+
+    pub fn history(&self) -> Option<&JobHistory> {
+        self.history.get()
+    }
+
+    /// Limits the weight of the history, so that the jobs of the next response can change its averages.
+    pub fn decay_history(&mut self) {
+        if let Some(history) = self.history.get_mut() {
+            history.decay();
+        }
+    }
+
+    /// The expected time of the next job. It is 0 for jobs of under a millisecond.
+    pub fn job_ms(&self) -> u32 {
+        self.job_ms
+    }
+
+    /// Whether jobs take long enough to send their acknowledgements one by one.
+    pub fn is_slow(&self) -> bool {
+        self.job_ms > 0
+    }
+
+    /// Whether the application has done nothing but wait for a record since `time`.
+    pub fn has_waited_since(&self, time: u64) -> bool {
+        matches!(self.activity, ApplicationActivity::Waiting { since } if since <= time)
+    }
+
+    /// Whether jobs are slow, and no step has checked the locks and sent the acknowledgements since the latest job.
+    pub fn should_step_before_next_job(&self) -> bool {
+        self.is_slow() && matches!(self.activity, ApplicationActivity::Busy { .. })
+    }
+
+    /// The time that must remain of a lock when the next job starts. The lock lasts `lock_ms`, and ends at `locked_until`.
+    pub fn required_lock_time_ms(&self, locked_until: u64, lock_ms: u32) -> u32 {
+        match self.activity {
+            // A record that was acquired after the latest job is always handed over, since the application can renew its lock.
+            ApplicationActivity::Waiting { since } if locked_until >= since + u64::from(lock_ms) => 0,
+            // The lock may have started early in a long poll, and the acknowledgement takes time too.
+            _ => self.job_ms.saturating_add(lock_ms / 16),
+        }
+    }
+
+    /// Whether this number of jobs would take longer than a lock lasts.
+    pub fn would_outlast_lock(&self, jobs: u32, lock_ms: u32) -> bool {
+        self.job_ms.saturating_mul(jobs) > lock_ms
+    }
+}
+
+/// Sums over roughly the latest thousand jobs, from which their average time and the shape of their records follow.
+#[derive(Default)]
+pub(super) struct JobHistory {
+    records: u64,
+    bytes: u64,
+    /// How often a record came from another partition than the record before it.
+    partition_changes: u64,
+    /// The time in which the application had records, or records were waiting for the application.
+    busy_us: u64,
+    latest_partition: Option<PartitionSlot>,
+    latest_step_at: u64,
+    has_taken_record_since_step: bool,
+}
+
+impl JobHistory {
+    fn on_step(&mut self, now: u64, has_records: bool) {
+        if self.has_taken_record_since_step || has_records {
+            let elapsed_ms = now.saturating_sub(self.latest_step_at);
+            self.busy_us = self.busy_us.saturating_add(elapsed_ms.saturating_mul(TICK_US));
+        }
+        self.latest_step_at = now;
+        self.has_taken_record_since_step = false;
+    }
+
+    fn add_record(&mut self, slot: PartitionSlot, record: &Record<'_>) {
+        let key_len = record.key.map_or(0, <[u8]>::len);
+        let value_len = record.value.map_or(0, <[u8]>::len);
+        self.records += 1;
+        self.bytes += (RECORD_OVERHEAD + key_len + value_len + record.headers.as_bytes().len()) as u64;
+        self.partition_changes += u64::from(self.latest_partition != Some(slot));
+        self.latest_partition = Some(slot);
+        self.has_taken_record_since_step = true;
+    }
+
+    fn decay(&mut self) {
+        if self.records > HISTORY_RECORDS {
+            for sum in [&mut self.bytes, &mut self.partition_changes, &mut self.busy_us] {
+                *sum = sum.saturating_mul(HISTORY_RECORDS).div_ceil(self.records);
+            }
+            self.records = HISTORY_RECORDS;
+        }
+    }
+
+    pub fn records(&self) -> u64 {
+        self.records
+    }
+
+    /// Whether there have been jobs, and none of them took a measurable time.
+    pub fn has_only_instant_jobs(&self) -> bool {
+        self.records > 0 && self.busy_us == 0
+    }
+
+    /// An upper bound for the average time of a job. It allows for a measurement that is off by one tick of the clock.
+    pub fn average_job_us(&self) -> Option<u64> {
+        (self.records > 0).then(|| self.busy_us.saturating_add(TICK_US).div_ceil(self.records))
+    }
+
+    pub fn average_record_len(&self) -> Option<u64> {
+        self.bytes.checked_div(self.records)
+    }
+
+    /// The number of consecutive records that, on average, come from this number of partitions.
+    pub fn records_spanning(&self, partitions: u64) -> Option<u64> {
+        self.records.saturating_mul(partitions).checked_div(self.partition_changes)
+    }
+
+    #[cfg(test)]
+    pub fn of_equal_jobs(records: u64, record_len: u64, job_us: u64, partition_changes: u64) -> Self {
+        let bytes = records * record_len;
+        JobHistory { records, bytes, partition_changes, busy_us: records * job_us, ..Self::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOCK_MS: u32 = 30_000;
+
+    #[test]
+    fn only_locks_from_before_the_last_job_have_to_outlast_the_next() {
+        let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
+        job_time.on_job_started(0);
+        job_time.on_step(28_000, true, || false);
+        assert!(job_time.required_lock_time_ms(u64::from(LOCK_MS), LOCK_MS) > LOCK_MS);
+        assert_eq!(job_time.required_lock_time_ms(28_000 + u64::from(LOCK_MS), LOCK_MS), 0);
+    }
+
+    #[test]
+    fn a_tick_of_the_clock_does_not_make_quick_jobs_slow() {
+        let mut job_time = JobTimeEstimator::WITHOUT_HISTORY;
+        for _ in 0..10 {
+            job_time.on_job_started(7);
+        }
+        job_time.on_step(8, true, || false);
+        assert!(!job_time.is_slow());
+        job_time.on_job_started(8);
+        job_time.on_step(9, false, || false);
+        assert!(job_time.should_step_before_next_job());
+        job_time.on_step(9, true, || false);
+        assert!(job_time.is_slow() && !job_time.should_step_before_next_job());
+    }
+
+    #[test]
+    fn a_long_quick_past_does_not_hide_slow_jobs() {
+        let mut history = JobHistory::of_equal_jobs(10_000_000, 128, 0, 1);
+        assert_eq!(history.average_job_us(), Some(1));
+        history.decay();
+        history.on_step(2000, true);
+        assert!(history.average_job_us() > Some(TICK_US));
+    }
+}

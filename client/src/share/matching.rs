@@ -1,0 +1,138 @@
+//! Matches the records in the buffer with the offsets that this member has acquired.
+//!
+//! The two can differ. A batch may contain other members' records, and an acquired offset may have no record, or a record that
+//! is unreadable or did not fit into the buffer. This file decides what happens to the next acquired offset of a partition.
+
+use super::application::ApplicationState;
+use super::locks::LockState;
+use super::ranges::AcquiredRange;
+use super::sessions::ShareSessions;
+use crate::cluster::{Brokers, Topics};
+use crate::fetched::{Position, Unreadable};
+use crate::slot::PartitionSlot;
+use kafka_view::share::AcknowledgeType;
+
+/// What the record buffer holds while a partition's next offset is matched.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum BufferFront {
+    /// The next record belongs to the partition.
+    OwnRecord,
+    Empty,
+}
+
+/// What happens to the next acquired offsets of a partition. An action covers one range, through `last` at most.
+pub(super) enum OffsetAction {
+    /// The record for the next offset is at the front of the buffer, and the application can have it.
+    HandOver,
+    /// Records that are not this member's have been dropped from the buffer, so the offset has to be matched again.
+    MatchAgain,
+    Wait,
+    /// The consumer acknowledges the offsets itself, and the application does not see them.
+    Skip {
+        last: i64,
+        kind: AcknowledgeType,
+    },
+    /// The application gets an error in place of the records.
+    ReportUnreadable {
+        last: i64,
+        cause: Unreadable,
+    },
+    /// The offsets are first deliveries whose locks have expired, so another member may have them by now.
+    ReportExpired,
+}
+
+/// Decides what happens to the next acquired offset of a partition.
+pub(super) fn next_action(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    slot: PartitionSlot,
+    front: BufferFront,
+) -> OffsetAction {
+    let fetcher = &mut sessions.fetcher;
+    // An error comes first, and a response may be adding ranges or records to the partition.
+    if !fetcher.next_error.is_none() || fetcher.cursors[slot].is_waiting() {
+        return OffsetAction::Wait;
+    }
+    if let Some(problem) = fetcher.cursors[slot].take_refusal() {
+        fetcher.next_error.set(problem.at(&brokers.topics, slot, -1));
+        return OffsetAction::Wait;
+    }
+    let Some(range) = sessions.first_unread_range(slot) else {
+        sessions.fetcher.field.buffer.discard(slot);
+        return if front == BufferFront::OwnRecord { OffsetAction::MatchAgain } else { OffsetAction::Wait };
+    };
+    let partition = &sessions.partitions[slot];
+    let locks = &partition.locks;
+    let should_release = locks.is_given_up() && !range.is_redelivered();
+    if should_release
+        && locks.state() == LockState::Expiring
+        && brokers.context.poll_timer(locks.expires_at()).is_ready()
+    {
+        OffsetAction::ReportExpired
+    } else if locks.is_awaiting_renewal() || !partition.acks.queued().has_room() {
+        OffsetAction::Wait
+    } else if should_release {
+        OffsetAction::Skip { last: i64::MAX, kind: AcknowledgeType::RELEASE }
+    } else if front == BufferFront::OwnRecord {
+        match_buffered_record(sessions, slot, range.first)
+    } else {
+        action_for_missing_record(&brokers.topics, sessions, app, slot, range)
+    }
+}
+
+/// Compares the next record in the buffer with the next acquired offset.
+fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, acquired: i64) -> OffsetAction {
+    let buffer = &mut sessions.fetcher.field.buffer;
+    match buffer.peek_offset() {
+        Some(buffered) if buffered == acquired => return OffsetAction::HandOver,
+        Some(buffered) if buffered > acquired => return action_for_gap(sessions, slot, buffered),
+        Some(_) => {
+            let skipped = buffer.skip(); // the record is another member's
+            if skipped.is_ok() {
+                return OffsetAction::MatchAgain;
+            }
+        }
+        None => {}
+    }
+    sessions.fetcher.seek(slot, Position::at(acquired));
+    OffsetAction::ReportUnreadable { last: acquired, cause: Unreadable::Inconsistent }
+}
+
+/// Decides on the first offset of a range, for which the buffer has no record.
+fn action_for_missing_record(
+    topics: &Topics<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    slot: PartitionSlot,
+    range: AcquiredRange,
+) -> OffsetAction {
+    let has_moved = !sessions.is_attached_to_leader(topics, slot);
+    let cursor = &mut sessions.fetcher.cursors[slot];
+    let read_until = cursor.position().offset;
+    if read_until > range.first {
+        return action_for_gap(sessions, slot, read_until);
+    }
+    if let Some((cause, last)) = cursor.failure().filter(|(_, last)| *last >= range.first) {
+        // Like a record, the error waits for the end of the current job, when its lock is checked again.
+        return if app.wants_records() { OffsetAction::ReportUnreadable { last, cause } } else { OffsetAction::Wait };
+    }
+    let is_deleted = cursor.take_problem().is_some();
+    if is_deleted || (has_moved && !range.is_redelivered()) {
+        // The redelivered records after a deleted one may still exist.
+        let last = if range.is_redelivered() { range.first } else { i64::MAX };
+        return OffsetAction::Skip { last, kind: AcknowledgeType::RELEASE };
+    }
+    cursor.restart(Position::at(range.first)); // a Fetch reads the record
+    OffsetAction::Wait
+}
+
+/// Decides on the acquired offsets below `next_record`, which have no record.
+fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> OffsetAction {
+    let last = next_record - 1;
+    match sessions.fetcher.cursors[slot].failure() {
+        // No checksum covers a base offset. If batches contradict each other, acknowledging a gap could hide records for good.
+        Some((cause @ Unreadable::Inconsistent, _)) => OffsetAction::ReportUnreadable { last, cause },
+        _ => OffsetAction::Skip { last, kind: AcknowledgeType::GAP },
+    }
+}

@@ -1,0 +1,160 @@
+//! Decides which request a share session sends next.
+//!
+//! One pass over the active partitions collects the [`SessionFacts`]. The first rule that applies to them chooses the request.
+
+use super::application::ApplicationState;
+use super::locks::LockState;
+use super::session::ShareRequestKind;
+use super::sessions::ShareSessions;
+use crate::cluster::{Brokers, Context};
+use crate::slot::SocketSlot;
+
+/// How long after the previous request the acknowledgements of quick jobs wait for a ShareFetch that carries them.
+const ACK_LINGER_MS: u64 = 200;
+
+/// Returns the request that the session on a socket should send. The session has no request in flight.
+pub(super) fn choose(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    socket: SocketSlot,
+) -> Option<ShareRequestKind> {
+    let facts = SessionFacts::collect(brokers, sessions, socket)?;
+    let rules = RequestRules { facts, sessions, app, socket };
+    if rules.should_acknowledge_at_once() {
+        Some(ShareRequestKind::Acknowledge)
+    } else if app.is_closing() {
+        Some(ShareRequestKind::Close)
+    } else if rules.should_acquire(brokers.context.now()) {
+        Some(ShareRequestKind::Acquire)
+    } else if rules.should_acknowledge_without_fetch(&mut brokers.context) {
+        Some(ShareRequestKind::Acknowledge)
+    } else if rules.should_close_to_free_moved_partition() {
+        Some(ShareRequestKind::Close)
+    } else if rules.should_refetch() {
+        Some(ShareRequestKind::Refetch)
+    } else {
+        None
+    }
+}
+
+/// The facts about the consumer's records and one session's partitions on which the choice depends.
+#[derive(Default)]
+struct SessionFacts {
+    /// The record buffer has records of any session.
+    has_buffered_records: bool,
+    /// A partition of any session has unread records. Records that wait for their leader do not count, so that they do not
+    /// hold up the other partitions.
+    has_readable_records: bool,
+    has_queued_acks: bool,
+    /// A lock has to be renewed, or a queue of acknowledgements is full.
+    has_urgent_acks: bool,
+    /// The broker's side of the session has a partition, or should have one.
+    has_partitions_to_fetch: bool,
+    /// The next acquired record of a partition is missing from the record buffer.
+    has_records_to_refetch: bool,
+    /// A partition with unread records has moved to another leader, but the broker's side of the session still has it.
+    has_moved_partition_with_unread: bool,
+}
+
+impl SessionFacts {
+    /// Returns `None` if the session has to wait until the application has received the results of its acknowledgements.
+    fn collect(brokers: &Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) -> Option<Self> {
+        let mut facts = SessionFacts {
+            has_buffered_records: sessions.has_buffered_records(),
+            has_partitions_to_fetch: sessions.sockets[socket].has_inactive_partitions(),
+            ..SessionFacts::default()
+        };
+        for slot in sessions.partitions.active_slots() {
+            let partition = &sessions.partitions[slot];
+            facts.has_readable_records |= partition.has_unread() && sessions.is_fetchable(brokers, slot);
+            if !partition.is_attached_to(socket) {
+                continue;
+            }
+            let acks = &partition.acks;
+            if acks.has_sent() {
+                return None;
+            }
+            let needs_renewal = acks.has_queued_renewal() || partition.locks.state() == LockState::RenewalDue;
+            facts.has_queued_acks |= acks.has_queued();
+            facts.has_urgent_acks |= needs_renewal || !acks.queued().has_room();
+            facts.has_partitions_to_fetch |=
+                partition.is_in_broker_session() || sessions.should_be_in_broker_session(brokers, slot);
+            facts.has_records_to_refetch |= sessions.should_refetch(brokers, slot);
+            facts.has_moved_partition_with_unread |=
+                partition.is_in_broker_session_with_unread() && !sessions.is_attached_to_leader(&brokers.topics, slot);
+        }
+        Some(facts)
+    }
+}
+
+/// The conditions under which a session sends each kind of request.
+struct RequestRules<'a, 'm> {
+    facts: SessionFacts,
+    sessions: &'a ShareSessions<'m>,
+    app: &'a ApplicationState,
+    socket: SocketSlot,
+}
+
+impl RequestRules<'_, '_> {
+    /// Whether the application is waiting for a record, and the consumer has none left.
+    fn is_out_of_records(&self) -> bool {
+        self.app.wants_records() && !self.facts.has_buffered_records && !self.facts.has_readable_records
+    }
+
+    /// Urgent acknowledgements come first, and so do all acknowledgements while the application waits for their results.
+    fn should_acknowledge_at_once(&self) -> bool {
+        self.facts.has_urgent_acks || (self.facts.has_queued_acks && self.app.wants_ack_results())
+    }
+
+    /// Records are acquired only when the application has run out of them, because acquiring them starts their locks.
+    fn should_acquire(&self, now: u64) -> bool {
+        self.is_out_of_records()
+            && self.facts.has_partitions_to_fetch
+            && !self.should_yield_socket(now)
+            && !self.should_wait_for_other_session()
+            && self.has_free_range_rows()
+    }
+
+    /// A session whose socket another broker needs acquires no more records while it has locked ones.
+    fn should_yield_socket(&self, now: u64) -> bool {
+        self.sessions.sockets[self.socket].is_socket_contended && self.sessions.has_locked_records(self.socket, now)
+    }
+
+    /// The sessions take turns if the jobs for even one record from each session would outlast a lock.
+    fn should_wait_for_other_session(&self) -> bool {
+        self.app.job_time.would_outlast_lock(self.sessions.open_count(), self.sessions.lock_ms())
+            && self.sessions.has_request(ShareRequestKind::Acquire)
+    }
+
+    fn has_free_range_rows(&self) -> bool {
+        !self.sessions.free_range_rows(self.socket).is_empty()
+    }
+
+    /// Acknowledgements get a request of their own if the ShareFetch that should carry them cannot be sent, if a slow job is
+    /// about to start, or once they have lingered for long enough.
+    fn should_acknowledge_without_fetch(&self, context: &mut Context<'_>) -> bool {
+        if !self.facts.has_queued_acks {
+            return false;
+        }
+        let is_between_slow_jobs = self.app.wants_records() && self.app.job_time.is_slow();
+        let linger_until = self.sessions.sockets[self.socket].sent_at() + ACK_LINGER_MS;
+        self.is_out_of_records() || is_between_slow_jobs || context.poll_timer(linger_until).is_ready()
+    }
+
+    /// Only a ShareFetch can remove a partition from a session, and a ShareFetch needs free rows in the range table. Without
+    /// them, the session has to close before the partition can join the session of its new leader.
+    fn should_close_to_free_moved_partition(&self) -> bool {
+        self.is_out_of_records() && self.facts.has_moved_partition_with_unread && !self.has_free_range_rows()
+    }
+
+    /// One session at a time fetches missing records, into an empty buffer. No lock is renewed during that Fetch, and with
+    /// slow jobs the need for a renewal is known only just before the next job.
+    fn should_refetch(&self) -> bool {
+        let are_locks_checked = self.app.wants_records() || !self.app.job_time.is_slow();
+        self.facts.has_records_to_refetch
+            && !self.facts.has_buffered_records
+            && are_locks_checked
+            && !self.sessions.has_request(ShareRequestKind::Refetch)
+    }
+}

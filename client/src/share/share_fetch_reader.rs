@@ -1,0 +1,328 @@
+//! Reads a ShareFetch response, which can have any size, as a stream of events.
+//!
+//! For each partition, the records come first and go into the record buffer as far as they fit. The acquired ranges follow,
+//! and go into the range table. Once the reader has started on a response, it never waits for the application, because
+//! heartbeat responses may follow on the same connection.
+
+use super::application::ApplicationState;
+use super::idle_poll;
+use super::locks::AcquisitionLocks;
+use super::ranges::{AcquiredRange, RangeRows};
+use super::receipt::{MALFORMED, error_code_to_result};
+use super::sessions::ShareSessions;
+use super::slow_response::SlowResponseDetector;
+use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket};
+use crate::connection::response_events;
+use crate::error::{Error, Resource};
+use crate::fetched::{INITIAL_LEN, Position};
+use crate::slot::{PartitionSlot, SocketSlot};
+use core::task::{Poll, ready};
+use kafka_view::events::Next;
+use kafka_view::messages::share_fetch::{ShareFetchResponseEvent as Event, ShareFetchResponseView};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Uuid};
+
+const API: ApiKey = ApiKey::SHARE_FETCH;
+
+/// A response may take the lock duration divided by this number, because the jobs need half of that duration.
+pub(super) const RESPONSES_PER_LOCK: u32 = 4;
+
+/// Reads one ShareFetch response at a time: the response that has the record buffer.
+pub(super) struct ShareFetchReader {
+    summary: ShareFetchSummary,
+    /// The rows of the range table that the response can still fill.
+    free_rows: RangeRows,
+    /// The last acquired offset of the current partition, or -1.
+    last_offset: i64,
+    /// When the locks on the response's records expire.
+    locked_until: u64,
+    slow_response: SlowResponseDetector,
+    /// The ID of the current topic.
+    topic_id: Uuid,
+    events: Option<ChunkedEvents<ShareFetchResponseView<'static>>>,
+}
+
+/// What the partitions of a ShareFetch response have shown so far. The reader acts on it at the end of the response.
+struct ShareFetchSummary {
+    has_acquired_records: bool,
+    /// Whether the response has an error for a partition that the session should not have.
+    has_error_for_unknown_partition: bool,
+    /// The latest error of a partition, with the backoff from that partition's earlier failures.
+    partition_error: Option<(ErrorCode, Backoff)>,
+}
+
+impl ShareFetchSummary {
+    const EMPTY: Self = ShareFetchSummary {
+        has_acquired_records: false,
+        has_error_for_unknown_partition: false,
+        partition_error: None,
+    };
+}
+
+impl ShareFetchReader {
+    pub const fn new() -> Self {
+        ShareFetchReader {
+            summary: ShareFetchSummary::EMPTY,
+            free_rows: RangeRows::EMPTY,
+            last_offset: -1,
+            locked_until: 0,
+            slow_response: SlowResponseDetector::new(0, 0),
+            topic_id: Uuid::ZERO,
+            events: None,
+        }
+    }
+
+    /// Whether the latest response has acquired records.
+    pub fn has_acquired_records(&self) -> bool {
+        self.summary.has_acquired_records
+    }
+
+    /// Reads what has arrived of the response for `ticket`. The result is the response's error code.
+    pub fn poll_response(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        app: &ApplicationState,
+        ticket: Ticket,
+    ) -> Poll<Result<ErrorCode, Error>> {
+        let socket = ticket.socket();
+        ticket.poll(brokers, |brokers, arriving| {
+            ready!(poll_room_for_whole_batches(brokers, sessions, app, socket));
+            let is_new_response = ready!(sessions.fetcher.poll_claim(&brokers.links, ticket));
+            if is_new_response {
+                self.start_response(brokers, sessions, socket, arriving);
+            }
+            let result = self.read_events(brokers, sessions, ticket);
+            if result.is_pending() {
+                self.check_transfer_rate(brokers, sessions, app, socket, arriving)?;
+            }
+            result
+        })
+    }
+
+    fn start_response(
+        &mut self,
+        brokers: &Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        socket: SocketSlot,
+        arriving: Arriving,
+    ) {
+        sessions.sockets[socket].is_awaiting_whole_batches = false;
+        self.summary = ShareFetchSummary::EMPTY;
+        self.free_rows = sessions.free_range_rows(socket);
+        self.slow_response = SlowResponseDetector::new(arriving.len, brokers.context.now());
+        self.events = response_events(arriving.len, arriving.version);
+    }
+
+    /// Fails a response whose locks would expire before it has arrived. That helps only if a smaller response is possible.
+    fn check_transfer_rate(
+        &mut self,
+        brokers: &Brokers<'_>,
+        sessions: &ShareSessions<'_>,
+        app: &ApplicationState,
+        socket: SocketSlot,
+        arriving: Arriving,
+    ) -> Result<(), Error> {
+        let period_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
+        let smallest_response_len = sessions.fetcher.field.batch_len().max(INITIAL_LEN) as usize;
+        if arriving.len / 2 <= smallest_response_len || period_ms == 0 {
+            return Ok(());
+        }
+        let unread_len = brokers.links[socket].connection.unread_len();
+        let now = brokers.context.now();
+        let is_too_slow =
+            self.slow_response.check_too_slow(&app.job_time, unread_len, now, period_ms, self.locked_until);
+        if is_too_slow { Err(Error::TimedOut) } else { Ok(()) }
+    }
+
+    fn read_events(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        ticket: Ticket,
+    ) -> Poll<Result<ErrorCode, Error>> {
+        let socket = ticket.socket();
+        let can_wait_for_room = false;
+        loop {
+            ready!(sessions.fetcher.poll_records(&mut brokers.links, socket, None, can_wait_for_room));
+            let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.links[socket].connection.window());
+            let (event, records_len) = match &next {
+                Ok((Next::Event(event), records_len)) => (event, *records_len),
+                Ok((Next::End, _)) => return Poll::Ready(Ok(self.finish_response(brokers, sessions, socket))),
+                Ok(_) => return Poll::Pending,
+                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+            };
+            sessions.fetcher.field.start(records_len);
+            match event {
+                Event::ShareFetchResponse(part) if part.is_start() => {
+                    let code = part.error_code().unwrap_or_default();
+                    let lock_ms = part.acquisition_lock_timeout_ms().unwrap_or(0);
+                    let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
+                    ticket.throttle(brokers, throttle_time_ms);
+                    if !code.is_ok() {
+                        return Poll::Ready(Ok(code));
+                    }
+                    sessions.set_lock_ms(lock_ms);
+                    self.locked_until = estimate_lock_expiry(brokers, sessions, socket);
+                    sessions.sockets[socket].is_socket_contended = brokers.links[socket].is_draining();
+                }
+                Event::ShareFetchableTopicResponse(part) => self.topic_id = part.topic_id().unwrap_or(self.topic_id),
+                Event::PartitionData(part) => {
+                    let is_end = part.is_end();
+                    if let (Some(index), Some(code), Some(ack_code)) =
+                        (part.partition_index(), part.error_code(), part.acknowledge_error_code())
+                    {
+                        match sessions.find_partition(&brokers.topics, socket, &self.topic_id, index) {
+                            Some(slot) => {
+                                sessions.on_ack_result(slot, error_code_to_result(ack_code));
+                                self.start_partition(brokers, sessions, socket, slot, code);
+                            }
+                            None => self.summary.has_error_for_unknown_partition |= !code.is_ok(),
+                        }
+                    }
+                    if let Some(slot) = sessions.fetcher.partition().filter(|_| is_end) {
+                        sessions.fetcher.set_partition(None);
+                        self.finish_partition(sessions, slot);
+                    }
+                }
+                // If the partition was not asked for, the locks on its records are left to expire.
+                Event::AcquiredRecords(part) => {
+                    if let (Some(slot), Some(acquired)) = (sessions.fetcher.partition(), part.whole()) {
+                        let range = AcquiredRange {
+                            first: acquired.first_offset,
+                            last: acquired.last_offset,
+                            delivery_count: acquired.delivery_count,
+                        };
+                        self.add_range(brokers, sessions, slot, range)?;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Handles the error `code` of a partition, or prepares to store its records unless it still has unread ones.
+    fn start_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        socket: SocketSlot,
+        slot: PartitionSlot,
+        code: ErrorCode,
+    ) {
+        let partition = &mut sessions.partitions[slot];
+        let cursor = &mut sessions.fetcher.cursors[slot];
+        if !code.is_ok() {
+            self.summary.partition_error = Some((code, cursor.backoff));
+            let refusal = Refusal::new(API, code);
+            refusal.trace_for(brokers, socket, slot);
+            cursor.refused(brokers, refusal);
+        } else if !partition.has_unread() {
+            partition.unread = self.free_rows.empty_at_start();
+            partition.locks = AcquisitionLocks::held_until(self.locked_until);
+            cursor.restart(Position::at(partition.predicted_offset()));
+            cursor.wait_for(socket);
+            cursor.backoff = Backoff::NONE;
+            self.last_offset = -1;
+            sessions.fetcher.set_partition(Some(slot));
+        }
+    }
+
+    fn add_range(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sessions: &mut ShareSessions<'_>,
+        slot: PartitionSlot,
+        range: AcquiredRange,
+    ) -> Result<(), Error> {
+        let is_valid = self.last_offset < range.first && range.first <= range.last && range.last < i64::MAX;
+        self.last_offset = range.last;
+        if !is_valid {
+            return Err(MALFORMED);
+        }
+        self.summary.has_acquired_records = true;
+        let stored = sessions.ranges.push(&mut sessions.partitions[slot].unread, &mut self.free_rows, range);
+        // Only a broker that exceeds `max_records` fills the table. The locks on the excess records are left to expire.
+        if stored.is_err() {
+            let error = Resource::MaxRecords.needs(sessions.config().ranges_per_session() + 1);
+            warn_if!(
+                brokers.take_topic_warning(brokers.topics[slot].topic, error),
+                "{}: offsets {} to {} are dropped: {}",
+                brokers.topics.describe(slot),
+                range.first,
+                range.last,
+                error
+            );
+            brokers.context.report(error);
+        }
+        Ok(())
+    }
+
+    /// Makes a partition's records available. If its first acquired records were dropped, they are fetched again.
+    pub fn finish_partition(&self, sessions: &mut ShareSessions<'_>, slot: PartitionSlot) {
+        let cursor = &mut sessions.fetcher.cursors[slot];
+        cursor.stop_waiting();
+        let stored_until = cursor.position().offset;
+        let Some(range) = sessions.first_unread_range(slot) else { return };
+        let has_dropped_records =
+            sessions.partitions[slot].update_prediction(range.first, self.last_offset, stored_until);
+        if has_dropped_records {
+            sessions.fetcher.seek(slot, Position::at(range.first));
+        }
+    }
+
+    /// Acts on the summary of a complete response, and returns the response's error code.
+    fn finish_response(
+        &self,
+        brokers: &mut Brokers<'_>,
+        sessions: &ShareSessions<'_>,
+        socket: SocketSlot,
+    ) -> ErrorCode {
+        let summary = &self.summary;
+        let has_records = summary.has_acquired_records || idle_poll::may_have_found_records(brokers, sessions, socket);
+        brokers.links[socket].connection.end_long_poll(has_records);
+        if summary.has_acquired_records {
+            // More jobs may follow, and an idle poll would cost each of them a round trip.
+            brokers.links[socket].postpone_idle_poll(brokers.context.now());
+        } else if let Some((code, backoff)) = &summary.partition_error {
+            // This may replace the connection, so it waits for a response without records, which would be released.
+            brokers.doubt_leader(Some(socket), *code, backoff);
+        }
+        // Another connection of this member has reached the same broker, and replaced the session.
+        let is_replaced =
+            summary.has_error_for_unknown_partition && !sessions.has_locked_records(socket, brokers.context.now());
+        if is_replaced { ErrorCode::SHARE_SESSION_NOT_FOUND } else { ErrorCode::NONE }
+    }
+}
+
+/// When the locks of the response that starts on a socket expire.
+fn estimate_lock_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
+    let session = &sessions.sockets[socket];
+    let wait_ends_at = match session.idle_poll() {
+        Some(_) => idle_poll::earliest_expiry(brokers, sessions, socket),
+        None => session.sent_at() + u64::from(sessions.config().max_wait_ms),
+    };
+    // The response may have waited in the socket while the application was busy.
+    let acquired_at = brokers.context.now().min(wait_ends_at);
+    acquired_at + u64::from(sessions.lock_ms())
+}
+
+/// Leaves a response with whole batches in its socket while a quick application works on another broker's records.
+///
+/// The batches would not fit beside those records, and would be transferred twice. Their locks are running, so the wait ends
+/// after a quarter of a lock.
+fn poll_room_for_whole_batches(
+    brokers: &mut Brokers<'_>,
+    sessions: &mut ShareSessions<'_>,
+    app: &ApplicationState,
+    socket: SocketSlot,
+) -> Poll<()> {
+    let has_whole_batches = app.may_acquire_whole_batches() && sessions.sockets[socket].is_awaiting_whole_batches;
+    if !has_whole_batches || !sessions.has_buffered_records() || app.wants_ack_results() {
+        return Poll::Ready(());
+    }
+    // A slow job does not start before the session has sent its acknowledgements, for which it has to read this response.
+    if app.job_time.is_slow() && sessions.has_locked_records(socket, brokers.context.now()) {
+        return Poll::Ready(());
+    }
+    brokers.context.poll_timer(sessions.sockets[socket].sent_at() + u64::from(sessions.lock_ms() / 4))
+}
