@@ -7,6 +7,7 @@
 // group consumer choose the partitions.
 mod assignment;
 mod config;
+mod due;
 mod leaders;
 mod managed;
 mod memory;

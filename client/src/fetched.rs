@@ -9,7 +9,6 @@
 //! of such a batch before their checksum instead.
 
 mod aborted;
-mod agenda;
 mod allowance;
 mod answers;
 mod buffer;
@@ -34,7 +33,6 @@ mod tests;
 mod unreadable;
 
 pub(crate) use aborted::Aborted;
-pub(crate) use agenda::Shelf;
 pub(crate) use allowance::{Allowance, INITIAL_LEN};
 pub(crate) use answers::Answers;
 pub use consume_error::{ConsumeError, TopicName};

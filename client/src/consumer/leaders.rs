@@ -2,11 +2,12 @@
 
 mod sessions;
 
+use super::due::DueIter;
 use super::positions::Positions;
 use crate::cluster::{Brokers, Channel, DEFAULT_WAIT_MS, Lane, Refusal, Ticket, Topics};
 use crate::error::Error;
 use crate::fetched::{Aborted, Allowance, Answers, FETCH_PARTITION_LEN, Limits, Position, Selection, Session};
-use crate::platform::{HostOnly, IS_HOST};
+use crate::platform::HostOnly;
 use crate::slot::{PartitionSlot, Slot, SocketSlot, Table};
 use core::task::{Poll, ready};
 use kafka_view::ApiKey;
@@ -65,7 +66,7 @@ impl<'m> Leaders<'m> {
         self.review(brokers, positions);
         self.ask_all(brokers, positions, Request::ListOffsets, false);
         if wants_records {
-            let is_lazy = positions.find_record().is_some() && !self.is_fetching_ahead(brokers, positions);
+            let is_lazy = positions.find_record().is_some() && !self.is_fetching_ahead(positions);
             self.ask_all(brokers, positions, Request::Fetch, is_lazy);
             if !is_lazy {
                 self.poll_sessions(brokers, positions);
@@ -75,16 +76,16 @@ impl<'m> Leaders<'m> {
 
     /// Whether more records may reach the buffer before it is empty. Otherwise the partitions at their end wait for that, so
     /// that no long poll is in the way of the next commit.
-    fn is_fetching_ahead(&self, brokers: &Brokers<'_>, positions: &Positions<'_>) -> bool {
-        let mut due = positions.fetcher.due(&brokers.topics).map(|place| positions.fetcher.slot_at(place));
+    fn is_fetching_ahead(&self, positions: &Positions<'_>) -> bool {
+        let mut due = positions.due.iter();
         self.leaders.iter().any(|leader| leader.request.is_some())
             || due.any(|slot| positions.partitions[slot].is_read() && !positions.fetcher.cursors[slot].is_at_end())
     }
 
     /// Sends `request` to each leader that has a partition ready for it. If it `is_lazy`, one at its end does not count.
     fn ask_all(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, request: Request, is_lazy: bool) {
-        for place in positions.fetcher.due(&brokers.topics) {
-            let slot = positions.fetcher.slot_at(place);
+        let mut due = DueIter::new();
+        while let Some(slot) = due.next(&positions.due) {
             if next_request(positions, slot, brokers.context.now()) == Some(request)
                 && !(is_lazy && positions.fetcher.cursors[slot].is_at_end())
             {
@@ -107,8 +108,7 @@ impl<'m> Leaders<'m> {
         }
         let topics = &brokers.topics;
         let cost: &dyn Fn(_) -> _ = &|slot| cost(topics, positions, slot, (leader, request), now);
-        let first =
-            self.longest_waiting(topics, positions, cost).map_or(slot, |place| positions.fetcher.slot_at(place));
+        let first = self.longest_waiting(positions, cost).unwrap_or(slot);
         let selection = Selection::new(topics, first, positions.fetcher.budget(), cost);
         let ticket = match request {
             Request::Fetch => self.fetch(brokers, positions, (socket, leader), &selection),
@@ -117,23 +117,23 @@ impl<'m> Leaders<'m> {
         self.leaders[socket].request = ticket.map(|ticket| (ticket, request));
     }
 
-    /// The place of the partition that comes first in a request.
+    /// The partition that comes first in a request.
     ///
     /// Only the first partition with records gets a batch above the limits, so each takes its turn at the front.
     fn longest_waiting(
         &self,
-        topics: &Topics<'_>,
         positions: &Positions<'_>,
         cost: &dyn Fn(PartitionSlot) -> usize,
-    ) -> Option<usize> {
-        let (mut first, mut longest) = (None, 0);
-        for place in positions.fetcher.due(topics) {
-            let slot = positions.fetcher.slot_at(place);
+    ) -> Option<PartitionSlot> {
+        let mut first: Option<PartitionSlot> = None;
+        let mut longest = 0;
+        for slot in positions.due.iter() {
             let waited = self.turn.wrapping_sub(positions.partitions[slot].turn());
             // Of equals, the lowest slot comes first, because a request goes on through the table from there.
-            let is_lower = || first.is_some_and(|first| slot.index() < positions.fetcher.slot_at(first).index());
-            if (waited > longest || IS_HOST && waited == longest && is_lower()) && cost(slot) > 0 {
-                (first, longest) = (Some(place), waited);
+            let wins_tie = waited == longest && first.is_some_and(|first| slot.index() < first.index());
+            if (waited > longest || wins_tie) && cost(slot) > 0 {
+                first = Some(slot);
+                longest = waited;
             }
         }
         first
@@ -152,7 +152,7 @@ impl<'m> Leaders<'m> {
         let (mut has_led, mut previous) = (false, 0);
         for slot in selection.slots() {
             // Those from the start of the table have come later than those from its end.
-            if IS_HOST && slot.index() < core::mem::replace(&mut previous, slot.index()) {
+            if slot.index() < core::mem::replace(&mut previous, slot.index()) {
                 self.turn = self.turn.wrapping_add(1);
             }
             if positions.fetcher.cursors[*slot].is_at_end() || !core::mem::replace(&mut has_led, true) {
@@ -203,7 +203,9 @@ impl<'m> Leaders<'m> {
             Some((ticket, Request::Fetch)) => {
                 let aborted = positions.config().read_committed.then_some(&mut self.aborted);
                 let response_len = self.allowance.get().and_then(|_| ticket.response_len(&brokers.links));
-                positions.fetcher.poll_fetch(brokers, ticket, aborted, can_wait).map(|id| {
+                let on_partition = |slot| positions.due.insert(slot);
+                positions.fetcher.poll_response(brokers, ticket, aborted, can_wait, on_partition).map(|id| {
+                    positions.on_request_ended(brokers, ticket);
                     self.measure(brokers, socket, response_len);
                     if let Some(session) = self.leaders[socket].session.get_mut() {
                         session.answered(id);
@@ -254,7 +256,7 @@ fn cost(
 fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
     let (config, now) = (positions.config(), brokers.context.now());
     let wait_ms = brokers.idle_wait_if_ready(socket, config.idle_wait_ms, config.group.is_some())?;
-    let mut due = positions.fetcher.due(&brokers.topics).map(|place| positions.fetcher.slot_at(place));
+    let mut due = positions.due.iter();
     let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
         && config.min_bytes == 1
         && !positions.has_query()
@@ -308,7 +310,7 @@ fn poll_offsets(
         }
     }));
     for answer in answers.iter() {
-        positions.fetcher.touch(answer.slot);
+        positions.due.insert(answer.slot);
         let cursor = &mut positions.fetcher.cursors[answer.slot];
         if !cursor.waits_for(socket) {
             continue;
@@ -324,6 +326,6 @@ fn poll_offsets(
             failed(answer.slot, refusal.error());
         }
     }
-    positions.fetcher.finish(brokers, ticket);
+    positions.on_request_ended(brokers, ticket);
     Poll::Ready(())
 }

@@ -78,7 +78,7 @@ impl<'m> Consumer<'m> {
 
     /// Adds the positions that have moved to the commit, or `all`. `unfinished` replaces the position of one partition.
     pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, Position)>, all: bool) {
-        self.positions.settle(&self.cluster.brokers.topics);
+        self.positions.settle();
         for slot in self.cluster.brokers.topics.partition_slots() {
             let position = match unfinished {
                 Some((held, position)) if held == slot => Some(position),

@@ -2,6 +2,7 @@
 
 use super::assignment::{Assignment, Topic};
 use super::config::ConsumerConfig;
+use super::due::DuePartitions;
 use super::leaders::{Leader, Leaders};
 use super::partition::Partition;
 use super::positions::Positions;
@@ -11,7 +12,7 @@ use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
-use crate::slot::TableStorage;
+use crate::slot::{ReadyLink, ReadySet, TableStorage};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
@@ -28,6 +29,8 @@ pub struct Memory<
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: TableStorage<Cursor, PARTITIONS>,
     partitions: TableStorage<Partition, PARTITIONS>,
+    due: TableStorage<ReadyLink, PARTITIONS>,
+    blocked: TableStorage<ReadyLink, PARTITIONS>,
     offsets: TableStorage<GroupOffset, PARTITIONS>,
     topics: TableStorage<Topic, TOPICS>,
     requests: TableStorage<Leader, SOCKETS>,
@@ -41,6 +44,8 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(Cursor::NEW),
             partitions: TableStorage::filled(Partition::VACANT),
+            due: TableStorage::filled(ReadyLink::NONE),
+            blocked: TableStorage::filled(ReadyLink::NONE),
             offsets: TableStorage::filled(GroupOffset::NEW),
             topics: TableStorage::filled(Topic::NEW),
             requests: TableStorage::from_fn(|| Leader::IDLE),
@@ -67,6 +72,8 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
+        memory.due.reserve(limits::PARTITIONS, || ReadyLink::NONE);
+        memory.blocked.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
         memory.requests.reserve(limits::SOCKETS, || Leader::IDLE);
@@ -103,10 +110,14 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             layout.records,
             self.extras.codecs(),
         );
+        let due = DuePartitions::new(
+            ReadySet::new(self.due.table(invalid_slot)?),
+            ReadySet::new(self.blocked.table(invalid_slot)?),
+        );
         Ok((
             core.into_cluster(&config.client, entropy)?,
             Assignment::new(self.topics.table(invalid_slot)?),
-            Positions::new(config, self.partitions.table(invalid_slot)?, fetcher),
+            Positions::new(config, self.partitions.table(invalid_slot)?, fetcher, due),
             Leaders::new(self.requests.table(invalid_slot)?),
             Offsets::new(self.offsets.table(invalid_slot)?),
         ))

@@ -1,12 +1,12 @@
 //! Hands over the records of each partition in order, and the errors that follow them.
 
 use super::config::{ConsumerConfig, Reset, Start};
+use super::due::{DueIter, DuePartitions};
 use super::partition::{Listing, Partition, Place};
-use crate::cluster::{Brokers, Context, Refusal, Topics};
+use crate::cluster::{Brokers, Context, Refusal, Ticket, Topics};
 use crate::coordination::Committed;
 use crate::error::Error;
-use crate::fetched::{ConsumeError, Fetcher, Position, Problem, ResetCause};
-use crate::platform::IS_HOST;
+use crate::fetched::{AssignedBy, ConsumeError, Fetcher, Position, Problem, ResetCause};
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use core::task::Poll;
@@ -46,6 +46,9 @@ pub(super) struct Positions<'m> {
     /// Until this time, unreported resets wait for their commits.
     pub report_resets_at: u64,
     pub fetcher: Fetcher<'m>,
+    pub due: DuePartitions<'m>,
+    /// The revision of the topics in the latest round.
+    revision: Option<u64>,
 }
 
 impl<'m> Positions<'m> {
@@ -53,9 +56,10 @@ impl<'m> Positions<'m> {
         config: &'m ConsumerConfig<'m>,
         partitions: Table<'m, PartitionSlot, Partition>,
         mut fetcher: Fetcher<'m>,
+        due: DuePartitions<'m>,
     ) -> Self {
         fetcher.batch_mode = config.batch_mode;
-        Positions { config, partitions, query: None, report_resets_at: 0, fetcher }
+        Positions { config, partitions, query: None, report_resets_at: 0, fetcher, due, revision: None }
     }
 
     pub fn config(&self) -> &'m ConsumerConfig<'m> {
@@ -64,6 +68,29 @@ impl<'m> Positions<'m> {
 
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
         self.fetcher.set_decompressor(decompressor);
+    }
+
+    /// Starts a round. Returns whether the topics may have changed since the previous one.
+    pub fn begin(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> bool {
+        self.fetcher.next_error.check_topics(brokers, assigned_by);
+        let revision = brokers.topics.revision();
+        let has_changed = revision.is_none() || revision != self.revision;
+        if has_changed {
+            self.revision = revision;
+            for slot in brokers.topics.partition_slots() {
+                self.due.insert(slot);
+            }
+        }
+        for slot in self.due.iter() {
+            let _ = brokers.context.poll_timer(self.fetcher.cursors[slot].backoff.until()); // for the wake-up
+        }
+        has_changed
+    }
+
+    /// Makes the blocked partitions due. Those that the request has left unanswered back off.
+    pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+        self.due.on_request_ended();
+        self.fetcher.finish(brokers, ticket, self.due.iter());
     }
 
     // Moving
@@ -86,28 +113,32 @@ impl<'m> Positions<'m> {
     pub fn move_to(&mut self, slot: PartitionSlot, position: Position) {
         self.partitions[slot].move_to(position);
         self.fetcher.seek(slot, position);
+        self.due.insert(slot);
     }
 
     pub fn restart(&mut self, slot: PartitionSlot, start: Start) {
         let position = self.partitions[slot].restart(start);
         self.fetcher.seek(slot, position);
+        self.due.insert(slot);
     }
 
     pub fn remove(&mut self, slot: PartitionSlot) {
         self.partitions[slot] = Partition::VACANT;
         self.fetcher.remove(slot);
+        self.due.insert(slot);
     }
 
     pub fn pause(&mut self, slot: PartitionSlot) {
         self.partitions[slot].set_paused(true);
         if let Some(position) = self.partitions[slot].position() {
             self.fetcher.rewind(slot, position);
+            self.due.insert(slot);
         }
     }
 
     pub fn resume(&mut self, slot: PartitionSlot) {
         self.partitions[slot].set_paused(false);
-        self.fetcher.touch(slot);
+        self.due.insert(slot);
     }
 
     /// Continues after unreadable records, unless the position has moved since.
@@ -119,10 +150,10 @@ impl<'m> Positions<'m> {
     }
 
     /// Moves the positions past markers, aborted records and compacted offsets, unless records are waiting.
-    pub fn settle(&mut self, topics: &Topics<'_>) {
+    pub fn settle(&mut self) {
         if self.find_record().is_none() {
-            for place in self.fetcher.due(topics) {
-                let slot = self.fetcher.slot_at(place);
+            let mut due = DueIter::new();
+            while let Some(slot) = due.next(&self.due) {
                 let partition = &mut self.partitions[slot];
                 if partition.position().is_some() {
                     partition.move_to(self.fetcher.cursors[slot].position());
@@ -135,12 +166,12 @@ impl<'m> Positions<'m> {
     pub fn topic_recreated(&mut self, slot: PartitionSlot) {
         self.partitions[slot].orphan();
         self.fetcher.cursors[slot].disown();
-        self.fetcher.touch(slot);
+        self.due.insert(slot);
     }
 
     pub fn check_orphans(&mut self, brokers: &Brokers<'_>) {
-        for place in self.fetcher.due(&brokers.topics) {
-            let slot = self.fetcher.slot_at(place);
+        let mut due = DueIter::new();
+        while let Some(slot) = due.next(&self.due) {
             let (partition, cursor) = (&self.partitions[slot], &mut self.fetcher.cursors[slot]);
             if partition.is_orphaned() && cursor.is_free(brokers.context.now()) {
                 cursor.raise(Problem::OutOfRange);
@@ -197,7 +228,6 @@ impl<'m> Positions<'m> {
     /// Starts to look up the end of each partition, and its committed offset if there is a group.
     pub fn start_query(&mut self) {
         self.query = Some(Ok(()));
-        self.fetcher.touch_all();
         self.partitions.slots().for_each(|slot| self.join_query(slot));
     }
 
@@ -205,6 +235,7 @@ impl<'m> Positions<'m> {
     pub fn join_query(&mut self, slot: PartitionSlot) {
         if self.has_query() {
             self.partitions[slot].query(self.config.group.is_some());
+            self.due.insert(slot);
         }
     }
 
@@ -224,8 +255,8 @@ impl<'m> Positions<'m> {
 
     /// Whether any partition may need its committed offset.
     pub fn has_lookups(&self, brokers: &Brokers<'_>) -> bool {
-        let mut due = self.fetcher.due(&brokers.topics).map(|place| self.fetcher.slot_at(place));
-        !IS_HOST || due.any(|slot| self.needs_committed(slot, brokers.context.now()))
+        let mut due = self.due.iter();
+        due.any(|slot| self.needs_committed(slot, brokers.context.now()))
     }
 
     pub fn needs_committed(&self, slot: PartitionSlot, now: u64) -> bool {
@@ -236,7 +267,7 @@ impl<'m> Positions<'m> {
 
     /// Takes the group's offset of a partition.
     pub fn looked_up(&mut self, context: &mut Context<'_>, slot: PartitionSlot, result: Result<Committed, Error>) {
-        self.fetcher.touch(slot);
+        self.due.insert(slot);
         let partition = &mut self.partitions[slot];
         match (result, partition.committed_found()) {
             (Err(error), true) => self.fail_query(error),
@@ -329,10 +360,11 @@ impl<'m> Positions<'m> {
     /// Deals with the problems of partitions while no record is waiting. Ready once one has to be reported.
     #[inline(never)] // keeps the path of a record short
     pub fn poll_error(&mut self, brokers: &mut Brokers<'_>) -> Poll<()> {
-        self.settle(&brokers.topics);
-        for place in self.fetcher.due(&brokers.topics) {
+        self.settle();
+        let mut due = DueIter::new();
+        while let Some(slot) = due.next(&self.due) {
             if self.fetcher.next_error.is_none() {
-                self.resolve_problem(brokers, self.fetcher.slot_at(place));
+                self.resolve_problem(brokers, slot);
             }
         }
         self.fetcher.next_error.poll(&mut brokers.context)
@@ -355,6 +387,7 @@ impl<'m> Positions<'m> {
             // The leader never had our epoch. The next Fetch compares an earlier one.
             (Problem::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
                 self.partitions[slot].move_to(Position { offset, leader_epoch });
+                self.due.insert(slot);
                 return self.fetcher.rewind(slot, Position { offset, leader_epoch });
             }
             (Problem::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {

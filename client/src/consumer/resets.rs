@@ -4,6 +4,7 @@
 //! `Reset::Latest` also commits past the records that the log still has.
 
 use super::config::Reset;
+use super::due::DueIter;
 use super::positions::Positions;
 use crate::cluster::Brokers;
 use crate::coordination::Offsets;
@@ -17,8 +18,8 @@ pub(super) fn commit(brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, o
         return;
     }
     let mut is_pending = false;
-    for place in positions.fetcher.due(&brokers.topics) {
-        let slot = positions.fetcher.slot_at(place);
+    let mut due = DueIter::new();
+    while let Some(slot) = due.next(&positions.due) {
         is_pending |= poll_commit(brokers, positions, offsets, slot).is_pending();
     }
     if !is_pending {

@@ -2,6 +2,7 @@
 
 use super::assignment::Assignment;
 use super::config::{ConsumerConfig, Start};
+use super::due::DueIter;
 use super::leaders::{Leaders, Request, next_request};
 use super::memory::Memory;
 use super::partition::Place;
@@ -265,7 +266,7 @@ impl Consumer<'_> {
     /// The configuration has no group.
     pub fn commit(&mut self) -> Result<(), Error> {
         self.positions.config().group.ok_or(Invalid::Group)?;
-        self.positions.settle(&self.cluster.brokers.topics);
+        self.positions.settle();
         self.wants_records = false;
         self.offsets.start_commit();
         let is_awaited = |start| self.has_new_start && start != Start::Committed;
@@ -369,7 +370,7 @@ impl Consumer<'_> {
     /// Returns whether the topics may have changed since the previous round.
     pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) -> bool {
         self.cluster.begin(now);
-        let has_changed = self.positions.fetcher.begin(&mut self.cluster.brokers, assigned_by);
+        let has_changed = self.positions.begin(&mut self.cluster.brokers, assigned_by);
         if has_changed {
             self.check_topic_ids(recreated);
         }
@@ -438,8 +439,8 @@ impl Consumer<'_> {
 
     fn check_partitions(&mut self) {
         let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
-        for place in positions.fetcher.due(&brokers.topics) {
-            let slot = positions.fetcher.slot_at(place);
+        let mut due = DueIter::new();
+        while let Some(slot) = due.next(&positions.due) {
             if self.wants_records && next_request(positions, slot, brokers.context.now()) == Some(Request::Fetch) {
                 positions.check_leader_epoch(brokers, slot);
             }

@@ -6,7 +6,7 @@ use super::progress::{Position, Progress};
 use super::unreadable::Unreadable;
 use crate::cluster::{Backoff, Brokers, Refusal};
 use crate::platform::HostOnly;
-use crate::slot::{PartitionSlot, SocketSlot};
+use crate::slot::SocketSlot;
 use kafka_view::{ApiKey, ErrorCode};
 
 #[derive(Clone, Copy)]
@@ -20,7 +20,6 @@ pub(crate) struct Cursor {
     /// See [`Aborted`](super::Aborted).
     focus: i64,
     listed: HostOnly<Listed>,
-    pub(super) seat: Seat,
 }
 
 /// What the session of a socket knows of a partition.
@@ -40,19 +39,6 @@ pub(super) enum Knowledge {
     Foreign,
 }
 
-/// The share of the [agenda](super::agenda)'s order that the cursor in row N stores. A blank row is in its own place.
-#[derive(Clone, Copy)]
-pub(super) struct Seat {
-    /// The slot in place N.
-    pub occupant: HostOnly<PartitionSlot>,
-    /// The place of slot N, as the row that stores it.
-    pub place: HostOnly<PartitionSlot>,
-}
-
-impl Seat {
-    pub const OWN: Self = Seat { occupant: HostOnly::NONE, place: HostOnly::NONE };
-}
-
 impl Cursor {
     pub const NEW: Self = Cursor {
         socket: None,
@@ -61,7 +47,6 @@ impl Cursor {
         end: -1,
         focus: -1,
         listed: HostOnly::NONE,
-        seat: Seat::OWN,
     };
 
     /// Every wanted record below this position has entered the buffer.
@@ -98,7 +83,7 @@ impl Cursor {
     /// Makes room for another partition.
     pub(super) fn vacate(&mut self) {
         self.disown();
-        *self = Cursor { listed: self.listed, seat: self.seat, ..Self::NEW };
+        *self = Cursor { listed: self.listed, ..Self::NEW };
     }
 
     /// Notes that the application has taken a provisional record, and returns the verified position.

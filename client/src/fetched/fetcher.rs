@@ -1,24 +1,22 @@
 //! The record buffer, the cursors that lead into it, and the one response that may write to it.
 
 use super::aborted::Aborted;
-use super::agenda::{Agenda, Shelf};
 use super::buffer::RecordBuffer;
 use super::codecs::Codecs;
 use super::cursor::Cursor;
 use super::fetch::{self, Events, Limits, Reading, Step};
 use super::field::{Destination, FieldReader, Halt, Verdict};
-use super::next_error::{AssignedBy, NextError};
+use super::next_error::NextError;
 use super::progress::Position;
 use super::selection::Selection;
 use super::streaming::BatchMode;
 use crate::bytes::take;
-use crate::cluster::{Arriving, Brokers, Links, Ticket, Topics};
+use crate::cluster::{Arriving, Brokers, Links, Ticket};
 use crate::config::{Config, MIN_BUFFER_LEN};
 use crate::connection::response_events;
 use crate::error::{Error, Resource};
 use crate::platform::{HostOnly, SIZES};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
-use core::ops::Range;
 use core::task::{Poll, ready};
 use kafka_view::compression::Decompressor;
 use kafka_view::records::BatchHeader;
@@ -30,9 +28,6 @@ pub(crate) const REQUEST_LEN: usize = 72;
 
 pub(crate) struct Fetcher<'m> {
     pub cursors: Table<'m, PartitionSlot, Cursor>,
-    agenda: Agenda,
-    /// The revision of the topics in the latest round.
-    revision: HostOnly<u64>,
     pub batch_mode: BatchMode,
     /// The response that may write to the buffer. Other responses with records wait in their sockets.
     owner: Option<Ticket>,
@@ -82,8 +77,6 @@ impl<'m> Fetcher<'m> {
         let overhead = REQUEST_LEN + config.client_id.len() + group.len();
         Fetcher {
             cursors,
-            agenda: Agenda::new(),
-            revision: HostOnly::NONE,
             batch_mode: BatchMode::VERIFIED,
             owner: None,
             partition: None,
@@ -97,44 +90,6 @@ impl<'m> Fetcher<'m> {
 
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
         self.field.codecs = Some(decompressor);
-    }
-
-    /// Starts a round. Returns whether the topics may have changed since the previous one.
-    pub fn begin(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> bool {
-        self.next_error.check_topics(brokers, assigned_by);
-        let revision = brokers.topics.revision();
-        let has_changed = revision.is_none() || revision != self.revision.get().copied();
-        if has_changed {
-            self.revision = HostOnly::from_option(|| revision);
-            self.touch_all();
-        }
-        for place in self.due(&brokers.topics) {
-            let _ = brokers.context.poll_timer(self.cursors[self.slot_at(place)].backoff.until()); // for the wake-up
-        }
-        has_changed
-    }
-
-    /// The places of the partitions that a round has to visit. See [`Agenda`].
-    pub fn due(&self, topics: &Topics<'_>) -> Range<usize> {
-        self.agenda.due(topics.partition_len())
-    }
-
-    pub fn slot_at(&self, place: usize) -> PartitionSlot {
-        Agenda::slot_at(&self.cursors, place)
-    }
-
-    /// Makes the rounds visit a partition.
-    pub fn touch(&mut self, slot: PartitionSlot) {
-        self.agenda.touch(&mut self.cursors, slot);
-    }
-
-    pub fn touch_all(&mut self) {
-        self.agenda = Agenda::new();
-    }
-
-    /// Makes the rounds leave out a partition, until it is touched.
-    pub fn shelve(&mut self, slot: PartitionSlot, shelf: Shelf) {
-        self.agenda.shelve(&mut self.cursors, slot, shelf);
     }
 
     /// The bytes for the topics of a [`Selection`].
@@ -162,7 +117,6 @@ impl<'m> Fetcher<'m> {
 
     fn discard(&mut self, slot: PartitionSlot) {
         self.field.buffer.discard(slot);
-        self.touch(slot);
     }
 
     /// Asks for the records after the position of each cursor.
@@ -207,16 +161,6 @@ impl<'m> Fetcher<'m> {
         Some(ticket)
     }
 
-    /// Takes the end of a socket's session.
-    pub fn unlist_all(&mut self, topics: &Topics<'_>, socket: SocketSlot) {
-        for slot in topics.partition_slots() {
-            if self.cursors[slot].listed().is_some_and(|listed| listed.socket == socket) {
-                self.cursors[slot].unlist();
-                self.touch(slot);
-            }
-        }
-    }
-
     /// Takes the partitions of a request that has been sent to their leader.
     pub fn await_answers(&mut self, socket: SocketSlot, selection: &Selection) {
         selection.slots().iter().for_each(|slot| self.cursors[*slot].wait_for(socket));
@@ -230,15 +174,29 @@ impl<'m> Fetcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         ticket: Ticket,
+        aborted: Option<&mut Aborted>,
+        can_wait: bool,
+    ) -> Poll<i32> {
+        let session_id = ready!(self.poll_response(brokers, ticket, aborted, can_wait, |_| ()));
+        self.finish(brokers, ticket, brokers.topics.partition_slots());
+        Poll::Ready(session_id)
+    }
+
+    /// Like `poll_fetch`, but the caller has to `finish` the request. `on_partition` gets each partition that is being read.
+    pub fn poll_response(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
         mut aborted: Option<&mut Aborted>,
         can_wait: bool,
+        mut on_partition: impl FnMut(PartitionSlot),
     ) -> Poll<i32> {
         // The partitions of a lost or unreadable response back off, and its connection has the error.
         let result = ready!(ticket.poll(brokers, |brokers, arriving| {
             ready!(self.claim_for_fetch(&brokers.links, ticket, arriving));
             loop {
                 if let Some(slot) = self.partition {
-                    self.touch(slot);
+                    on_partition(slot);
                 }
                 ready!(self.poll_records(&mut brokers.links, ticket.socket(), aborted.as_deref_mut(), can_wait));
                 let (events, cursors) = (self.events.as_mut(), &mut self.cursors);
@@ -248,7 +206,6 @@ impl<'m> Fetcher<'m> {
                 self.field.start(records_len);
             }
         }));
-        self.finish(brokers, ticket);
         self.field.end_response();
         Poll::Ready(result.map_or(0, |()| self.reading.session_id()))
     }
@@ -333,11 +290,14 @@ impl<'m> Fetcher<'m> {
     }
 
     /// Takes the end of a request. The partitions that got no answer back off.
-    pub fn finish(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+    pub fn finish(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
+        candidates: impl Iterator<Item = PartitionSlot>,
+    ) {
         self.release(brokers, ticket);
-        self.agenda.unpark();
-        for place in self.due(&brokers.topics) {
-            let slot = self.slot_at(place);
+        for slot in candidates {
             let cursor = &mut self.cursors[slot];
             if cursor.waits_for(ticket.socket()) {
                 cursor.stop_waiting();

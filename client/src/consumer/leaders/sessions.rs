@@ -1,12 +1,13 @@
 //! Keeps the work of a round and of a request independent of the number of partitions, on hosts with a heap.
 //!
-//! Each leader has a fetch session, so a partition without records takes no part in requests. It is shelved, and so takes
+//! Each leader has a fetch session, so a partition without records takes no part in requests. It is idle, and so takes
 //! no part in rounds either.
 
 use super::{Leaders, Request, cost, idle_wait_ms, next_request};
 use crate::cluster::{Brokers, Lane};
+use crate::consumer::due::Readiness;
 use crate::consumer::positions::Positions;
-use crate::fetched::{Selection, Session, Shelf, Step};
+use crate::fetched::{Selection, Session, Step};
 use crate::platform::HostOnly;
 use crate::slot::{PartitionSlot, SocketSlot};
 
@@ -22,17 +23,16 @@ impl Leaders<'_> {
         HostOnly::from_option(|| self.leaders[socket].session.get()).get().copied().filter(|session| session.is_open())
     }
 
-    /// Ends the sessions that cannot go on, and shelves the partitions for which this round has nothing to do.
+    /// Ends the sessions that cannot go on, and sets aside the partitions for which this round has nothing to do.
     pub(super) fn review(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
-        if brokers.topics.revision().is_none() {
-            return;
-        }
-        for place in positions.fetcher.due(&brokers.topics) {
-            let slot = positions.fetcher.slot_at(place);
+        for _ in 0..positions.due.iter().count() {
+            let Some(slot) = positions.due.pop() else { break };
             self.check_listing(brokers, positions, slot);
-            if let Some(shelf) = self.shelf(brokers, positions, slot) {
-                positions.fetcher.shelve(slot, shelf);
-            }
+            let readiness = self.readiness(brokers, positions, slot);
+            positions.due.reinsert(slot, readiness);
+        }
+        if self.allowance.get().is_none() {
+            return;
         }
         for socket in brokers.links.slots() {
             // Brokers take turns with the sockets.
@@ -56,18 +56,21 @@ impl Leaders<'_> {
         }
     }
 
-    fn shelf(&self, brokers: &Brokers<'_>, positions: &Positions<'_>, slot: PartitionSlot) -> Option<Shelf> {
+    fn readiness(&self, brokers: &Brokers<'_>, positions: &Positions<'_>, slot: PartitionSlot) -> Readiness {
         let (now, cursor) = (brokers.context.now(), &positions.fetcher.cursors[slot]);
         let socket = match (next_request(positions, slot, now), cursor.listed()) {
-            _ if !positions.is_settled(slot, now) => return None,
-            _ if cursor.is_waiting() => return Some(Shelf::Parked),
-            (Some(_), _) => brokers.links.to_node(brokers.topics[slot].leader, Lane::Data)?,
+            _ if !positions.is_settled(slot, now) => return Readiness::Due,
+            _ if cursor.is_waiting() => return Readiness::Blocked,
+            (Some(_), _) => match brokers.links.to_node(brokers.topics[slot].leader, Lane::Data) {
+                Some(socket) => socket,
+                None => return Readiness::Due,
+            },
             // The session has to forget it.
             (None, Some(listed)) if !cursor.is_in_step(now) => listed.socket,
-            (None, _) => return Some(Shelf::Quiet),
+            (None, _) => return Readiness::Idle,
         };
-        // A parked partition would wait for the idle poll to end, instead of interrupting it.
-        (self.is_busy(socket) && !brokers.links[socket].has_idle_poll()).then_some(Shelf::Parked)
+        // A blocked partition would wait for the idle poll to end, instead of interrupting it.
+        if self.is_busy(socket) && !brokers.links[socket].has_idle_poll() { Readiness::Blocked } else { Readiness::Due }
     }
 
     fn avoid_sessions(&mut self, brokers: &Brokers<'_>) {
@@ -93,7 +96,13 @@ impl Leaders<'_> {
     fn close_session(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, socket: SocketSlot) {
         if let Some(session) = self.leaders[socket].session.get_mut() {
             session.close();
-            positions.fetcher.unlist_all(&brokers.topics, socket);
+            for slot in brokers.topics.partition_slots() {
+                let cursor = &mut positions.fetcher.cursors[slot];
+                if cursor.listed().is_some_and(|listed| listed.socket == socket) {
+                    cursor.unlist();
+                    positions.due.insert(slot);
+                }
+            }
             brokers.context.wake();
         }
     }
@@ -124,21 +133,20 @@ impl Leaders<'_> {
             return self.close_session(brokers, positions, socket);
         };
         let (topics, fetcher, now) = (&brokers.topics, &positions.fetcher, brokers.context.now());
-        let (due, slot_at) = (fetcher.due(topics), |place| fetcher.slot_at(place));
         let is_leaving = |slot: PartitionSlot| {
             let cursor = &fetcher.cursors[slot];
             cursor.listed().is_some_and(|listed| listed.socket == socket)
                 && !cursor.is_in_step(now)
                 && next_request(positions, slot, now) != Some(Request::Fetch)
         };
-        let forgotten = Selection::among(topics, due.clone().map(slot_at), fetcher.budget() / 2, &|slot| {
+        let forgotten = Selection::among(topics, positions.due.iter(), fetcher.budget() / 2, &|slot| {
             if is_leaving(slot) { FORGOTTEN_LEN } else { 0 }
         });
         let has_forgotten = !forgotten.slots().is_empty();
         let budget = if has_forgotten { fetcher.budget() / 2 } else { fetcher.budget() };
         let cost: &dyn Fn(_) -> _ = &|slot| cost(topics, positions, slot, (session.node(), Request::Fetch), now);
-        let first = self.longest_waiting(topics, positions, cost).unwrap_or(due.start);
-        let selection = Selection::among(topics, (first..due.end).chain(due.start..first).map(slot_at), budget, cost);
+        let first = self.longest_waiting(positions, cost);
+        let selection = Selection::among(topics, positions.due.iter_from(first), budget, cost);
         if !session.can_name(&selection) || !session.can_name(&forgotten) {
             self.avoid_sessions(brokers);
             return self.close_session(brokers, positions, socket);

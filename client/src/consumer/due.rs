@@ -1,0 +1,124 @@
+//! Tracks which partitions need attention, so that the work of a step does not depend on the number of partitions.
+//!
+//! A step visits only the *due* partitions. Any code that changes a partition marks it as due. Once per step, each due
+//! partition is classified again by its [`Readiness`]. An unnecessary entry in either set only costs one visit.
+
+use crate::slot::{PartitionSlot, ReadySet};
+
+/// The partitions that each step visits, and the partitions that become due when a request ends.
+pub(super) struct DuePartitions<'m> {
+    due: ReadySet<'m>,
+    blocked: ReadySet<'m>,
+}
+
+/// When a partition next needs attention.
+#[derive(Clone, Copy)]
+pub(super) enum Readiness {
+    /// In every step.
+    Due,
+    /// When a request to a leader ends.
+    Blocked,
+    /// Not until something changes the partition.
+    Idle,
+}
+
+impl<'m> DuePartitions<'m> {
+    pub fn new(due: ReadySet<'m>, blocked: ReadySet<'m>) -> Self {
+        DuePartitions { due, blocked }
+    }
+
+    /// Makes a partition due.
+    pub fn insert(&mut self, slot: PartitionSlot) {
+        self.due.insert(slot);
+    }
+
+    /// Removes the first due partition. Pass it to [`reinsert`](Self::reinsert) afterwards.
+    pub fn pop(&mut self) -> Option<PartitionSlot> {
+        self.due.pop()
+    }
+
+    /// Puts a popped partition into the set that its readiness calls for, if any.
+    pub fn reinsert(&mut self, slot: PartitionSlot, readiness: Readiness) {
+        match readiness {
+            Readiness::Due => self.due.insert(slot),
+            Readiness::Blocked => self.blocked.insert(slot),
+            Readiness::Idle => return,
+        };
+    }
+
+    /// Makes all blocked partitions due.
+    pub fn on_request_ended(&mut self) {
+        while let Some(slot) = self.blocked.pop() {
+            self.insert(slot);
+        }
+    }
+
+    /// The due partitions, in the order in which they became due.
+    pub fn iter(&self) -> impl Iterator<Item = PartitionSlot> {
+        let mut iter = DueIter::new();
+        core::iter::from_fn(move || iter.next(self))
+    }
+
+    /// The due partitions, starting at the due partition `first` and wrapping around.
+    pub fn iter_from(&self, first: Option<PartitionSlot>) -> impl Iterator<Item = PartitionSlot> {
+        let tail = core::iter::successors(first, |slot| self.due.after(*slot));
+        let head = self.iter().take_while(move |slot| Some(*slot) != first);
+        tail.chain(head)
+    }
+}
+
+/// An iterator over the due partitions that borrows nothing, so that the body of a loop can change the consumer.
+///
+/// It also visits the partitions that become due during the loop.
+pub(super) struct DueIter {
+    previous: Option<PartitionSlot>,
+}
+
+impl DueIter {
+    pub fn new() -> Self {
+        DueIter { previous: None }
+    }
+
+    pub fn next(&mut self, partitions: &DuePartitions<'_>) -> Option<PartitionSlot> {
+        let slot = match self.previous {
+            None => partitions.due.first()?,
+            Some(previous) => partitions.due.after(previous)?,
+        };
+        self.previous = Some(slot);
+        Some(slot)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::slot::{ReadyLink, Slot, Table};
+    use std::vec::Vec;
+
+    fn indexes(slots: impl Iterator<Item = PartitionSlot>) -> Vec<usize> {
+        slots.map(Slot::index).collect()
+    }
+
+    #[test]
+    fn a_blocked_partition_becomes_due_when_a_request_ends() {
+        let mut due_links = [ReadyLink::NONE; 3];
+        let mut blocked_links = [ReadyLink::NONE; 3];
+        let mut partitions = DuePartitions::new(
+            ReadySet::new(Table::new(&mut due_links).unwrap()),
+            ReadySet::new(Table::new(&mut blocked_links).unwrap()),
+        );
+        for index in 0..3 {
+            partitions.insert(Slot::at(index));
+        }
+        assert_eq!(indexes(partitions.iter_from(Some(Slot::at(1)))), [1, 2, 0]);
+
+        for readiness in [Readiness::Blocked, Readiness::Idle, Readiness::Due] {
+            let slot = partitions.pop().unwrap();
+            partitions.reinsert(slot, readiness);
+        }
+        assert_eq!(indexes(partitions.iter()), [2]);
+
+        partitions.on_request_ended();
+        assert_eq!(indexes(partitions.iter()), [2, 0]);
+    }
+}
