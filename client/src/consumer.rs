@@ -3,11 +3,12 @@
 //! [`Consumer`] is sans-IO. Most programs use it through [`adapters::Consumer`](crate::adapters::Consumer) or
 //! [`blocking::Consumer`](crate::blocking::Consumer).
 
-// `state` is the facade. It combines `assignment`, `positions` and `leaders` with the group's `Offsets`. `managed` lets a
-// group consumer choose the partitions.
+// `state` is the facade, and `step` drives its parts: `assignment`, `positions`, `leaders` and the group's `Offsets`. `due`
+// tracks the partitions that a step has to visit. `managed` lets a group consumer choose the partitions.
 mod assignment;
 mod config;
 mod due;
+mod fetch_sessions;
 mod leaders;
 mod managed;
 mod memory;
@@ -16,6 +17,7 @@ mod positions;
 mod resets;
 mod state;
 mod status;
+mod step;
 
 pub use crate::fetched::{BatchMode, ConsumeError, TopicName, Unreadable};
 pub use config::{ConsumerConfig, Reset, Start};

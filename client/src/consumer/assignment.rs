@@ -1,4 +1,6 @@
-//! The topics that the application has assigned as a whole, and which of them have been recreated.
+//! Tracks the topics of the assignment: which are assigned as a whole, and which have been recreated.
+//!
+//! A whole topic gets its partitions from the metadata, so they are assigned later than the topic, and more can follow.
 
 use super::config::Start;
 use crate::cluster::{Coverage, Topics};
@@ -7,69 +9,85 @@ use crate::fetched::signed;
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 
-pub(super) struct Assignment<'m> {
-    topics: Table<'m, TopicSlot, Topic>,
+/// The topics from which the application has assigned partitions.
+pub(super) struct AssignedTopics<'m> {
+    topics: Table<'m, TopicSlot, AssignedTopic>,
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Topic {
-    whole: Option<Whole>,
+pub(super) struct AssignedTopic {
+    /// `None` if only individual partitions are assigned.
+    whole: Option<WholeTopicAssignment>,
     /// The latest ID in the metadata, or zero.
     id: Uuid,
 }
 
-/// A topic of which all partitions are read.
+/// The assignment of all current and future partitions of a topic.
 #[derive(Clone, Copy)]
-struct Whole {
-    /// Where new partitions start.
+struct WholeTopicAssignment {
+    /// Where the next new partitions start.
     start: Start,
     /// The partitions below this index have been assigned.
-    count: usize,
-    /// Whether a commit waits for the first partitions.
-    is_awaited: bool,
+    assigned_count: usize,
+    /// Whether a commit waits for the topic's first partitions.
+    is_commit_waiting: bool,
 }
 
-/// A partition that a whole topic has gained.
-pub(super) struct Gained {
+/// A partition of a whole topic that has appeared in the metadata.
+pub(super) struct DiscoveredPartition {
     pub slot: PartitionSlot,
     pub start: Start,
-    /// Whether a commit waits for its start.
-    pub is_awaited: bool,
+    /// Whether a commit waits for the partition's start.
+    pub is_commit_waiting: bool,
 }
 
-impl Topic {
-    pub const NEW: Self = Topic { whole: None, id: Uuid::ZERO };
+impl AssignedTopic {
+    pub const NEW: Self = AssignedTopic { whole: None, id: Uuid::ZERO };
 }
 
-impl<'m> Assignment<'m> {
-    pub fn new(topics: Table<'m, TopicSlot, Topic>) -> Self {
-        Assignment { topics }
+impl<'m> AssignedTopics<'m> {
+    pub fn new(topics: Table<'m, TopicSlot, AssignedTopic>) -> Self {
+        AssignedTopics { topics }
     }
 
-    /// Assigns all partitions of a topic anew, or with `None` only those that are assigned on their own.
-    pub fn set_whole(&mut self, topic: TopicSlot, start: Option<Start>) {
-        self.topics[topic].whole = start.map(|start| Whole { start, count: 0, is_awaited: false });
+    /// Assigns all partitions of a topic. Those that are already assigned are discovered again.
+    pub fn assign_whole(&mut self, topic: TopicSlot, start: Start) {
+        self.topics[topic].whole = Some(WholeTopicAssignment { start, assigned_count: 0, is_commit_waiting: false });
     }
 
-    /// Retires a topic of which nothing is assigned, or takes it back into use.
-    pub fn update_use(&mut self, topics: &mut Topics<'_>, slot: TopicSlot) {
+    /// Stops assigning the new partitions of a topic.
+    pub fn unassign_whole(&mut self, topic: TopicSlot) {
+        self.topics[topic].whole = None;
+    }
+
+    /// Tells the metadata how much of a topic is in use. A topic of which nothing is assigned is retired.
+    pub fn update_coverage(&mut self, topics: &mut Topics<'_>, slot: TopicSlot) {
         let topic = &mut self.topics[slot];
-        topics.update_use(slot, if topic.whole.is_some() { Coverage::Whole } else { Coverage::Chosen });
+        let coverage = if topic.whole.is_some() { Coverage::Whole } else { Coverage::Chosen };
+        topics.update_use(slot, coverage);
         if topics.is_retired(slot) {
             topic.id = Uuid::ZERO;
         }
     }
 
-    /// Passes on the partitions that the metadata has added to whole topics.
-    pub fn take_gained(&mut self, topics: &mut Topics<'_>, mut assign: impl FnMut(Gained)) -> Result<(), Error> {
+    /// Gives a slot to each new partition of a whole topic, and passes the partition to `assign`.
+    pub fn discover_partitions(
+        &mut self,
+        topics: &mut Topics<'_>,
+        mut assign: impl FnMut(DiscoveredPartition),
+    ) -> Result<(), Error> {
         for topic in topics.slots() {
             let count = topics.partition_count(topic);
-            let Some(whole) = self.topics[topic].whole.as_mut().filter(|whole| whole.count < count) else { continue };
-            let later = if whole.start == Start::Committed { Start::Committed } else { Start::Earliest };
-            let Whole { start, count: first, is_awaited } =
-                core::mem::replace(whole, Whole { start: later, count, is_awaited: false });
-            for index in first..count {
-                assign(Gained { slot: topics.add_partition(topic, signed(index))?, start, is_awaited });
+            let Some(whole) = self.topics[topic].whole.as_mut().filter(|whole| whole.assigned_count < count) else {
+                continue;
+            };
+            let WholeTopicAssignment { start, assigned_count, is_commit_waiting } = *whole;
+            // A partition that is added later has only new records, of which none may be missed.
+            let later_start = if start == Start::Committed { Start::Committed } else { Start::Earliest };
+            *whole = WholeTopicAssignment { start: later_start, assigned_count: count, is_commit_waiting: false };
+            for index in assigned_count..count {
+                let slot = topics.add_partition(topic, signed(index))?;
+                assign(DiscoveredPartition { slot, start, is_commit_waiting });
             }
         }
         Ok(())
@@ -77,23 +95,24 @@ impl<'m> Assignment<'m> {
 
     /// Whether a whole topic has yet to get its first partitions.
     pub fn expects_partitions(&self) -> bool {
-        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.count == 0))
+        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.assigned_count == 0))
     }
 
-    /// Makes a commit wait for the first partitions of each topic whose start `is_awaited`.
-    pub fn await_starts(&mut self, is_awaited: impl Fn(Start) -> bool) {
-        self.topics.for_each(|topic| {
-            if let Some(whole) = &mut topic.whole {
-                whole.is_awaited = whole.count == 0 && is_awaited(whole.start);
+    /// Makes a commit wait for the first partitions of each whole topic whose start it `should_commit`.
+    pub fn delay_commit_for_starts(&mut self, should_commit: impl Fn(Start) -> bool) {
+        for slot in self.topics.slots() {
+            if let Some(whole) = &mut self.topics[slot].whole {
+                whole.is_commit_waiting = whole.assigned_count == 0 && should_commit(whole.start);
             }
-        });
+        }
     }
 
-    pub fn is_awaited(&self) -> bool {
-        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.is_awaited))
+    /// Whether a commit waits for the first partitions of any topic.
+    pub fn is_commit_waiting(&self) -> bool {
+        self.topics.iter().any(|topic| topic.whole.is_some_and(|whole| whole.is_commit_waiting))
     }
 
-    /// Takes a topic's ID from the metadata. Returns whether it shows that the topic has been recreated.
+    /// Stores a topic's ID from the metadata. Returns whether the ID shows that the topic has been recreated.
     pub fn update_id(&mut self, topic: TopicSlot, new: Uuid) -> bool {
         let old = core::mem::replace(&mut self.topics[topic].id, new);
         old != new && old != Uuid::ZERO && new != Uuid::ZERO
@@ -106,20 +125,20 @@ mod tests {
 
     #[test]
     fn only_a_change_between_known_ids_shows_a_new_topic() {
-        let mut rows = [Topic::NEW];
-        let mut assignment = Assignment::new(Table::new(&mut rows).unwrap());
+        let mut rows = [AssignedTopic::NEW];
+        let mut assignment = AssignedTopics::new(Table::new(&mut rows).unwrap());
         let changes = [1, 1, 2, 0, 3].map(|byte| assignment.update_id(TopicSlot::FIRST, Uuid([byte; 16])));
         assert_eq!(changes, [false, false, true, false, false]);
     }
 
     #[test]
     fn a_commit_waits_only_for_a_topic_without_partitions() {
-        let mut rows = [Topic::NEW];
-        let mut assignment = Assignment::new(Table::new(&mut rows).unwrap());
-        assignment.set_whole(TopicSlot::FIRST, Some(Start::Latest));
-        assignment.await_starts(|start| start == Start::Latest);
-        assert!(assignment.expects_partitions() && assignment.is_awaited());
-        assignment.set_whole(TopicSlot::FIRST, None);
-        assert!(!assignment.expects_partitions() && !assignment.is_awaited());
+        let mut rows = [AssignedTopic::NEW];
+        let mut assignment = AssignedTopics::new(Table::new(&mut rows).unwrap());
+        assignment.assign_whole(TopicSlot::FIRST, Start::Latest);
+        assignment.delay_commit_for_starts(|start| start == Start::Latest);
+        assert!(assignment.expects_partitions() && assignment.is_commit_waiting());
+        assignment.unassign_whole(TopicSlot::FIRST);
+        assert!(!assignment.expects_partitions() && !assignment.is_commit_waiting());
     }
 }

@@ -34,10 +34,10 @@ pub struct ConsumerConfig<'a> {
     /// A soft limit for a response, which needs no memory. A host asks for less after a broken connection.
     /// Default: 50 MiB.
     pub max_bytes: u32,
-    /// The same for each partition in it. Default: `None`, the size of the record buffer. On hosts with a heap, that grows
-    /// to 16 batches, because a broker cuts the last one.
+    /// A soft limit for each partition in a response. Default: `None`, the size of the record buffer. On hosts, that default
+    /// grows to 16 batches, because a broker truncates the last batch.
     pub max_partition_bytes: Option<u32>,
-    /// The bytes in which each socket receives. An lz4, snappy or zstd block has to fit.
+    /// The size of the receive buffer of each socket, in bytes. An lz4, snappy or zstd block has to fit.
     /// Default: 512 on microcontrollers, and 256 KiB on hosts.
     pub window_len: usize,
     /// How to read a batch that exceeds the record buffer. Default: [`BatchMode::VERIFIED`].
@@ -105,6 +105,7 @@ pub enum Reset {
 }
 
 impl Reset {
+    /// Where the policy continues, or `None` if it does not reset.
     pub(super) const fn start(self) -> Option<Start> {
         match self {
             Reset::Earliest => Some(Start::Earliest),

@@ -1,7 +1,7 @@
 //! Tracks which partitions need attention, so that the work of a step does not depend on the number of partitions.
 //!
 //! A step visits only the *due* partitions. Any code that changes a partition marks it as due. Once per step, each due
-//! partition is classified again by its [`Readiness`]. An unnecessary entry in either set only costs one visit.
+//! partition is classified again by its [`PartitionReadiness`]. An unnecessary entry in either set only costs one visit.
 
 use crate::slot::{PartitionSlot, ReadySet};
 
@@ -13,7 +13,7 @@ pub(super) struct DuePartitions<'m> {
 
 /// When a partition next needs attention.
 #[derive(Clone, Copy)]
-pub(super) enum Readiness {
+pub(super) enum PartitionReadiness {
     /// In every step.
     Due,
     /// When a request to a leader ends.
@@ -38,11 +38,11 @@ impl<'m> DuePartitions<'m> {
     }
 
     /// Puts a popped partition into the set that its readiness calls for, if any.
-    pub fn reinsert(&mut self, slot: PartitionSlot, readiness: Readiness) {
+    pub fn reinsert(&mut self, slot: PartitionSlot, readiness: PartitionReadiness) {
         match readiness {
-            Readiness::Due => self.due.insert(slot),
-            Readiness::Blocked => self.blocked.insert(slot),
-            Readiness::Idle => return,
+            PartitionReadiness::Due => self.due.insert(slot),
+            PartitionReadiness::Blocked => self.blocked.insert(slot),
+            PartitionReadiness::Idle => return,
         };
     }
 
@@ -55,8 +55,7 @@ impl<'m> DuePartitions<'m> {
 
     /// The due partitions, in the order in which they became due.
     pub fn iter(&self) -> impl Iterator<Item = PartitionSlot> {
-        let mut iter = DueIter::new();
-        core::iter::from_fn(move || iter.next(self))
+        self.due.iter()
     }
 
     /// The due partitions, starting at the due partition `first` and wrapping around.
@@ -112,7 +111,7 @@ mod tests {
         }
         assert_eq!(indexes(partitions.iter_from(Some(Slot::at(1)))), [1, 2, 0]);
 
-        for readiness in [Readiness::Blocked, Readiness::Idle, Readiness::Due] {
+        for readiness in [PartitionReadiness::Blocked, PartitionReadiness::Idle, PartitionReadiness::Due] {
             let slot = partitions.pop().unwrap();
             partitions.reinsert(slot, readiness);
         }

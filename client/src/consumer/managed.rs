@@ -1,6 +1,6 @@
-//! The partition consumer inside a group consumer, which chooses its partitions and runs its rounds.
+//! The methods with which a group consumer controls its inner partition consumer: it chooses the partitions, and runs the steps.
 //!
-//! The topics are a subscription, so they stay in use while they have no partition.
+//! The topics are a subscription, so they stay in use even while none of their partitions is assigned.
 
 use super::config::Start;
 use super::state::Consumer;
@@ -24,42 +24,42 @@ impl<'m> Consumer<'m> {
 
     /// Reads a partition from `start` on, and drops what has been fetched for it.
     pub(crate) fn start_at(&mut self, slot: PartitionSlot, start: Start) -> Result<(), Error> {
-        self.check(start)?;
+        self.validate_start(start)?;
         self.positions.restart(slot, start);
-        self.forget_error(slot);
+        self.discard_position_error(slot);
         Ok(())
     }
 
-    /// Hands over nothing more of a partition. A position stays for a commit, and the search for one ends.
+    /// Stops delivering a partition. Its position stays for a commit. If it has none yet, the lookup ends.
     pub(crate) fn stop(&mut self, slot: PartitionSlot) {
         match self.positions.partitions[slot].position() {
             Some(_) => self.positions.pause(slot),
             None => self.positions.remove(slot),
         }
-        self.forget_error(slot);
+        self.discard_position_error(slot);
     }
 
-    /// Drops the position and the unsent commit of a partition. It keeps its slot.
+    /// Drops the position and the unsent commit of a partition. The partition keeps its slot.
     pub(crate) fn forget(&mut self, slot: PartitionSlot) {
         self.offsets.remove(slot);
         self.positions.remove(slot);
-        self.forget_error(slot);
+        self.discard_position_error(slot);
     }
 
-    fn forget_error(&mut self, slot: PartitionSlot) {
+    fn discard_position_error(&mut self, slot: PartitionSlot) {
         let topics = &self.cluster.brokers.topics;
-        self.positions.forget_error(topics, topics[slot].topic, Some(topics[slot].index));
+        self.positions.discard_position_error(topics, topics[slot].topic, Some(topics[slot].index));
     }
 
     // Records
 
     pub(crate) fn has_record(&mut self) -> bool {
-        self.positions.find_record().is_some()
+        self.positions.next_record_slot().is_some()
     }
 
-    /// The partition of the next record, and what may be committed until that is finished.
+    /// The partition of the next record, and the position that may be committed until the application has finished that record.
     pub(crate) fn before_record(&mut self) -> Option<(PartitionSlot, Position)> {
-        let slot = self.positions.find_record()?;
+        let slot = self.positions.next_record_slot()?;
         Some((slot, self.positions.partitions[slot].position()?))
     }
 
@@ -67,32 +67,37 @@ impl<'m> Consumer<'m> {
         self.positions.partitions[slot].position().map(|position| position.offset)
     }
 
-    /// Ready if there is an error to take, whether or not records are waiting.
+    /// Ready if there is an error to report, whether or not records are buffered.
     pub(crate) fn poll_error(&mut self) -> Poll<()> {
-        let (has_record, brokers) = (self.has_record(), &mut self.cluster.brokers);
-        match has_record {
-            true => self.positions.fetcher.next_error.poll(&mut brokers.context),
-            false => self.positions.poll_error(brokers),
+        if self.has_record() {
+            self.positions.fetcher.next_error.poll(&mut self.cluster.brokers.context)
+        } else {
+            self.positions.poll_error(&mut self.cluster.brokers)
         }
     }
 
-    /// Adds the positions that have moved to the commit, or `all`. `unfinished` replaces the position of one partition.
-    pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, Position)>, all: bool) {
-        self.positions.settle();
+    /// Adds the positions to the commit. Those that the group already has are left out, unless `includes_unchanged` is set.
+    ///
+    /// `unfinished` replaces the position of the partition whose record the application is still processing.
+    pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, Position)>, includes_unchanged: bool) {
+        self.positions.catch_up_with_cursors();
         for slot in self.cluster.brokers.topics.partition_slots() {
             let position = match unfinished {
-                Some((held, position)) if held == slot => Some(position),
+                Some((unfinished_slot, position)) if unfinished_slot == slot => Some(position),
                 _ => self.positions.partitions[slot].position(),
             };
-            if let Some(position) = position.filter(|position| all || !self.offsets.is_committed(slot, *position)) {
+            let Some(position) = position else { continue };
+            if includes_unchanged || !self.offsets.is_committed(slot, position) {
                 self.offsets.commit(slot, position);
             }
         }
     }
 
-    // Rounds
+    // Steps
 
-    /// Whether a request shares its `socket` with one to a leader. One that has no socket yet does, unless one is spare.
+    /// Whether a request to a leader is in the way of another request on `socket`.
+    ///
+    /// For a request that has no socket yet, it returns whether no socket is spare.
     pub(crate) fn leaders_occupy(&self, socket: Option<SocketSlot>) -> bool {
         let links = &self.cluster.brokers.links;
         match socket {
@@ -105,7 +110,7 @@ impl<'m> Consumer<'m> {
         self.wants_records = wants_records;
     }
 
-    /// Ends a round, and returns when to start the next.
+    /// Ends a step, and returns when the next step is due.
     pub(crate) fn end(&mut self) -> u64 {
         self.cluster.end()
     }

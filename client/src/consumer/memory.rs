@@ -1,10 +1,11 @@
-//! The memory of a partition consumer.
+//! The memory of a partition consumer, and its division among the consumer's parts.
 
-use super::assignment::{Assignment, Topic};
+use super::assignment::{AssignedTopic, AssignedTopics};
 use super::config::ConsumerConfig;
 use super::due::DuePartitions;
-use super::leaders::{Leader, Leaders};
-use super::partition::Partition;
+use super::fetch_sessions::FetchSessionStorage;
+use super::leaders::{LeaderRequest, LeaderRequests};
+use super::partition::AssignedPartition;
 use super::positions::Positions;
 use crate::cluster::{self, Cluster};
 use crate::coordination::{GroupOffset, Offsets};
@@ -12,6 +13,7 @@ use crate::error::Error;
 use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
 #[cfg(feature = "alloc")]
 use crate::limits;
+use crate::platform::HostOnly;
 use crate::slot::{ReadyLink, ReadySet, TableStorage};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
@@ -28,12 +30,13 @@ pub struct Memory<
 > {
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
     cursors: TableStorage<Cursor, PARTITIONS>,
-    partitions: TableStorage<Partition, PARTITIONS>,
+    partitions: TableStorage<AssignedPartition, PARTITIONS>,
     due: TableStorage<ReadyLink, PARTITIONS>,
     blocked: TableStorage<ReadyLink, PARTITIONS>,
     offsets: TableStorage<GroupOffset, PARTITIONS>,
-    topics: TableStorage<Topic, TOPICS>,
-    requests: TableStorage<Leader, SOCKETS>,
+    topics: TableStorage<AssignedTopic, TOPICS>,
+    requests: TableStorage<Option<LeaderRequest>, SOCKETS>,
+    fetch_sessions: HostOnly<FetchSessionStorage<SOCKETS, PARTITIONS>>,
     extras: HeapExtras<'m>,
 }
 
@@ -43,12 +46,13 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         Memory {
             cluster: cluster::Memory::new(bytes),
             cursors: TableStorage::filled(Cursor::NEW),
-            partitions: TableStorage::filled(Partition::VACANT),
+            partitions: TableStorage::filled(AssignedPartition::VACANT),
             due: TableStorage::filled(ReadyLink::NONE),
             blocked: TableStorage::filled(ReadyLink::NONE),
             offsets: TableStorage::filled(GroupOffset::NEW),
-            topics: TableStorage::filled(Topic::NEW),
-            requests: TableStorage::from_fn(|| Leader::IDLE),
+            topics: TableStorage::filled(AssignedTopic::NEW),
+            requests: TableStorage::filled(None),
+            fetch_sessions: HostOnly::new(FetchSessionStorage::new),
             extras: HeapExtras::default(),
         }
     }
@@ -71,12 +75,15 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
         let mut memory = alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) });
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
-        memory.partitions.reserve(limits::PARTITIONS, || Partition::VACANT);
+        memory.partitions.reserve(limits::PARTITIONS, || AssignedPartition::VACANT);
         memory.due.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory.blocked.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory.offsets.reserve(limits::PARTITIONS, || GroupOffset::NEW);
-        memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(limits::SOCKETS, || Leader::IDLE);
+        memory.topics.reserve(limits::TOPICS, || AssignedTopic::NEW);
+        memory.requests.reserve(limits::SOCKETS, || None);
+        if let Some(fetch_sessions) = memory.fetch_sessions.get_mut() {
+            fetch_sessions.reserve();
+        }
         memory
     }
 
@@ -86,7 +93,14 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     }
 }
 
-type Parts<'m> = (Cluster<'m>, Assignment<'m>, Positions<'m>, Leaders<'m>, Offsets<'m>);
+/// The parts of a consumer, each with its share of the memory.
+pub(super) struct ConsumerParts<'m> {
+    pub cluster: Cluster<'m>,
+    pub assignment: AssignedTopics<'m>,
+    pub positions: Positions<'m>,
+    pub leaders: LeaderRequests<'m>,
+    pub offsets: Offsets<'m>,
+}
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
     /// Lets the client use the sockets of its network. It needs at least `S`.
@@ -95,9 +109,13 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
     }
 
     /// Divides the memory among the parts of a consumer.
-    pub(super) fn divide(&'m mut self, config: &'m ConsumerConfig<'m>, entropy: [u8; 32]) -> Result<Parts<'m>, Error> {
-        let (window_len, group) =
-            (config.window_len.saturating_add(self.extras.window_len()), config.group.unwrap_or_default());
+    pub(super) fn divide(
+        &'m mut self,
+        config: &'m ConsumerConfig<'m>,
+        entropy: [u8; 32],
+    ) -> Result<ConsumerParts<'m>, Error> {
+        let window_len = config.window_len.saturating_add(self.extras.window_len());
+        let group = config.group.unwrap_or_default();
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
         let layout = Layout::new(&config.client, window_len, S, 0, core.bytes)?;
@@ -114,12 +132,13 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             ReadySet::new(self.due.table(invalid_slot)?),
             ReadySet::new(self.blocked.table(invalid_slot)?),
         );
-        Ok((
-            core.into_cluster(&config.client, entropy)?,
-            Assignment::new(self.topics.table(invalid_slot)?),
-            Positions::new(config, self.partitions.table(invalid_slot)?, fetcher, due),
-            Leaders::new(self.requests.table(invalid_slot)?),
-            Offsets::new(self.offsets.table(invalid_slot)?),
-        ))
+        let fetch_sessions = self.fetch_sessions.get_mut().map(|storage| storage.sessions(invalid_slot)).transpose()?;
+        Ok(ConsumerParts {
+            cluster: core.into_cluster(&config.client, entropy)?,
+            assignment: AssignedTopics::new(self.topics.table(invalid_slot)?),
+            positions: Positions::new(config, self.partitions.table(invalid_slot)?, fetcher, due),
+            leaders: LeaderRequests::new(self.requests.table(invalid_slot)?, fetch_sessions),
+            offsets: Offsets::new(self.offsets.table(invalid_slot)?),
+        })
     }
 }

@@ -1,196 +1,225 @@
-//! The application's position in one partition, and what the consumer has to look up for it.
+//! The application's position in one partition, and the offsets that the consumer has yet to look up for the partition.
 
 use super::config::Start;
 use crate::fetched::Position;
 use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 
+/// The state of one partition as the application sees it. Its fetch state is in its cursor.
 #[derive(Clone, Copy)]
-pub(super) struct Partition {
-    place: Place,
-    /// The leader epoch of a committed start, until the metadata has reached it, or -1.
+pub(super) struct AssignedPartition {
+    state: PositionState,
+    /// The leader epoch of the committed offset at which the partition started, until the metadata has reached it, or -1.
     min_leader_epoch: i32,
-    /// When the partition last came first in a Fetch.
-    turn: u32,
+    /// When the partition last used its turn to come first in a Fetch.
+    pub last_fetch_turn: u32,
     is_paused: bool,
-    /// Whether it is paused, and its end has not been looked up since.
+    /// Whether the partition is paused, and its end offset has not been looked up since.
     is_end_stale: bool,
-    /// Whether it was assigned on its own, which overrides the start of its topic.
-    is_explicit: bool,
-    query: Query,
-    /// What the latest ListOffsets asked for.
-    listing: Listing,
+    /// Whether the partition was assigned individually, which overrides the start of its whole topic.
+    pub is_assigned_individually: bool,
+    query: PendingQuery,
+    /// What the latest ListOffsets request asked for.
+    requested_offset: LookupTarget,
 }
 
+/// Whether a partition has a position, and which.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Place {
-    Vacant,
+pub(super) enum PositionState {
+    Unassigned,
     /// The start has to be looked up. It is never [`Start::Offset`].
-    Seeking(Start),
-    /// After the last verified record that was handed over. This is what a commit stores.
-    At(Position),
+    AwaitingLookup(Start),
+    /// The position after the last verified record that was delivered. This is what a commit stores.
+    Valid(Position),
     /// The position belongs to an earlier topic of the same name.
-    Orphaned(Position),
+    TopicRecreated(Position),
 }
 
-/// What the application's query of offsets still lacks. The end comes last, so that the lag is not too small.
-#[derive(Clone, Copy, PartialEq)]
-enum Query {
-    Nothing,
-    Committed,
-    End,
-    Both,
+/// What the application's query of offsets still lacks for a partition.
+#[derive(Clone, Copy)]
+struct PendingQuery {
+    needs_committed: bool,
+    /// The end offset is looked up after the committed offset, so that the lag is never too small.
+    needs_end: bool,
 }
 
+/// Which offset of a partition ListOffsets looks up.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Listing {
+pub(super) enum LookupTarget {
+    /// The offset at which reading starts.
     Start,
+    /// The end offset, for the application's query.
     End,
 }
 
-impl Partition {
-    pub const VACANT: Self = Partition {
-        place: Place::Vacant,
+/// A lookup with ListOffsets.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct OffsetLookup {
+    target: LookupTarget,
+    /// The timestamp in the request, which may be `EARLIEST` or `LATEST`.
+    timestamp: i64,
+}
+
+impl OffsetLookup {
+    const END: Self = OffsetLookup { target: LookupTarget::End, timestamp: LATEST };
+
+    const fn start_at(timestamp: i64) -> Self {
+        OffsetLookup { target: LookupTarget::Start, timestamp }
+    }
+}
+
+impl AssignedPartition {
+    pub const VACANT: Self = AssignedPartition {
+        state: PositionState::Unassigned,
         min_leader_epoch: -1,
-        turn: 0,
+        last_fetch_turn: 0,
         is_paused: false,
         is_end_stale: false,
-        is_explicit: false,
-        query: Query::Nothing,
-        listing: Listing::End,
+        is_assigned_individually: false,
+        query: PendingQuery { needs_committed: false, needs_end: false },
+        requested_offset: LookupTarget::End,
     };
 
-    pub fn place(&self) -> &Place {
-        &self.place
+    // The position
+
+    pub fn state(&self) -> &PositionState {
+        &self.state
     }
 
     pub fn position(&self) -> Option<Position> {
-        if let Place::At(position) | Place::Orphaned(position) = self.place { Some(position) } else { None }
-    }
-
-    /// Moves within the same topic.
-    pub fn move_to(&mut self, position: Position) {
-        match &mut self.place {
-            Place::At(old) | Place::Orphaned(old) => *old = position,
-            place => *place = Place::At(position),
+        match self.state {
+            PositionState::Valid(position) | PositionState::TopicRecreated(position) => Some(position),
+            PositionState::Unassigned | PositionState::AwaitingLookup(_) => None,
         }
     }
 
-    /// Starts anew. Returns the position for the cursor.
-    pub fn restart(&mut self, start: Start) -> Position {
+    /// Sets the position. If the topic has been recreated, the new position still belongs to the earlier topic.
+    pub fn set_position(&mut self, position: Position) {
+        match &mut self.state {
+            PositionState::Valid(old) | PositionState::TopicRecreated(old) => *old = position,
+            state => *state = PositionState::Valid(position),
+        }
+    }
+
+    /// Replaces the position with a new start.
+    pub fn restart(&mut self, start: Start) {
         self.min_leader_epoch = -1;
-        self.place =
-            if let Start::Offset(offset) = start { Place::At(Position::at(offset)) } else { Place::Seeking(start) };
-        self.position().unwrap_or(Position::at(0))
+        self.state = match start {
+            Start::Offset(offset) => PositionState::Valid(Position::at(offset)),
+            _ => PositionState::AwaitingLookup(start),
+        };
     }
 
-    pub fn orphan(&mut self) {
-        if let Place::At(position) = self.place {
-            self.place = Place::Orphaned(position);
+    pub fn on_topic_recreated(&mut self) {
+        if let PositionState::Valid(position) = self.state {
+            self.state = PositionState::TopicRecreated(position);
         }
     }
 
-    /// Whether the application has to hear that its position belongs to an earlier topic.
-    pub fn is_orphaned(&self) -> bool {
-        matches!(self.place, Place::Orphaned(_)) && !self.is_paused
+    /// Whether the application has to be told that its position belongs to an earlier topic.
+    pub fn should_report_recreation(&self) -> bool {
+        matches!(self.state, PositionState::TopicRecreated(_)) && !self.is_paused
+    }
+
+    /// Whether the partition is to start at the group's committed offset, which has not arrived yet.
+    pub fn is_awaiting_committed_start(&self) -> bool {
+        matches!(self.state, PositionState::AwaitingLookup(Start::Committed))
+    }
+
+    /// Whether the partition has a valid position, and is not paused.
+    pub fn is_fetchable(&self) -> bool {
+        matches!(self.state, PositionState::Valid(_)) && !self.is_paused
     }
 
     pub fn is_paused(&self) -> bool {
         self.is_paused
     }
 
-    pub fn set_paused(&mut self, is_paused: bool) {
-        self.is_paused = is_paused;
-        self.is_end_stale = is_paused;
+    pub fn pause(&mut self) {
+        self.is_paused = true;
+        self.is_end_stale = true;
+    }
+
+    pub fn resume(&mut self) {
+        self.is_paused = false;
+        self.is_end_stale = false;
     }
 
     pub fn is_end_stale(&self) -> bool {
         self.is_end_stale
     }
 
-    pub fn end_refreshed(&mut self) {
-        self.is_end_stale = false;
-    }
-
-    pub fn is_explicit(&self) -> bool {
-        self.is_explicit
-    }
-
-    pub fn set_explicit(&mut self, is_explicit: bool) {
-        self.is_explicit = is_explicit;
-    }
-
-    pub fn turn(&self) -> u32 {
-        self.turn
-    }
-
-    pub fn set_turn(&mut self, turn: u32) {
-        self.turn = turn;
-    }
-
-    /// Whether the application gets its records.
-    pub fn is_read(&self) -> bool {
-        matches!(self.place, Place::At(_)) && !self.is_paused
-    }
+    // The leader epoch of a committed offset
 
     pub fn require_leader_epoch(&mut self, leader_epoch: i32) {
         self.min_leader_epoch = leader_epoch;
     }
 
-    /// Takes the leader epoch in the metadata. Returns whether it is older than the committed offset's epoch.
-    pub fn take_leader_epoch(&mut self, known: i32) -> bool {
-        if known >= self.min_leader_epoch {
+    /// Returns whether the metadata's leader epoch is older than the required epoch. Reaching that epoch once is enough.
+    pub fn check_metadata_is_stale(&mut self, metadata_epoch: i32) -> bool {
+        if metadata_epoch >= self.min_leader_epoch {
             self.min_leader_epoch = -1;
         }
-        (0..self.min_leader_epoch).contains(&known)
+        (0..self.min_leader_epoch).contains(&metadata_epoch)
     }
 
-    pub fn query(&mut self, has_group: bool) {
-        self.query = if has_group { Query::Both } else { Query::End };
+    // The application's query
+
+    /// Adds the partition to the query. A consumer without a group has no committed offset to look up.
+    pub fn start_query(&mut self, has_group: bool) {
+        self.query = PendingQuery { needs_committed: has_group, needs_end: true };
     }
 
-    pub fn is_queried(&self) -> bool {
-        self.query != Query::Nothing && !matches!(self.place, Place::Vacant)
+    /// Whether the query still lacks an offset of the partition.
+    pub fn is_query_pending(&self) -> bool {
+        (self.query.needs_committed || self.query.needs_end) && self.is_assigned()
     }
 
-    pub fn needs_committed(&self) -> bool {
-        self.is_queried() && self.query != Query::End
+    pub fn is_committed_queried(&self) -> bool {
+        self.query.needs_committed && self.is_assigned()
     }
 
-    /// Returns whether the query lacked the committed offset.
-    pub fn committed_found(&mut self) -> bool {
-        let before = self.query;
-        self.query = if matches!(before, Query::Both | Query::End) { Query::End } else { Query::Nothing };
-        self.query != before
+    fn is_assigned(&self) -> bool {
+        !matches!(self.state, PositionState::Unassigned)
     }
 
-    /// Returns whether the query lacked the end.
-    pub fn end_found(&mut self) -> bool {
-        let before = self.query;
-        self.query = if matches!(before, Query::Both | Query::Committed) { Query::Committed } else { Query::Nothing };
-        self.query != before
+    /// Ends the query's wait for the committed offset. Returns whether the query was waiting for it.
+    pub fn finish_committed_query(&mut self) -> bool {
+        core::mem::take(&mut self.query.needs_committed)
     }
 
-    /// What to ask ListOffsets for, and the timestamp that encodes it.
-    pub fn next_listing(&self) -> Option<(Listing, i64)> {
-        match self.place {
-            Place::Seeking(Start::Earliest) => Some((Listing::Start, EARLIEST)),
-            Place::Seeking(Start::Latest) => Some((Listing::Start, LATEST)),
-            Place::Seeking(Start::Timestamp(timestamp)) => Some((Listing::Start, timestamp)),
-            Place::Vacant => None,
-            _ => (self.query == Query::End).then_some((Listing::End, LATEST)),
+    /// Ends the query's wait for the end offset. Returns whether the query was waiting for it.
+    pub fn finish_end_query(&mut self) -> bool {
+        core::mem::take(&mut self.query.needs_end)
+    }
+
+    pub fn on_end_listed(&mut self) {
+        self.query.needs_end = false;
+        self.is_end_stale = false;
+    }
+
+    // ListOffsets
+
+    /// The lookup that the partition needs next, if any.
+    pub fn next_offset_lookup(&self) -> Option<OffsetLookup> {
+        match self.state {
+            PositionState::AwaitingLookup(Start::Earliest) => Some(OffsetLookup::start_at(EARLIEST)),
+            PositionState::AwaitingLookup(Start::Latest) => Some(OffsetLookup::start_at(LATEST)),
+            PositionState::AwaitingLookup(Start::Timestamp(timestamp)) => Some(OffsetLookup::start_at(timestamp)),
+            PositionState::Unassigned => None,
+            _ => (self.query.needs_end && !self.query.needs_committed).then_some(OffsetLookup::END),
         }
     }
 
-    /// Notes that ListOffsets is asked, and returns the timestamp.
-    pub fn start_listing(&mut self) -> i64 {
-        debug_assert!(self.next_listing().is_some(), "only partitions that need ListOffsets should be selected");
-        let timestamp;
-        (self.listing, timestamp) = self.next_listing().unwrap_or((Listing::End, LATEST));
-        timestamp
+    /// Remembers what the next lookup asks for, and returns the timestamp for the request.
+    pub fn start_offset_lookup(&mut self) -> i64 {
+        debug_assert!(self.next_offset_lookup().is_some(), "only partitions that need ListOffsets should be selected");
+        let lookup = self.next_offset_lookup().unwrap_or(OffsetLookup::END);
+        self.requested_offset = lookup.target;
+        lookup.timestamp
     }
 
-    pub fn listing(&self) -> Listing {
-        self.listing
+    pub fn requested_offset(&self) -> LookupTarget {
+        self.requested_offset
     }
 }
 
@@ -198,47 +227,50 @@ impl Partition {
 mod tests {
     use super::*;
 
-    fn at(start: Start) -> Partition {
-        let mut partition = Partition::VACANT;
+    fn starting_at(start: Start) -> AssignedPartition {
+        let mut partition = AssignedPartition::VACANT;
         partition.restart(start);
         partition
     }
 
     #[test]
-    fn only_a_new_start_ends_an_orphaned_position() {
-        let mut partition = at(Start::Offset(3));
-        partition.orphan();
-        partition.move_to(Position::at(4));
-        assert_eq!((*partition.place(), partition.is_read()), (Place::Orphaned(Position::at(4)), false));
+    fn only_a_new_start_replaces_the_position_in_a_recreated_topic() {
+        let mut partition = starting_at(Start::Offset(3));
+        partition.on_topic_recreated();
+        partition.set_position(Position::at(4));
+        assert_eq!(*partition.state(), PositionState::TopicRecreated(Position::at(4)));
+        assert!(!partition.is_fetchable());
         partition.restart(Start::Offset(0));
-        assert!(partition.is_read());
+        assert!(partition.is_fetchable());
     }
 
     #[test]
     fn a_start_is_listed_first_and_the_end_after_the_committed_offset() {
-        let mut partition = at(Start::Timestamp(7));
-        partition.query(true);
-        assert_eq!(partition.next_listing(), Some((Listing::Start, 7)));
-        partition.move_to(Position::at(1));
-        assert_eq!(partition.next_listing(), None);
-        assert!(partition.committed_found() && !partition.committed_found());
-        assert_eq!(partition.next_listing(), Some((Listing::End, LATEST)));
-        assert!(partition.end_found() && !partition.is_queried());
+        let mut partition = starting_at(Start::Timestamp(7));
+        partition.start_query(true);
+        assert_eq!(partition.next_offset_lookup(), Some(OffsetLookup::start_at(7)));
+        partition.set_position(Position::at(1));
+        assert_eq!(partition.next_offset_lookup(), None);
+        assert!(partition.finish_committed_query());
+        assert!(!partition.finish_committed_query());
+        assert_eq!(partition.next_offset_lookup(), Some(OffsetLookup::END));
+        assert!(partition.finish_end_query());
+        assert!(!partition.is_query_pending());
     }
 
     #[test]
     fn a_query_waits_in_a_vacant_slot() {
-        let mut partition = Partition::VACANT;
-        partition.query(true);
-        assert!(!partition.is_queried());
+        let mut partition = AssignedPartition::VACANT;
+        partition.start_query(true);
+        assert!(!partition.is_query_pending());
         partition.restart(Start::Committed);
-        assert!(partition.needs_committed());
+        assert!(partition.is_committed_queried());
     }
 
     #[test]
     fn metadata_has_to_reach_the_committed_epoch_once() {
-        let mut partition = at(Start::Offset(3));
+        let mut partition = starting_at(Start::Offset(3));
         partition.require_leader_epoch(5);
-        assert_eq!([-1, 4, 5, 4].map(|known| partition.take_leader_epoch(known)), [false, true, false, false]);
+        assert_eq!([-1, 4, 5, 4].map(|epoch| partition.check_metadata_is_stale(epoch)), [false, true, false, false]);
     }
 }

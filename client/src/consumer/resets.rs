@@ -1,19 +1,20 @@
-//! Commits resets before they are reported. An application that exits on the error would otherwise get it at every start.
+//! Commits a reset position before the reset is reported.
 //!
-//! The group's offset is replaced only if it is no longer in the log. The new offset is where the reset policy continues, so
-//! `Reset::Latest` also commits past the records that the log still has.
+//! Otherwise an application that exits on the error would get the same error at every start. The group's offset is replaced
+//! only if the log no longer contains it. The new offset is where the reset policy continues, so `Reset::Latest` also commits
+//! past the records that the log still has.
 
 use super::config::Reset;
 use super::due::DueIter;
 use super::positions::Positions;
 use crate::cluster::Brokers;
 use crate::coordination::Offsets;
-use crate::fetched::{Position, Problem, ResetCause};
+use crate::fetched::{Problem, ResetCause};
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
-/// Advances the commits of the unreported resets. All are reported after the last commit, so that one restart is enough.
-pub(super) fn commit(brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, offsets: &mut Offsets<'_>) {
+/// Advances the commits of the unreported resets. All resets are reported after the last commit, so one restart is enough.
+pub(super) fn advance_commits(brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, offsets: &mut Offsets<'_>) {
     if brokers.context.poll_timer(positions.report_resets_at).is_ready() {
         return;
     }
@@ -35,27 +36,29 @@ fn poll_commit(
     slot: PartitionSlot,
 ) -> Poll<()> {
     let policy = positions.config().reset;
-    let Some(Problem::Reset { cause, from, has_commit }) = positions.fetcher.cursors[slot].problem_mut() else {
+    let Some(Problem::Reset { cause, old_offset, is_commit_started }) = positions.fetcher.cursors[slot].error_mut()
+    else {
         return Poll::Ready(());
     };
     if offsets.is_wanted(slot) {
         return Poll::Pending;
     }
-    let Some(committed) = offsets.committed(slot).filter(|_| !*has_commit) else { return Poll::Ready(()) };
-    let Some(position) = positions.partitions[slot].position() else { return Poll::Pending };
-    if !is_invalid(committed, *cause, *from, position, policy) {
+    if *is_commit_started {
         return Poll::Ready(());
     }
-    *has_commit = true;
+    let Some(committed) = offsets.committed(slot) else { return Poll::Ready(()) };
+    let Some(position) = positions.partitions[slot].position() else { return Poll::Pending };
+    let log_lacks_committed = match cause {
+        ResetCause::OutOfRange => {
+            committed == *old_offset || (policy == Reset::Earliest && committed < position.offset)
+        }
+        ResetCause::Truncated => committed > position.offset,
+    };
+    if !log_lacks_committed {
+        return Poll::Ready(());
+    }
+    *is_commit_started = true;
     offsets.commit_reset(slot, position);
     brokers.context.wake();
     Poll::Pending
-}
-
-/// Whether a reset from one position to another shows that the log lacks the `committed` offset.
-fn is_invalid(committed: i64, cause: ResetCause, from: i64, to: Position, policy: Reset) -> bool {
-    match cause {
-        ResetCause::OutOfRange => committed == from || policy == Reset::Earliest && committed < to.offset,
-        ResetCause::Truncated => committed > to.offset,
-    }
 }

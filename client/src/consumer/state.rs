@@ -1,27 +1,23 @@
-//! The public face of the partition consumer, and its round.
+//! The public API of the partition consumer. Its methods record what the application wants, and `step` does the work.
 
-use super::assignment::Assignment;
+use super::assignment::AssignedTopics;
 use super::config::{ConsumerConfig, Start};
-use super::due::DueIter;
-use super::leaders::{Leaders, Request, next_request};
-use super::memory::Memory;
-use super::partition::Place;
+use super::leaders::LeaderRequests;
+use super::memory::{ConsumerParts, Memory};
+use super::partition::PositionState;
 use super::positions::{Fetched, Positions};
-use super::resets;
 use super::status::PartitionStatus;
 use crate::cluster::{Cluster, Context, Coverage, Topics};
 use crate::connection::LoginFailure;
-use crate::coordination::{Offsets, Outsider, Sender, TOPIC_RECREATED};
+use crate::coordination::{Offsets, TOPIC_RECREATED};
 use crate::error::{Error, Invalid};
-use crate::fetched::{AssignedBy, ConsumeError, Position, TopicName};
-use crate::machine::{Machine, Socket};
+use crate::fetched::{ConsumeError, Position, TopicName};
 use crate::slot::PartitionSlot;
-use crate::time::Time;
 use core::fmt;
 use core::task::Poll;
 use kafka_view::compression::Decompressor;
 
-/// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`], and [`poll`](Self::poll) it.
+/// A sans-IO consumer of assigned partitions. Drive it as a [`Machine`](crate::machine::Machine), and [`poll`](Self::poll) it.
 ///
 /// It hands over the records of each partition once and in order, after the checksum of their batch has matched,
 /// unless you choose [`BatchMode::STREAMED`](super::BatchMode::STREAMED).
@@ -30,11 +26,11 @@ pub struct Consumer<'m> {
     pub(super) wants_records: bool,
     /// Whether the application has assigned a start since it last polled.
     has_new_start: bool,
-    assignment: Assignment<'m>,
+    pub(super) assignment: AssignedTopics<'m>,
     pub(super) offsets: Offsets<'m>,
     pub(super) cluster: Cluster<'m>,
     pub(super) positions: Positions<'m>,
-    pub(super) leaders: Leaders<'m>,
+    pub(super) leaders: LeaderRequests<'m>,
 }
 
 impl<'m> Consumer<'m> {
@@ -51,13 +47,13 @@ impl<'m> Consumer<'m> {
         if config.group.is_some_and(str::is_empty) {
             return Err(Invalid::Group.into());
         }
-        let (cluster, assignment, positions, leaders, offsets) = memory.divide(config, entropy)?;
+        let ConsumerParts { cluster, assignment, positions, leaders, offsets } = memory.divide(config, entropy)?;
         Ok(Consumer { wants_records: false, has_new_start: false, assignment, offsets, cluster, positions, leaders })
     }
 
     /// Lets the consumer read compressed batches. Only `Memory::on_heap` has a decompressor of its own.
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.positions.set_decompressor(decompressor);
+        self.positions.fetcher.set_decompressor(decompressor);
     }
 
     /// The latest error of any kind, such as an outage that the consumer is waiting out.
@@ -95,38 +91,39 @@ impl Consumer<'_> {
     ///
     /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
-        self.check(start)?;
+        self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
         let topic = topics.add(topic, Coverage::Chosen)?;
         let slot = topics.add_partition(topic, partition);
-        self.assignment.update_use(topics, topic);
+        // If there was no room for the partition, this retires a topic that was added only for it.
+        self.assignment.update_coverage(topics, topic);
         let slot = slot?;
         self.positions.restart(slot, start);
-        self.positions.partitions[slot].set_explicit(true);
-        self.positions.forget_error(topics, topic, Some(partition));
+        self.positions.partitions[slot].is_assigned_individually = true;
+        self.positions.discard_position_error(topics, topic, Some(partition));
         self.offsets.await_start(slot, false);
         self.has_new_start = true;
         Ok(())
     }
 
-    /// Assigns all partitions of a topic. Those that it gains later start at their oldest record, unless `start` is
+    /// Assigns all partitions of a topic. Partitions that are added later start at their oldest record, unless `start` is
     /// [`Committed`](Start::Committed).
     ///
     /// # Errors
     ///
     /// Same as [`assign`](Self::assign). Polling reports a topic that has too many partitions for the memory.
     pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
-        self.check(start)?;
+        self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
         let topic = topics.add(topic, Coverage::Whole)?;
-        self.positions.forget_error(topics, topic, None);
-        for (slot, _) in topics.partitions().filter(|(_, found)| found.topic == topic) {
-            self.positions.partitions[slot].set_explicit(false);
+        self.positions.discard_position_error(topics, topic, None);
+        for (slot, _) in topics.partitions().filter(|(_, metadata)| metadata.topic == topic) {
+            self.positions.partitions[slot].is_assigned_individually = false;
         }
-        self.assignment.set_whole(topic, Some(start));
-        self.assignment.update_use(topics, topic);
+        self.assignment.assign_whole(topic, start);
+        self.assignment.update_coverage(topics, topic);
         self.has_new_start = true;
-        self.assign_gained();
+        self.assign_discovered_partitions();
         Ok(())
     }
 
@@ -136,19 +133,21 @@ impl Consumer<'_> {
     ///
     /// The partition is not among the [`partitions`](Self::partitions).
     pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition).map(|slot| self.remove(slot))
+        let slot = self.find(topic, partition)?;
+        self.remove(slot);
+        Ok(())
     }
 
     /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
     pub fn unassign_all(&mut self, topic: &str) {
         let Some(topic) = self.topics().find(topic.as_bytes()) else { return };
-        self.assignment.set_whole(topic, None);
+        self.assignment.unassign_whole(topic);
         for slot in self.topics().partition_slots() {
-            if self.topics().partition(slot).is_some_and(|found| found.topic == topic) {
+            if self.topics().partition(slot).is_some_and(|metadata| metadata.topic == topic) {
                 self.remove(slot);
             }
         }
-        self.assignment.update_use(&mut self.cluster.brokers.topics, topic);
+        self.assignment.update_coverage(&mut self.cluster.brokers.topics, topic);
     }
 
     /// Stops reading a partition. It keeps its position.
@@ -157,7 +156,9 @@ impl Consumer<'_> {
     ///
     /// The partition is not assigned.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition).map(|slot| self.positions.pause(slot))
+        let slot = self.find(topic, partition)?;
+        self.positions.pause(slot);
+        Ok(())
     }
 
     /// Continues reading a paused partition.
@@ -166,10 +167,12 @@ impl Consumer<'_> {
     ///
     /// The partition is not assigned.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        self.find(topic, partition).map(|slot| self.positions.resume(slot))
+        let slot = self.find(topic, partition)?;
+        self.positions.resume(slot);
+        Ok(())
     }
 
-    pub(super) fn check(&self, start: Start) -> Result<(), Invalid> {
+    pub(super) fn validate_start(&self, start: Start) -> Result<(), Invalid> {
         match start {
             Start::Committed if self.positions.config().group.is_none() => Err(Invalid::Group),
             Start::Offset(..0) | Start::Timestamp(..0) => Err(Invalid::Start),
@@ -177,6 +180,7 @@ impl Consumer<'_> {
         }
     }
 
+    /// The slot of an assigned partition.
     pub(crate) fn find(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
         let topic = self.topics().find(topic.as_bytes());
         topic.and_then(|topic| self.topics().find_partition(topic, partition)).ok_or(Invalid::Unassigned.into())
@@ -184,21 +188,22 @@ impl Consumer<'_> {
 
     fn remove(&mut self, slot: PartitionSlot) {
         let topics = &mut self.cluster.brokers.topics;
-        let found = topics[slot];
+        let metadata = topics[slot];
         topics.remove_partition(slot);
         self.offsets.remove(slot);
         self.positions.remove(slot);
-        self.positions.forget_error(topics, found.topic, Some(found.index));
-        self.assignment.update_use(topics, found.topic);
+        self.positions.discard_position_error(topics, metadata.topic, Some(metadata.index));
+        self.assignment.update_coverage(topics, metadata.topic);
     }
 
-    fn assign_gained(&mut self) {
+    /// Starts the partitions that the metadata has added to whole topics.
+    pub(super) fn assign_discovered_partitions(&mut self) {
         let brokers = &mut self.cluster.brokers;
-        let result = self.assignment.take_gained(&mut brokers.topics, |gained| {
-            if !self.positions.partitions[gained.slot].is_explicit() {
-                self.offsets.await_start(gained.slot, gained.is_awaited);
-                self.positions.restart(gained.slot, gained.start);
-                self.positions.join_query(gained.slot);
+        let result = self.assignment.discover_partitions(&mut brokers.topics, |partition| {
+            if !self.positions.partitions[partition.slot].is_assigned_individually {
+                self.offsets.await_start(partition.slot, partition.is_commit_waiting);
+                self.positions.restart(partition.slot, partition.start);
+                self.positions.add_to_query(partition.slot);
             }
         });
         if let Err(error) = result {
@@ -207,9 +212,9 @@ impl Consumer<'_> {
     }
 }
 
-/// Taking records.
+/// Receiving records.
 impl Consumer<'_> {
-    /// Takes the next record, and moves the position past it. After `None`, advance the consumer.
+    /// Returns the next record, and moves the position past it. After `None`, advance the consumer.
     ///
     /// # Errors
     ///
@@ -222,8 +227,9 @@ impl Consumer<'_> {
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
     pub fn poll_ready(&mut self) -> Poll<()> {
-        (self.wants_records, self.has_new_start) = (true, false);
-        if self.positions.find_record().is_some() {
+        self.wants_records = true;
+        self.has_new_start = false;
+        if self.positions.next_record_slot().is_some() {
             Poll::Ready(())
         } else {
             self.positions.poll_error(&mut self.cluster.brokers)
@@ -236,17 +242,17 @@ impl Consumer<'_> {
         self.poll_ready().is_ready()
     }
 
-    /// Takes what [`poll_ready`](Self::poll_ready) found.
+    /// Returns the record or error that [`poll_ready`](Self::poll_ready) found.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub(crate) fn take(&mut self) -> Result<Fetched<'_>, ConsumeError> {
-        self.positions.take(&mut self.cluster.brokers)
+        self.positions.deliver_next(&mut self.cluster.brokers)
     }
 
-    /// Gives up the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
+    /// Skips the records of a [`ConsumeError::Unreadable`], and continues after them. Other errors change nothing.
     pub fn skip(&mut self, error: &ConsumeError) {
         let ConsumeError::Unreadable { topic, partition, first_offset, last_offset, .. } = *error else { return };
         if let Some(slot) = topic.slot(self.topics()).and_then(|topic| self.topics().find_partition(topic, partition)) {
-            self.positions.skip(slot, first_offset, last_offset);
+            self.positions.skip_unreadable(slot, first_offset, last_offset);
         }
     }
 }
@@ -266,20 +272,22 @@ impl Consumer<'_> {
     /// The configuration has no group.
     pub fn commit(&mut self) -> Result<(), Error> {
         self.positions.config().group.ok_or(Invalid::Group)?;
-        self.positions.settle();
+        self.positions.catch_up_with_cursors();
         self.wants_records = false;
         self.offsets.start_commit();
-        let is_awaited = |start| self.has_new_start && start != Start::Committed;
-        self.assignment.await_starts(is_awaited);
+        let should_commit_start = |start| self.has_new_start && start != Start::Committed;
+        self.assignment.delay_commit_for_starts(should_commit_start);
         for slot in self.cluster.brokers.topics.partition_slots() {
             let partition = &self.positions.partitions[slot];
-            self.offsets.await_start(slot, matches!(*partition.place(), Place::Seeking(start) if is_awaited(start)));
-            let is_repeated = !partition.is_paused() && self.positions.repeats_commits();
-            match *partition.place() {
-                Place::At(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
+            let waits_for_start =
+                matches!(*partition.state(), PositionState::AwaitingLookup(start) if should_commit_start(start));
+            self.offsets.await_start(slot, waits_for_start);
+            let is_repeated = !partition.is_paused() && self.positions.should_repeat_commits();
+            match *partition.state() {
+                PositionState::Valid(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
                     self.offsets.commit(slot, position);
                 }
-                Place::Orphaned(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
+                PositionState::TopicRecreated(_) if !partition.is_paused() => self.offsets.fail_commit(TOPIC_RECREATED),
                 _ => {}
             }
         }
@@ -296,36 +304,38 @@ impl Consumer<'_> {
     /// The configuration has no group, the offset is negative, the partition is not assigned, or its topic was recreated.
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.positions.config().group.ok_or(Invalid::Group)?;
-        self.check(Start::Offset(offset))?;
+        self.validate_start(Start::Offset(offset))?;
         let slot = self.find(topic, partition)?;
-        let offset = self.positions.committable(slot, offset);
-        let position = match *self.positions.partitions[slot].place() {
-            Place::Orphaned(_) => return Err(TOPIC_RECREATED),
-            Place::At(position) if position.offset == offset => position,
+        let offset = self.positions.committable_offset(slot, offset);
+        let position = match *self.positions.partitions[slot].state() {
+            PositionState::TopicRecreated(_) => return Err(TOPIC_RECREATED),
+            PositionState::Valid(position) if position.offset == offset => position,
             _ => Position::at(offset),
         };
         self.wants_records = false;
         self.offsets.start_commit();
         self.offsets.await_start(slot, false);
-        if self.positions.repeats_commits() || !self.offsets.is_committed(slot, position) {
+        if self.positions.should_repeat_commits() || !self.offsets.is_committed(slot, position) {
             self.offsets.commit(slot, position);
         }
         Ok(())
     }
 
-    /// Takes the result of a commit, once it has one. Outages are retried without limit.
+    /// Returns the result of a commit once, as soon as there is one. Outages are retried without limit.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
-        if self.assignment.is_awaited() { None } else { self.offsets.take_result() }
+        if self.assignment.is_commit_waiting() { None } else { self.offsets.take_result() }
     }
 
     /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
     pub fn partitions(&self) -> impl Iterator<Item = PartitionStatus<'_>> {
-        self.topics().partitions().map(|(slot, found)| PartitionStatus {
-            topic: self.topics().name(found.topic),
-            partition: found.index,
+        self.topics().partitions().map(|(slot, metadata)| PartitionStatus {
+            topic: self.topics().name(metadata.topic),
+            partition: metadata.index,
             position: self.positions.visible_offset(self.topics(), slot),
             committed: self.offsets.committed(slot),
-            end: self.positions.fetcher.cursors[slot].end().filter(|_| !self.positions.partitions[slot].is_end_stale()),
+            end: self.positions.fetcher.cursors[slot]
+                .end_offset()
+                .filter(|_| !self.positions.partitions[slot].is_end_stale()),
         })
     }
 
@@ -334,125 +344,20 @@ impl Consumer<'_> {
         self.wants_records = false;
         self.positions.start_query();
         let topics = &mut self.cluster.brokers.topics;
-        topics.slots().for_each(|topic| topics.clear_error(topic)); // it may have been created since
+        for topic in topics.slots() {
+            topics.clear_error(topic); // a missing topic may have been created since
+        }
     }
 
-    /// Takes the result of [`query_offsets`](Self::query_offsets), once it has one. Outages are retried without limit.
+    /// Returns the result of [`query_offsets`](Self::query_offsets) once, as soon as there is one. Outages are retried
+    /// without limit.
     pub fn query_result(&mut self) -> Option<Result<(), Error>> {
         let topics = &self.cluster.brokers.topics;
-        let mut unknown = topics.slots().filter(|topic| topics.partition_count(*topic) == 0);
-        if let Some(error) = unknown.find_map(|topic| topics.error(topic)) {
+        let mut without_metadata = topics.slots().filter(|topic| topics.partition_count(*topic) == 0);
+        if let Some(error) = without_metadata.find_map(|topic| topics.error(topic)) {
             self.positions.fail_query(error);
         }
         self.positions.take_query_result(self.assignment.expects_partitions())
-    }
-}
-
-impl<'m> Machine<'m> for Consumer<'m> {
-    fn advance(&mut self, now: Time) -> u64 {
-        if self.begin(now, AssignedBy::Application, |_| ()) {
-            self.assign_gained();
-        }
-        self.talk_to_coordinator(Outsider);
-        self.talk_to_leaders(false);
-        self.cluster.end()
-    }
-
-    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.cluster.socket(index)
-    }
-}
-
-/// The steps of a round.
-impl Consumer<'_> {
-    /// `recreated` gets each partition whose topic has been recreated, or is in another cluster now.
-    ///
-    /// Returns whether the topics may have changed since the previous round.
-    pub(crate) fn begin(&mut self, now: Time, assigned_by: AssignedBy, recreated: impl FnMut(PartitionSlot)) -> bool {
-        self.cluster.begin(now);
-        let has_changed = self.positions.begin(&mut self.cluster.brokers, assigned_by);
-        if has_changed {
-            self.check_topic_ids(recreated);
-        }
-        self.positions.check_orphans(&self.cluster.brokers);
-        has_changed
-    }
-
-    fn check_topic_ids(&mut self, mut recreated: impl FnMut(PartitionSlot)) {
-        let brokers = &self.cluster.brokers;
-        for topic in brokers.topics.slots() {
-            if self.assignment.update_id(topic, brokers.topics.id(topic)) || brokers.is_replaced() {
-                warn!("topic {} was recreated, or is in another cluster", brokers.topics.name(topic));
-                for (slot, _) in brokers.topics.partitions().filter(|(_, found)| found.topic == topic) {
-                    self.positions.topic_recreated(slot);
-                    self.offsets.topic_recreated(slot);
-                    recreated(slot);
-                }
-            }
-        }
-    }
-
-    /// Returns whether the coordinator doubts the sender's membership.
-    pub(crate) fn talk_to_coordinator(&mut self, sender: impl Sender) -> bool {
-        let Some(group) = self.positions.config().group else { return false };
-        let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
-        let is_doubted =
-            self.offsets.receive(brokers, sender, |context, slot, result| positions.looked_up(context, slot, result));
-        if self.offsets.has_work() || positions.has_lookups(brokers) {
-            let (now, budget) = (brokers.context.now(), positions.fetcher.budget());
-            self.offsets.send(brokers, (group, sender), budget, |slot| positions.needs_committed(slot, now));
-        }
-        is_doubted
-    }
-
-    /// With `frees_sockets`, no Fetch response waits for room in the buffer.
-    pub(crate) fn talk_to_leaders(&mut self, frees_sockets: bool) {
-        self.read_leaders(frees_sockets);
-        self.check_partitions();
-        self.leaders.send(&mut self.cluster.brokers, &mut self.positions, self.wants_records);
-    }
-
-    fn read_leaders(&mut self, frees_sockets: bool) {
-        for socket in self.cluster.brokers.links.slots() {
-            if self.leaders.is_busy(socket) {
-                let can_wait = self.wants_records || !self.positions.has_query() && !self.may_block_commit();
-                self.leaders.receive(
-                    &mut self.cluster.brokers,
-                    &mut self.positions,
-                    socket,
-                    can_wait && !frees_sockets,
-                    |slot, error| {
-                        self.offsets.start_found(slot, Err(error));
-                    },
-                );
-            }
-        }
-    }
-
-    /// Whether an unread Fetch response can keep a commit from finishing.
-    fn may_block_commit(&self) -> bool {
-        let has_own_socket = self.offsets.socket().is_some_and(|socket| !self.leaders.is_busy(socket));
-        self.offsets.has_commit() && self.assignment.is_awaited()
-            || self.offsets.awaits_starts()
-            || self.offsets.is_committing() && !has_own_socket
-    }
-
-    fn check_partitions(&mut self) {
-        let (brokers, positions) = (&mut self.cluster.brokers, &mut self.positions);
-        let mut due = DueIter::new();
-        while let Some(slot) = due.next(&positions.due) {
-            if self.wants_records && next_request(positions, slot, brokers.context.now()) == Some(Request::Fetch) {
-                positions.check_leader_epoch(brokers, slot);
-            }
-            // A start that this round has found joins the commit before a poll can move past it.
-            if positions.partitions[slot].position().is_some_and(|start| self.offsets.start_found(slot, Ok(start))) {
-                brokers.context.wake();
-            }
-        }
-        resets::commit(brokers, positions, &mut self.offsets);
-        if self.wants_records && positions.find_record().is_none() {
-            let _ = positions.poll_error(brokers); // the next poll takes the error
-        }
     }
 }
 

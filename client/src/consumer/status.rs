@@ -1,4 +1,4 @@
-//! What the application can ask about a partition.
+//! The position, committed offset and end offset that a consumer reports for each partition.
 
 /// The offsets of an assigned partition, as far as the consumer knows them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub struct PartitionStatus<'a> {
     /// The group's offset.
     pub committed: Option<i64>,
     /// The high watermark, or with `read_committed` the last stable offset. A paused partition is not fetched, so its end is
-    /// `None`. In a partition consumer, `offsets` and `query_offsets` look it up, and it then has the value of that moment.
+    /// `None`. In a partition consumer, `offsets` and `query_offsets` look the end up, and it then keeps that value.
     pub end: Option<i64>,
 }
 

@@ -1,81 +1,92 @@
 //! Holds records between their arrival and their delivery.
+//!
+//! The buffer is a queue of *entries*. Each entry holds consecutive records of one batch, uncompressed:
+//!
+//! ```text
+//! entry:  | partition slot | length of the records | batch header | records |
+//! buffer: | delivered entries | verified entries | pending entry | free |
+//! ```
+//!
+//! The pending entry collects records until the checksum of its batch has matched. Only verified entries can be read, apart
+//! from one provisional record of a streamed batch. Whenever the queue is empty, it returns to the start of its memory.
 
 use super::unreadable::Unreadable;
 use crate::slot::{PartitionSlot, Slot};
 use core::cell::Cell;
 use kafka_view::records::{BatchHeader, HEADER_LEN, Record, RecordPrefix};
 
-/// An entry starts with the slot of its partition and the length of its records.
-const PREFIX_LEN: usize = 8;
 /// The bytes of an entry before its records.
-pub(crate) const OVERHEAD: usize = PREFIX_LEN + HEADER_LEN;
-/// The slot of an entry that has been discarded.
-const DISCARDED: [u8; 4] = [u8::MAX; 4];
-/// The most bytes that a record has up to the end of its offset.
-pub(super) const MAX_NUMBERS_LEN: usize = 21;
-/// Small batches stay in this much of the memory, and so in the processor's cache.
-const CACHED_LEN: usize = 256 << 10;
+pub(super) const ENTRY_OVERHEAD: usize = EntryPrefix::LEN + HEADER_LEN;
+/// The most bytes from the start of a record to the end of its offset delta.
+pub(super) const MAX_RECORD_PREFIX_LEN: usize = 21;
+/// Small batches use only this much of the memory, so that they stay in the processor's cache.
+const CACHE_FRIENDLY_LEN: usize = 256 << 10;
 
-/// A queue of entries, each with the header of a batch and some of its records, uncompressed.
-///
-/// ```text
-/// | delivered | verified | draft | free |
-/// ```
-///
-/// Only verified entries can be read, apart from a provisional one. The queue returns to the start of its memory whenever it is empty.
+/// The queue of fetched records.
 pub(crate) struct RecordBuffer<'m> {
     memory: &'m mut [u8],
-    /// The entry that is being read.
+    /// The partition of the front entry, which is the entry that is being delivered.
     slot: PartitionSlot,
+    /// The last offset of the front entry's batch.
     last_offset: i64,
+    /// The leader epoch of the front entry's batch.
     leader_epoch: i32,
-    /// The positions of its next record and of its end.
-    next: usize,
+    /// Where the next record of the front entry starts.
+    next_record: usize,
+    /// Where the front entry ends.
     entry_end: usize,
-    /// The end of the verified entries.
-    end: usize,
-    /// Whether the entry had an invalid record, so that the later ones of its partition must not be read.
-    is_poisoned: bool,
-    /// Whether the entry is one record of a batch whose checksum is still to come.
+    /// Where the verified entries end.
+    verified_end: usize,
+    /// Whether the front entry had an invalid record, so that the later records of its partition must not be delivered.
+    has_invalid_record: bool,
+    /// Whether the front entry is one record of a batch whose checksum is still to come.
     is_provisional: bool,
+    /// The header of the front entry's batch.
     header: [u8; HEADER_LEN],
 }
 
-/// An entry whose batch is still arriving. It keeps as many records as fit, from the first wanted one on.
-pub(super) struct Draft {
+/// An entry whose batch is still arriving. It keeps as many records as fit, from the first wanted record on.
+pub(super) struct PendingEntry {
     /// The offset delta of the first wanted record.
-    pub(super) wanted: i64,
-    /// The length of the stored records.
-    pub(super) len: usize,
-    /// What has yet to arrive of a record that is not wanted.
-    pub(super) skip: usize,
-    /// The first wanted record that found no room.
-    pub(super) overflow: Option<Overflow>,
+    pub first_wanted_delta: i64,
+    /// The bytes of the stored records.
+    pub records_len: usize,
+    /// The bytes of an unwanted record that have yet to arrive.
+    pub skip_len: usize,
+    pub overflow: Option<EntryOverflow>,
 }
 
+/// The first wanted record that did not fit into a [`PendingEntry`].
 #[derive(Clone, Copy)]
-pub(super) struct Overflow {
+pub(super) struct EntryOverflow {
     /// Every wanted record below this offset delta is stored.
-    pub(super) delta: i64,
-    /// Why an empty buffer would not help.
-    pub(super) cause: Option<Unreadable>,
+    pub offset_delta: i64,
+    /// Why the record could not be stored in an empty buffer either.
+    pub unreadable: Option<Unreadable>,
+}
+
+/// The first bytes of an entry.
+struct EntryPrefix {
+    /// The index of the partition's slot, or [`DISCARDED`](Self::DISCARDED).
+    slot_index: u32,
+    records_len: u32,
 }
 
 impl<'m> RecordBuffer<'m> {
-    /// The least memory with which every batch makes progress or fails.
-    pub(crate) const MIN_LEN: usize = OVERHEAD + MAX_NUMBERS_LEN;
+    /// The least memory with which every batch either makes progress or fails.
+    pub(super) const MIN_LEN: usize = ENTRY_OVERHEAD + MAX_RECORD_PREFIX_LEN;
 
-    pub(crate) fn new(memory: &'m mut [u8]) -> Self {
+    pub(super) fn new(memory: &'m mut [u8]) -> Self {
         RecordBuffer {
             memory,
             slot: PartitionSlot::FIRST,
             last_offset: 0,
             leader_epoch: 0,
             header: [0; HEADER_LEN],
-            next: 0,
+            next_record: 0,
             entry_end: 0,
-            end: 0,
-            is_poisoned: false,
+            verified_end: 0,
+            has_invalid_record: false,
             is_provisional: false,
         }
     }
@@ -84,29 +95,35 @@ impl<'m> RecordBuffer<'m> {
         self.memory.len()
     }
 
-    /// Moves to the next record, past discarded ones, and returns its partition.
+    // Reading
+
+    /// Finds the next record that has not been discarded, and returns its partition.
     pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
-        if self.next < self.entry_end { Some(self.slot) } else { self.next_entry() }
+        if self.next_record < self.entry_end { Some(self.slot) } else { self.advance_to_next_entry() }
     }
 
     #[inline(never)] // keeps `front` small enough to be inlined
-    fn next_entry(&mut self) -> Option<PartitionSlot> {
+    fn advance_to_next_entry(&mut self) -> Option<PartitionSlot> {
         self.is_provisional = false;
-        if core::mem::take(&mut self.is_poisoned) {
+        if self.has_invalid_record {
+            self.has_invalid_record = false;
             self.discard(self.slot);
         }
         loop {
-            let entry = self.memory.get(self.entry_end..self.end)?;
-            let (&[a, b, c, d, len @ ..], rest) = entry.split_first_chunk::<PREFIX_LEN>()?;
-            (self.slot, self.header) = (Slot::at(u32::from_ne_bytes([a, b, c, d]) as usize), *rest.first_chunk()?);
-            self.next = self.entry_end + OVERHEAD;
-            self.entry_end = self.next + u32::from_ne_bytes(len) as usize;
-            if [a, b, c, d] != DISCARDED {
+            let entries = self.memory.get(self.entry_end..self.verified_end)?;
+            let (prefix, rest) = entries.split_first_chunk()?;
+            let prefix = EntryPrefix::from_bytes(*prefix);
+            self.header = *rest.first_chunk()?;
+            self.slot = Slot::at(prefix.slot_index as usize);
+            self.next_record = self.entry_end + ENTRY_OVERHEAD;
+            self.entry_end = self.next_record + prefix.records_len as usize;
+            if prefix.slot_index != EntryPrefix::DISCARDED {
                 let (header, _) = BatchHeader::decode_prefix(&self.header).ok()?;
-                (self.last_offset, self.leader_epoch) = (header.last_offset(), header.partition_leader_epoch());
+                self.last_offset = header.last_offset();
+                self.leader_epoch = header.partition_leader_epoch();
                 return Some(self.slot);
             }
-            self.next = self.entry_end;
+            self.next_record = self.entry_end;
         }
     }
 
@@ -115,166 +132,204 @@ impl<'m> RecordBuffer<'m> {
         self.is_provisional
     }
 
-    /// The offset of the record that [`front`](Self::front) found, unless it is invalid.
+    /// The offset of the record that [`front`](Self::front) found, unless the record is invalid.
     pub(crate) fn peek_offset(&self) -> Option<i64> {
-        let (_, delta) = size_and_delta(self.memory.get(self.next..self.entry_end)?)?;
-        let offset = i64::from_be_bytes(*self.header.first_chunk()?).checked_add(delta)?;
+        let (_, delta) = record_size_and_delta(self.memory.get(self.next_record..self.entry_end)?)?;
+        let base_offset = i64::from_be_bytes(*self.header.first_chunk()?);
+        let offset = base_offset.checked_add(delta)?;
         (delta >= 0 && offset <= self.last_offset).then_some(offset)
     }
 
-    /// Takes the record that [`front`](Self::front) found, with the leader epoch of its batch. Its offset must be at least
-    /// `lowest`.
+    /// Removes the record that [`front`](Self::front) found, and returns it with the leader epoch of its batch.
     ///
-    /// An error drops all records of the partition, and has the last offset of the batch.
+    /// A record is invalid if it is malformed, outside its batch, or below `min_offset`. All buffered records of its partition
+    /// are then discarded, and the error includes the last offset of the batch.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(crate) fn pop(&mut self, lowest: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
-        let records = self.memory.get(self.next..self.entry_end).unwrap_or_default();
-        (self.next, self.is_poisoned) = (self.entry_end, true);
-        let (header, _) = BatchHeader::decode_prefix(&self.header).map_err(|error| (error.into(), lowest))?;
+    pub(crate) fn pop(&mut self, min_offset: i64) -> Result<(Record<'_>, i32), (Unreadable, i64)> {
+        let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
+        // The record counts as invalid until it has passed all checks.
+        self.next_record = self.entry_end;
+        self.has_invalid_record = true;
+        let (header, _) = BatchHeader::decode_prefix(&self.header).map_err(|error| (error.into(), min_offset))?;
         let last_offset = self.last_offset;
         let (record, rest) = header.decode_record(records).map_err(|error| (error.into(), last_offset))?;
-        if record.offset_delta < 0 || record.offset < lowest || record.offset > last_offset {
+        if record.offset_delta < 0 || record.offset < min_offset || record.offset > last_offset {
             return Err((Unreadable::Inconsistent, last_offset));
         }
-        (self.next, self.is_poisoned) = (self.entry_end - rest.len(), false);
+        self.next_record = self.entry_end - rest.len();
+        self.has_invalid_record = false;
         Ok((record, self.leader_epoch))
     }
 
-    /// Drops the record that [`front`](Self::front) found, without decoding it.
+    /// Discards the record that [`front`](Self::front) found, without decoding it.
     pub(crate) fn skip(&mut self) -> Result<(), Unreadable> {
-        let records = self.memory.get(self.next..self.entry_end).unwrap_or_default();
-        let (size, _) =
-            size_and_delta(records).filter(|(size, _)| *size <= records.len()).ok_or(Unreadable::Inconsistent)?;
-        self.next += size;
-        Ok(())
+        let records = self.memory.get(self.next_record..self.entry_end).unwrap_or_default();
+        match record_size_and_delta(records) {
+            Some((size, _)) if size <= records.len() => {
+                self.next_record += size;
+                Ok(())
+            }
+            _ => Err(Unreadable::Inconsistent),
+        }
     }
 
-    /// Drops the verified records of a partition.
+    /// Discards the verified records of a partition.
     pub(crate) fn discard(&mut self, slot: PartitionSlot) {
         if self.slot == slot {
-            self.next = self.entry_end;
+            self.next_record = self.entry_end;
         }
-        let mut rest = self.memory.get_mut(self.entry_end..self.end).unwrap_or_default();
-        while let Some(([a, b, c, d, len @ ..], tail)) = rest.split_first_chunk_mut::<PREFIX_LEN>() {
-            if u32::from_ne_bytes([*a, *b, *c, *d]) as usize == slot.index() {
-                [*a, *b, *c, *d] = DISCARDED;
+        let mut entries = self.memory.get_mut(self.entry_end..self.verified_end).unwrap_or_default();
+        while let Some((prefix_bytes, rest)) = entries.split_first_chunk_mut() {
+            let mut prefix = EntryPrefix::from_bytes(*prefix_bytes);
+            if prefix.slot_index as usize == slot.index() {
+                prefix.slot_index = EntryPrefix::DISCARDED;
+                *prefix_bytes = prefix.to_bytes();
             }
-            rest = tail.get_mut(HEADER_LEN + u32::from_ne_bytes(*len) as usize..).unwrap_or_default();
+            entries = rest.get_mut(HEADER_LEN + prefix.records_len as usize..).unwrap_or_default();
         }
     }
 
-    /// Whether the records should be taken before a batch of `size` bytes is added.
-    pub(super) fn needs_draining_for(&mut self, size: usize) -> bool {
-        self.front().is_some() && (self.end + PREFIX_LEN).saturating_add(size) > self.capacity().min(CACHED_LEN)
+    // Writing
+
+    /// Whether the buffered records should be delivered before a batch of `batch_len` bytes is added.
+    pub(super) fn should_drain_before(&mut self, batch_len: usize) -> bool {
+        let new_end = (self.verified_end + EntryPrefix::LEN).saturating_add(batch_len);
+        self.front().is_some() && new_end > self.capacity().min(CACHE_FRIENDLY_LEN)
     }
 
-    /// The memory for the header and the records of a new entry. It ends any draft.
-    pub(super) fn space(&mut self) -> &mut [u8] {
+    /// The memory for the batch header and the records of the next entry. A pending entry is stored there.
+    pub(super) fn next_entry_space(&mut self) -> &mut [u8] {
         if self.front().is_none() {
-            (self.next, self.entry_end, self.end) = (0, 0, 0);
+            self.next_record = 0;
+            self.entry_end = 0;
+            self.verified_end = 0;
         }
-        self.memory.get_mut(self.end + PREFIX_LEN..).unwrap_or_default()
+        self.memory.get_mut(self.verified_end + EntryPrefix::LEN..).unwrap_or_default()
     }
 
-    /// Starts an entry for the batch at the front of `bytes`, whose records are wanted from an offset delta on.
-    pub(super) fn begin(&mut self, bytes: &[u8], wanted: i64) -> Option<Draft> {
-        *self.space().first_chunk_mut::<HEADER_LEN>()? = *bytes.first_chunk()?;
-        Some(Draft { wanted, len: 0, skip: 0, overflow: None })
+    /// Starts an entry for the batch whose header is at the front of `header`. Returns `None` if the header does not fit.
+    pub(super) fn start_entry(&mut self, header: &[u8], first_wanted_delta: i64) -> Option<PendingEntry> {
+        let header: &[u8; HEADER_LEN] = header.first_chunk()?;
+        *self.next_entry_space().first_chunk_mut()? = *header;
+        Some(PendingEntry { first_wanted_delta, records_len: 0, skip_len: 0, overflow: None })
     }
 
-    /// Adds the next bytes of the records. They are only looked at when memory runs out.
-    pub(super) fn extend(&mut self, draft: &mut Draft, mut bytes: &[u8]) {
+    /// Appends the next bytes of the batch's records. The records are parsed only when the memory runs out.
+    pub(super) fn extend_entry(&mut self, entry: &mut PendingEntry, mut bytes: &[u8]) {
         let capacity = self.capacity();
-        let memory = self.memory.get_mut(self.end + OVERHEAD..).unwrap_or_default();
-        while draft.overflow.is_none() {
-            let skipped = draft.skip.min(bytes.len());
-            draft.skip -= skipped;
-            bytes = bytes.get(skipped..).unwrap_or_default();
-            let free = memory.get_mut(draft.len..).unwrap_or_default();
-            let n = free.len().min(bytes.len());
-            if let (Some(to), Some((from, rest))) = (free.get_mut(..n), bytes.split_at_checked(n)) {
-                to.copy_from_slice(from);
-                (draft.len, bytes) = (draft.len + n, rest);
+        let memory = self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default();
+        while entry.overflow.is_none() {
+            let skipped_len = entry.skip_len.min(bytes.len());
+            entry.skip_len -= skipped_len;
+            bytes = bytes.get(skipped_len..).unwrap_or_default();
+
+            let free = memory.get_mut(entry.records_len..).unwrap_or_default();
+            let len = free.len().min(bytes.len());
+            if let (Some(target), Some((source, rest))) = (free.get_mut(..len), bytes.split_at_checked(len)) {
+                target.copy_from_slice(source);
+                entry.records_len += len;
+                bytes = rest;
             }
             if bytes.is_empty() {
                 return;
             }
-            if !draft.drop_unwanted(memory) {
-                draft.cut(memory, capacity);
+
+            let freed_len = entry.remove_unwanted_records(memory);
+            if freed_len == 0 {
+                entry.truncate_to_whole_records(memory, capacity);
             }
         }
     }
 
-    /// Makes the records of a draft readable, once the checksum has matched.
-    pub(super) fn commit(&mut self, draft: &mut Draft, slot: PartitionSlot) -> Result<(), Unreadable> {
-        draft.drop_unwanted(self.memory.get_mut(self.end + OVERHEAD..).unwrap_or_default());
-        if draft.skip > 0 {
-            return Err(Unreadable::Inconsistent); // a record reaches beyond the batch
+    /// Makes the records of the pending entry readable. The checksum of their batch must have matched.
+    pub(super) fn commit_entry(&mut self, entry: &mut PendingEntry, slot: PartitionSlot) -> Result<(), Unreadable> {
+        entry.remove_unwanted_records(self.memory.get_mut(self.verified_end + ENTRY_OVERHEAD..).unwrap_or_default());
+        if entry.skip_len > 0 {
+            return Err(Unreadable::Inconsistent); // a record extends beyond the batch
         }
-        self.push(slot, draft.len);
+        self.push_entry(slot, entry.records_len);
         Ok(())
     }
 
-    /// Makes the entry in the [space](Self::space) readable. Its records have `len` bytes.
-    pub(super) fn push(&mut self, slot: PartitionSlot, len: usize) {
-        let prefix = self.memory.get_mut(self.end..).and_then(<[u8]>::first_chunk_mut::<PREFIX_LEN>);
-        if let (Some([a, b, c, d, rest @ ..]), Ok(slot), Ok(n @ 1..)) =
-            (prefix, u32::try_from(slot.index()), u32::try_from(len))
-        {
-            ([*a, *b, *c, *d], *rest) = (slot.to_ne_bytes(), n.to_ne_bytes());
-            self.end += OVERHEAD + len;
-        }
+    /// Makes the entry in [`next_entry_space`](Self::next_entry_space) readable, unless it has no records.
+    pub(super) fn push_entry(&mut self, slot: PartitionSlot, records_len: usize) {
+        let Ok(slot_index) = u32::try_from(slot.index()) else { return };
+        let Ok(len @ 1..) = u32::try_from(records_len) else { return };
+        let Some(prefix) = self.memory.get_mut(self.verified_end..).and_then(<[u8]>::first_chunk_mut) else { return };
+        *prefix = EntryPrefix { slot_index, records_len: len }.to_bytes();
+        self.verified_end += ENTRY_OVERHEAD + records_len;
     }
 
-    /// Like `push`, for one unverified record. The buffer has to be empty.
-    pub(super) fn push_provisional(&mut self, slot: PartitionSlot, len: usize) {
-        debug_assert_eq!(self.end, 0, "a provisional record should be the first");
-        self.push(slot, len);
+    /// Like `push_entry`, for one unverified record. The buffer must be empty.
+    pub(super) fn push_provisional(&mut self, slot: PartitionSlot, record_len: usize) {
+        debug_assert_eq!(self.verified_end, 0, "a provisional record should be the first");
+        self.push_entry(slot, record_len);
         self.is_provisional = self.front().is_some();
     }
 }
 
-impl Draft {
-    /// Drops the records before the first wanted one. Returns whether there were any.
-    fn drop_unwanted(&mut self, memory: &mut [u8]) -> bool {
-        let records = memory.get_mut(..self.len).unwrap_or_default();
-        let mut dropped = 0;
-        while let Some((size, delta)) = records.get(dropped..).and_then(size_and_delta) {
-            if delta < 0 || delta >= self.wanted {
-                break;
-            }
-            dropped += size;
-        }
-        if dropped > 0 {
-            // `copy_within` contains a panic.
-            let cells = Cell::from_mut(records).as_slice_of_cells();
-            cells.iter().zip(cells.get(dropped..).unwrap_or_default()).for_each(|(to, from)| to.set(from.get()));
-            (self.skip, self.len) = (dropped.saturating_sub(self.len), self.len.saturating_sub(dropped));
-        }
-        dropped > 0
+impl EntryPrefix {
+    const LEN: usize = 8;
+    const DISCARDED: u32 = u32::MAX;
+
+    fn from_bytes(bytes: [u8; Self::LEN]) -> Self {
+        let [a, b, c, d, records_len @ ..] = bytes;
+        EntryPrefix { slot_index: u32::from_ne_bytes([a, b, c, d]), records_len: u32::from_ne_bytes(records_len) }
     }
 
-    /// Ends the draft after the last whole record in `records`, which fill its memory.
-    fn cut(&mut self, mut records: &[u8], capacity: usize) {
-        let mut overflow = Overflow { delta: self.wanted, cause: None };
-        overflow.cause = loop {
-            let Some((size, delta)) = size_and_delta(records).filter(|(_, delta)| *delta >= overflow.delta) else {
-                break (records.len() >= MAX_NUMBERS_LEN).then_some(Unreadable::Inconsistent);
-            };
-            overflow.delta = delta;
-            let Some(rest) = records.get(size..) else {
-                let needed = OVERHEAD + size;
-                break (needed > capacity).then_some(Unreadable::TooLarge { needed });
-            };
-            (records, overflow.delta) = (rest, delta + 1);
-        };
-        self.len -= records.len();
-        self.overflow = Some(overflow);
+    fn to_bytes(&self) -> [u8; Self::LEN] {
+        let [a, b, c, d] = self.slot_index.to_ne_bytes();
+        let [e, f, g, h] = self.records_len.to_ne_bytes();
+        [a, b, c, d, e, f, g, h]
     }
 }
 
-/// The size and the offset delta of the record at the front of `bytes`, of which only the start has to be there.
-pub(super) fn size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
-    let (prefix, len) = RecordPrefix::read(bytes)?;
-    Some((len + prefix.content_len, prefix.offset_delta.into()))
+impl PendingEntry {
+    /// Removes the records before the first wanted one, and returns their length. The last of them may still be arriving.
+    fn remove_unwanted_records(&mut self, memory: &mut [u8]) -> usize {
+        let records = memory.get_mut(..self.records_len).unwrap_or_default();
+        let mut unwanted_len = 0;
+        while let Some((size, delta)) = records.get(unwanted_len..).and_then(record_size_and_delta) {
+            if delta < 0 || delta >= self.first_wanted_delta {
+                break;
+            }
+            unwanted_len += size;
+        }
+        if unwanted_len > 0 {
+            // This is `copy_within`, without the code for its panic.
+            let cells = Cell::from_mut(records).as_slice_of_cells();
+            for (target, source) in cells.iter().zip(cells.get(unwanted_len..).unwrap_or_default()) {
+                target.set(source.get());
+            }
+            self.skip_len = unwanted_len.saturating_sub(self.records_len);
+            self.records_len = self.records_len.saturating_sub(unwanted_len);
+        }
+        unwanted_len
+    }
+
+    /// Ends the entry after its last whole record, and sets its overflow. `records` fills all of the entry's memory.
+    fn truncate_to_whole_records(&mut self, mut records: &[u8], buffer_capacity: usize) {
+        let mut offset_delta = self.first_wanted_delta;
+        let unreadable = loop {
+            let Some((size, delta)) = record_size_and_delta(records).filter(|(_, delta)| *delta >= offset_delta) else {
+                // Either the record's prefix is cut off, or the record is invalid.
+                break (records.len() >= MAX_RECORD_PREFIX_LEN).then_some(Unreadable::Inconsistent);
+            };
+            offset_delta = delta;
+            let Some(rest) = records.get(size..) else {
+                let needed = ENTRY_OVERHEAD + size;
+                break (needed > buffer_capacity).then_some(Unreadable::TooLarge { needed });
+            };
+            records = rest;
+            offset_delta += 1;
+        };
+        self.records_len -= records.len();
+        self.overflow = Some(EntryOverflow { offset_delta, unreadable });
+    }
+}
+
+/// The size and the offset delta of the record at the front of `bytes`. Only the record's prefix has to be present.
+pub(super) fn record_size_and_delta(bytes: &[u8]) -> Option<(usize, i64)> {
+    let (prefix, prefix_len) = RecordPrefix::read(bytes)?;
+    Some((prefix_len + prefix.content_len, prefix.offset_delta.into()))
 }

@@ -1,4 +1,4 @@
-//! What a consumer returns in place of a record.
+//! The errors that a consumer returns in place of a record, and the compact form in which a partition stores them.
 
 use super::unreadable::Unreadable;
 use crate::bytes::copy;
@@ -8,7 +8,7 @@ use crate::slot::{PartitionSlot, TopicSlot};
 use core::fmt;
 use kafka_view::ErrorCode;
 
-/// What a consumer returns in place of a record. The consumer stays usable after each.
+/// What a consumer returns in place of a record. The consumer stays usable after each error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "defmt", derive(defmt::Format))]
 #[non_exhaustive]
@@ -64,22 +64,24 @@ impl fmt::Display for ConsumeError {
 
 impl core::error::Error for ConsumeError {}
 
-/// The topic of an error, which borrows nothing. It keeps the first 48 characters; the consumer's `topic` method has all.
+/// The name of the topic in an error. It borrows nothing, and keeps only the first 48 characters.
+///
+/// The consumer's `topic` method returns the whole name.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct TopicName {
     slot: TopicSlot,
     len: usize,
-    start: [u8; 48],
+    prefix: [u8; 48],
 }
 
 impl TopicName {
     /// The name, unless it has more than 48 characters.
     #[must_use]
     pub fn to_str(&self) -> Option<&str> {
-        (self.len <= self.start.len()).then(|| self.start())
+        (self.len <= self.prefix.len()).then(|| self.prefix())
     }
 
-    /// Its slot, unless it comes from another consumer that has more topics.
+    /// The topic's slot, unless the name comes from another consumer that has more topics.
     pub(crate) fn slot(&self, topics: &Topics<'_>) -> Option<TopicSlot> {
         topics.contains(self.slot).then_some(self.slot)
     }
@@ -90,17 +92,17 @@ impl TopicName {
     }
 
     fn ellipsis(&self) -> &'static str {
-        if self.len > self.start.len() { "..." } else { "" }
+        if self.len > self.prefix.len() { "..." } else { "" }
     }
 
-    fn start(&self) -> &str {
-        core::str::from_utf8(self.start.get(..self.len).unwrap_or(&self.start)).unwrap_or_default()
+    fn prefix(&self) -> &str {
+        core::str::from_utf8(self.prefix.get(..self.len).unwrap_or(&self.prefix)).unwrap_or_default()
     }
 }
 
 impl fmt::Display for TopicName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.start())?;
+        f.write_str(self.prefix())?;
         f.write_str(self.ellipsis())
     }
 }
@@ -114,26 +116,30 @@ impl fmt::Debug for TopicName {
 #[cfg(feature = "defmt")]
 impl defmt::Format for TopicName {
     fn format(&self, f: defmt::Formatter<'_>) {
-        defmt::write!(f, "{=str}{=str}", self.start(), self.ellipsis());
+        defmt::write!(f, "{=str}{=str}", self.prefix(), self.ellipsis());
     }
 }
 
-/// A [`ConsumeError`] without its partition and offset.
+/// The error of one partition. It becomes a [`ConsumeError`] when the topic, partition and offset are added.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Problem {
+    /// The broker has answered with this error code.
     Refused(ErrorCode),
+    /// Records are unreadable, up to and including this offset.
     Unreadable(Unreadable, i64),
     OutOfRange,
+    /// The leader's log diverges from the fetched records at `end_offset` (KIP-595).
     Truncated {
         end_offset: i64,
         leader_epoch: i32,
     },
     NoOffset,
-    /// The position has already moved, and the report waits for its commit.
+    /// The position has already moved, and the error is reported once the new position is committed.
     Reset {
         cause: ResetCause,
-        from: i64,
-        has_commit: bool,
+        /// The position before the reset.
+        old_offset: i64,
+        is_commit_started: bool,
     },
 }
 
@@ -150,10 +156,11 @@ impl Problem {
         self.of(topics, topics[slot].topic, topics[slot].index, offset)
     }
 
+    /// The error for a partition that need not have a slot. A negative `partition` means the whole topic.
     pub fn of(&self, topics: &Topics<'_>, topic: TopicSlot, partition: i32, offset: i64) -> ConsumeError {
         let name = topics.checked_name(topic).as_bytes();
-        let mut topic = TopicName { slot: topic, len: name.len(), start: [0; 48] };
-        copy(&mut topic.start, name);
+        let mut topic = TopicName { slot: topic, len: name.len(), prefix: [0; 48] };
+        copy(&mut topic.prefix, name);
         match *self {
             Problem::Refused(code) => {
                 ConsumeError::Partition { topic, partition: (partition >= 0).then_some(partition), code }
@@ -166,11 +173,11 @@ impl Problem {
                 ConsumeError::Truncated { topic, partition, position: offset, end_offset }
             }
             Problem::NoOffset => ConsumeError::NoOffset { topic, partition },
-            Problem::Reset { cause: ResetCause::OutOfRange, from, .. } => {
-                ConsumeError::OutOfRange { topic, partition, offset: from }
+            Problem::Reset { cause: ResetCause::OutOfRange, old_offset, .. } => {
+                ConsumeError::OutOfRange { topic, partition, offset: old_offset }
             }
-            Problem::Reset { cause: ResetCause::Truncated, from, .. } => {
-                ConsumeError::Truncated { topic, partition, position: from, end_offset: offset }
+            Problem::Reset { cause: ResetCause::Truncated, old_offset, .. } => {
+                ConsumeError::Truncated { topic, partition, position: old_offset, end_offset: offset }
             }
         }
     }

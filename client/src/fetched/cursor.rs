@@ -1,160 +1,136 @@
-//! How far one partition has been fetched, and what is in the way.
+//! The fetch state of one partition: its fetch position, the request that it waits for, its backoff and its error.
+//!
+//! A cursor runs ahead of the application's position by the records that are in the buffer.
 
-use super::checkpoint::{Checkpoint, Digest};
 use super::consume_error::Problem;
-use super::progress::{Position, Progress};
+use super::progress::{FetchProgress, Position};
+use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
 use crate::cluster::{Backoff, Brokers, Refusal};
-use crate::platform::HostOnly;
-use crate::slot::SocketSlot;
+use crate::slot::{PartitionSlot, SocketSlot, Table};
 use kafka_view::{ApiKey, ErrorCode};
 
+pub(crate) type Cursors<'m> = Table<'m, PartitionSlot, Cursor>;
+
+/// How far one partition has been fetched, and what keeps it from being fetched further.
 #[derive(Clone, Copy)]
 pub(crate) struct Cursor {
-    /// The socket that owes an answer for the partition. Without it, an answer is ignored.
+    /// The socket whose response the partition waits for. What other responses say about the partition is ignored.
     socket: Option<SocketSlot>,
-    progress: Progress,
+    pub(super) progress: FetchProgress,
     pub backoff: Backoff,
     /// The high watermark or last stable offset, or -1.
-    end: i64,
-    /// See [`Aborted`](super::Aborted).
-    focus: i64,
-    listed: HostOnly<Listed>,
+    end_offset: i64,
+    /// The producer of the latest batch. It has priority in [`AbortedTransactions`](super::AbortedTransactions).
+    pub(super) latest_producer_id: i64,
+    change: CursorChange,
 }
 
-/// What the session of a socket knows of a partition.
-#[derive(Clone, Copy)]
-pub(crate) struct Listed {
-    pub socket: SocketSlot,
-    pub(super) leader_epoch: i32,
-    pub(super) knowledge: Knowledge,
-}
-
+/// What has happened to a cursor, apart from reading records, since a broker was last told its position.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Knowledge {
-    Offset(i64),
-    /// The cursor has been moved.
-    Outdated,
-    /// The partition has been removed, or belongs to an earlier topic of the same name.
-    Foreign,
+pub(crate) enum CursorChange {
+    None,
+    /// The cursor has been moved to another position.
+    Moved,
+    /// The partition has been removed, or its topic has been recreated.
+    Replaced,
 }
 
 impl Cursor {
     pub const NEW: Self = Cursor {
         socket: None,
-        progress: Progress::new(0, -1),
+        progress: FetchProgress::new(0, -1),
         backoff: Backoff::NONE,
-        end: -1,
-        focus: -1,
-        listed: HostOnly::NONE,
+        end_offset: -1,
+        latest_producer_id: -1,
+        change: CursorChange::None,
     };
+
+    // The position
 
     /// Every wanted record below this position has entered the buffer.
     pub fn position(&self) -> Position {
         Position { offset: self.progress.offset, leader_epoch: self.progress.leader_epoch }
     }
 
-    /// Continues at another position. The caller discards the buffered records.
+    /// Moves to another position, and clears the error. The caller discards the buffered records.
     #[inline(never)]
     pub fn restart(&mut self, position: Position) {
-        (self.socket, self.progress) = (None, Progress::new(position.offset, position.leader_epoch));
-        if let Some(listed) = self.listed.get_mut().filter(|listed| listed.knowledge != Knowledge::Foreign) {
-            listed.knowledge = Knowledge::Outdated;
+        self.socket = None;
+        self.progress = FetchProgress::new(position.offset, position.leader_epoch);
+        if self.change == CursorChange::None {
+            self.change = CursorChange::Moved;
         }
     }
 
-    /// Like `restart`, for the application's own position. Records that it has taken beyond that are not repeated.
+    /// Moves back to the application's position. Unlike a seek, it keeps an unreported reset, and provisional records are
+    /// not delivered again.
     pub(super) fn rewind(&mut self, position: Position) {
-        let checkpoint = self.progress.checkpoint;
+        let provisional = self.progress.provisional;
         let reset = self.unreported_reset();
         self.restart(position);
-        self.progress.checkpoint = checkpoint;
-        self.progress.problem = reset;
+        self.progress.provisional = provisional;
+        self.progress.error = reset;
     }
 
-    /// Ignores whatever is answered for the partition that the cursor has had so far.
-    pub fn disown(&mut self) {
+    /// Ignores all responses to earlier requests, because they are about the previous topic of the same name.
+    pub fn on_topic_recreated(&mut self) {
         self.stop_waiting();
-        if let Some(listed) = self.listed.get_mut() {
-            listed.knowledge = Knowledge::Foreign;
-        }
+        self.change = CursorChange::Replaced;
     }
 
-    /// Makes room for another partition.
-    pub(super) fn vacate(&mut self) {
-        self.disown();
-        *self = Cursor { listed: self.listed, ..Self::NEW };
+    /// Frees the cursor for another partition.
+    pub(super) fn clear(&mut self) {
+        *self = Cursor { change: CursorChange::Replaced, ..Self::NEW };
     }
 
-    /// Notes that the application has taken a provisional record, and returns the verified position.
-    pub fn take_provisional(&mut self, taken: Digest) -> Position {
-        self.progress.checkpoint = Checkpoint { offset: self.progress.offset, taken };
+    /// What has happened since [`clear_change`](Self::clear_change). A fetch session uses it to detect stale responses.
+    pub fn change(&self) -> CursorChange {
+        self.change
+    }
+
+    pub fn clear_change(&mut self) {
+        self.change = CursorChange::None;
+    }
+
+    /// Remembers the provisional records that have been delivered so far, and returns the verified position.
+    pub fn on_provisional_record(&mut self, digest: RecordsDigest) -> Position {
+        self.progress.provisional = ProvisionalRecords { verified_offset: self.progress.offset, digest };
         self.position()
     }
 
-    /// Whether the application has taken records after this position of its own, which may be unverified.
+    /// Whether the application has received provisional records after its position `offset`.
     pub fn has_provisional_after(&self, offset: i64) -> bool {
-        self.progress.checkpoint.after(offset).is_some()
-    }
-
-    /// What a fetch session knows of the partition.
-    pub fn listed(&self) -> Option<&Listed> {
-        self.listed.get()
-    }
-
-    /// Notes that the session of `socket` has been given the position.
-    pub(super) fn list(&mut self, socket: SocketSlot, leader_epoch: i32) {
-        let knowledge = Knowledge::Offset(self.progress.offset);
-        self.listed = HostOnly::new(|| Listed { socket, leader_epoch, knowledge });
-    }
-
-    pub fn unlist(&mut self) {
-        self.listed = HostOnly::NONE;
-    }
-
-    /// Whether a session fetches the right records for the partition, without being asked again.
-    pub fn is_in_step(&self, now: u64) -> bool {
-        self.listed().is_some_and(|listed| listed.knowledge == Knowledge::Offset(self.progress.offset))
-            && self.is_free(now)
+        self.progress.provisional.digest_after(offset).is_some()
     }
 
     /// The high watermark or last stable offset.
-    pub fn end(&self) -> Option<i64> {
-        (self.end >= 0).then_some(self.end)
+    pub fn end_offset(&self) -> Option<i64> {
+        (self.end_offset >= 0).then_some(self.end_offset)
     }
 
-    pub fn set_end(&mut self, end: i64) {
-        self.end = end;
+    pub fn set_end_offset(&mut self, end_offset: i64) {
+        self.end_offset = end_offset;
     }
 
     /// Whether no further record is known to exist.
     pub fn is_at_end(&self) -> bool {
-        self.progress.offset >= self.end
+        self.progress.offset >= self.end_offset
     }
 
-    /// The progress and the focus, for the reader of a records field.
-    pub(super) fn reading(&mut self) -> (&mut Progress, &mut i64) {
-        (&mut self.progress, &mut self.focus)
-    }
+    // Requests
 
-    pub(super) fn focus(&self) -> i64 {
-        self.focus
-    }
-
-    /// Whether no answer is due, and the partition is not backing off.
-    pub fn is_resting(&self, now: u64) -> bool {
+    /// Whether the partition is neither waiting for a response nor backing off.
+    pub fn can_send_request(&self, now: u64) -> bool {
         self.socket.is_none() && self.backoff.until() <= now
     }
 
     /// Whether a Fetch for the partition may be sent.
     pub fn is_free(&self, now: u64) -> bool {
-        self.is_resting(now) && self.is_healthy()
+        self.can_send_request(now) && !self.has_error()
     }
 
-    pub fn is_healthy(&self) -> bool {
-        self.progress.problem.is_none()
-    }
-
+    /// Whether the partition waits for a response.
     pub fn is_waiting(&self) -> bool {
         self.socket.is_some()
     }
@@ -167,70 +143,78 @@ impl Cursor {
         self.socket = Some(socket);
     }
 
-    /// Ignores whatever else the socket answers.
+    /// Ignores whatever else the response says about the partition.
     pub fn stop_waiting(&mut self) {
         self.socket = None;
     }
 
-    /// Takes the end of an answer without an error code.
-    pub(super) fn answered(&mut self) {
+    /// Handles the end of the partition's data in a Fetch response that had no error code for it.
+    pub(super) fn on_fetched(&mut self) {
         self.stop_waiting();
-        if self.is_healthy() {
+        if !self.has_error() {
             self.backoff = Backoff::NONE;
         }
     }
 
-    /// Takes the error of the partition. The position stays. Returns whether the error will be reported.
+    /// Handles an error code for the partition. The position stays. Returns whether the error will be reported.
     pub fn refused(&mut self, brokers: &mut Brokers<'_>, refusal: Refusal) -> bool {
-        brokers.doubt_leader(self.socket.take(), refusal.code, &self.backoff);
-        if (refusal.api, refusal.code) == (ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE) {
-            self.raise(Problem::OutOfRange);
+        let socket = self.socket.take();
+        brokers.doubt_leader(socket, refusal.code, &self.backoff);
+        if refusal.api == ApiKey::FETCH && refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE {
+            self.set_error(Problem::OutOfRange);
             return true;
         }
         let is_reported = !refusal.is_transient();
         if is_reported {
-            self.raise(Problem::Refused(refusal.code));
+            self.set_error(Problem::Refused(refusal.code));
         }
         brokers.context.note(refusal.error());
         brokers.context.back_off(&mut self.backoff);
         is_reported
     }
 
-    /// Stops fetching until the problem has been taken. An unreported reset is kept, because no retry would raise it again.
-    pub fn raise(&mut self, problem: Problem) {
+    // Errors
+
+    pub fn has_error(&self) -> bool {
+        self.progress.error.is_some()
+    }
+
+    /// Stops fetching until the error has been removed. It never replaces an unreported reset, which no retry would repeat.
+    pub fn set_error(&mut self, error: Problem) {
         if self.unreported_reset().is_none() {
-            self.progress.problem = Some(problem);
+            self.progress.error = Some(error);
         }
+    }
+
+    pub fn error_mut(&mut self) -> Option<&mut Problem> {
+        self.progress.error.as_mut()
     }
 
     pub fn unreported_reset(&self) -> Option<Problem> {
-        self.progress.problem.filter(|problem| matches!(problem, Problem::Reset { .. }))
+        self.progress.error.filter(|error| matches!(error, Problem::Reset { .. }))
     }
 
-    pub fn problem_mut(&mut self) -> Option<&mut Problem> {
-        self.progress.problem.as_mut()
-    }
-
-    /// Takes a problem other than a [`failure`](Self::failure).
-    pub fn take_problem(&mut self) -> Option<Problem> {
-        self.progress.problem.take_if(|problem| !matches!(problem, Problem::Unreadable(..)))
-    }
-
-    pub fn take_refusal(&mut self) -> Option<Problem> {
-        self.progress.problem.take_if(|problem| matches!(problem, Problem::Refused(_)))
-    }
-
-    /// Why nothing can be read at the position, and the last offset that is affected.
+    /// Why the records at the position are unreadable, and the last offset that is affected.
     pub fn failure(&self) -> Option<(Unreadable, i64)> {
-        self.progress.failure()
+        self.progress.unreadable()
     }
 
-    /// Takes any problem. Unreadable records include the provisional ones, which will therefore come again.
-    pub fn take_any_problem(&mut self) -> Option<Problem> {
+    /// Removes and returns the error. Unreadable records include the provisional ones, which will be delivered again.
+    pub fn take_error(&mut self) -> Option<Problem> {
         if self.failure().is_some() {
-            self.progress.checkpoint.taken = Digest::NONE;
+            self.progress.provisional.digest = RecordsDigest::NONE;
         }
-        self.progress.problem.take()
+        self.progress.error.take()
+    }
+
+    /// Removes and returns the error, unless it is about unreadable records.
+    pub fn take_problem(&mut self) -> Option<Problem> {
+        self.progress.error.take_if(|error| !matches!(error, Problem::Unreadable(..)))
+    }
+
+    /// Removes and returns the error if it is a broker's error code.
+    pub fn take_refusal(&mut self) -> Option<Problem> {
+        self.progress.error.take_if(|error| matches!(error, Problem::Refused(_)))
     }
 }
 
@@ -239,22 +223,23 @@ mod tests {
     use super::*;
     use crate::cluster::with_brokers;
 
-    fn refused(api: ApiKey, code: ErrorCode) -> (Option<Problem>, bool) {
+    /// The error that a refusal leaves in the cursor, and whether the next request can be sent at once.
+    fn after_refusal(api: ApiKey, code: ErrorCode) -> (Option<Problem>, bool) {
         with_brokers(|brokers| {
             let mut cursor = Cursor::NEW;
             cursor.wait_for(SocketSlot::FIRST);
             let is_reported = cursor.refused(brokers, Refusal::new(api, code));
             assert!(brokers.is_refreshing() && !cursor.is_waiting() && !cursor.is_free(0));
-            assert_eq!(is_reported, !cursor.is_healthy());
-            (cursor.take_problem(), cursor.is_resting(0))
+            assert_eq!(is_reported, cursor.has_error());
+            (cursor.take_problem(), cursor.can_send_request(0))
         })
     }
 
     #[test]
-    fn only_an_error_that_is_not_transient_is_a_problem() {
+    fn only_an_error_that_is_not_transient_is_reported() {
         const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-        assert_eq!(refused(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
-        assert_eq!(refused(ApiKey::FETCH, DENIED), (Some(Problem::Refused(DENIED)), false));
-        assert_eq!(refused(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE), (Some(Problem::OutOfRange), true));
+        assert_eq!(after_refusal(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
+        assert_eq!(after_refusal(ApiKey::FETCH, DENIED), (Some(Problem::Refused(DENIED)), false));
+        assert_eq!(after_refusal(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE), (Some(Problem::OutOfRange), true));
     }
 }

@@ -1,32 +1,44 @@
 //! Converts messages of magic 0 and 1, the formats before Kafka 0.11, into entries of the record buffer.
 
-use super::buffer::{OVERHEAD, RecordBuffer};
-use super::codecs::Codecs;
-use super::progress::Progress;
+use super::buffer::{ENTRY_OVERHEAD, RecordBuffer};
+use super::decompressor::DynDecompressor;
+use super::progress::FetchProgress;
 use super::unreadable::Unreadable;
 use crate::slot::PartitionSlot;
 use kafka_view::compression::Codec;
 use kafka_view::records::{BatchSettings, Batches, BuildError, HEADER_LEN, NewRecord, RecordBatchBuilder};
 
-/// The offset and the size of the message at the front of `bytes`.
-pub(super) fn offset_and_size(bytes: &[u8]) -> (i64, usize) {
-    let [offset @ .., a, b, c, d] = bytes.first_chunk::<12>().copied().unwrap_or_default();
-    (i64::from_be_bytes(offset), (u32::from_be_bytes([a, b, c, d]) as usize).saturating_add(12))
+/// The bytes of a message's offset and length fields.
+const LOG_OVERHEAD: usize = 12;
+
+/// How many of a message's wanted records have been stored.
+pub(super) enum LegacyStored {
+    AllRecords,
+    UntilBufferFull,
 }
 
-/// Verifies a message, and stores each wanted record as a batch of its own. Returns whether all of them fit.
+/// The offset and the size of the message at the front of `bytes`.
+pub(super) fn offset_and_size(bytes: &[u8]) -> (i64, usize) {
+    let [offset @ .., a, b, c, d] = bytes.first_chunk::<LOG_OVERHEAD>().copied().unwrap_or_default();
+    let len = u32::from_be_bytes([a, b, c, d]) as usize;
+    (i64::from_be_bytes(offset), len.saturating_add(LOG_OVERHEAD))
+}
+
+/// Verifies a message, and stores each wanted record as a batch of its own.
 pub(super) fn store(
     message: &[u8],
-    codecs: Option<&mut (dyn Codecs + '_)>,
+    decompressor: Option<&mut (dyn DynDecompressor + '_)>,
     buffer: &mut RecordBuffer<'_>,
     slot: PartitionSlot,
-    progress: &mut Progress,
-) -> Result<bool, Unreadable> {
+    progress: &mut FetchProgress,
+) -> Result<LegacyStored, Unreadable> {
     let message = Batches::new(message).next().ok_or(Unreadable::Inconsistent)??;
     message.verify_crc()?;
-    let records = match (message.codec(), codecs) {
+    let records = match (message.codec(), decompressor) {
         (Codec::None, _) => message.records()?,
-        (_, Some(codecs)) => message.records_in(codecs.decompress_message(&message).map_err(Unreadable::Batch)?)?,
+        (_, Some(decompressor)) => {
+            message.records_in(decompressor.decompress_message(&message).map_err(Unreadable::Batch)?)?
+        }
         (codec, None) => return Err(Unreadable::Compressed(codec)),
     };
     for record in records {
@@ -34,24 +46,32 @@ pub(super) fn store(
         if record.offset < progress.offset {
             continue;
         }
-        (progress.offset, progress.leader_epoch) = (record.offset, -1);
-        let next = record.offset.checked_add(1).ok_or(Unreadable::Inconsistent)?;
+        progress.offset = record.offset;
+        progress.leader_epoch = -1;
+        let next_offset = record.offset.checked_add(1).ok_or(Unreadable::Inconsistent)?;
         let settings = BatchSettings { base_offset: Some(record.offset), ..Default::default() };
         let new = NewRecord { timestamp: record.timestamp, key: record.key, value: record.value, ..Default::default() };
-        match write(buffer.space(), settings, &new) {
-            Ok(size) => buffer.push(slot, size.saturating_sub(HEADER_LEN)),
-            Err(BuildError::BufferTooSmall { .. }) if buffer.front().is_some() => return Ok(false),
+        match write_single_record_batch(buffer.next_entry_space(), settings, &new) {
+            Ok(size) => buffer.push_entry(slot, size.saturating_sub(HEADER_LEN)),
+            Err(BuildError::BufferTooSmall { .. }) if buffer.front().is_some() => {
+                return Ok(LegacyStored::UntilBufferFull);
+            }
             Err(BuildError::BufferTooSmall { needed }) => {
-                return Err(Unreadable::TooLarge { needed: needed.saturating_add(OVERHEAD - HEADER_LEN) });
+                return Err(Unreadable::TooLarge { needed: needed.saturating_add(ENTRY_OVERHEAD - HEADER_LEN) });
             }
             Err(_) => return Err(Unreadable::Inconsistent),
         }
-        progress.offset = next;
+        progress.offset = next_offset;
     }
-    Ok(true)
+    Ok(LegacyStored::AllRecords)
 }
 
-fn write(space: &mut [u8], settings: BatchSettings, record: &NewRecord<'_>) -> Result<usize, BuildError> {
+/// Writes a batch without a checksum, and returns its size.
+fn write_single_record_batch(
+    space: &mut [u8],
+    settings: BatchSettings,
+    record: &NewRecord<'_>,
+) -> Result<usize, BuildError> {
     let mut builder = RecordBatchBuilder::new(space, settings)?;
     builder.push(record)?;
     Ok(builder.finish_with(|_| 0)?.size())

@@ -1,24 +1,29 @@
-//! The error that a consumer's next poll returns.
+//! Holds the error that a consumer's next poll returns, and detects topics and partitions that do not exist.
 
 use super::consume_error::{ConsumeError, Problem};
 use crate::cluster::{Brokers, Context, Topics};
-use crate::platform::{HostOnly, IS_HOST};
 use crate::slot::{PartitionSlot, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
 use kafka_view::ErrorCode;
 
+/// The error that the application gets next. There is at most one at a time.
 pub(crate) struct NextError {
     /// When to report a topic or partition that does not exist.
-    missing_at: u64,
+    report_missing_at: u64,
     error: Option<ConsumeError>,
-    checked: HostOnly<Checked>,
+    /// The revision of the topics at the latest check. Another check of the same revision would find the same.
+    checked_revision: Option<u64>,
+    /// Whether the latest check found a topic without metadata.
+    needs_refresh: bool,
 }
 
-/// The latest look at the topics. Another one would find the same.
-struct Checked {
-    revision: u64,
-    needs_refresh: bool,
+/// A topic or partition that the consumer uses, but the cluster lacks.
+#[derive(Clone, Copy)]
+struct MissingPartition {
+    topic: TopicSlot,
+    /// -1 if the whole topic is missing.
+    index: i32,
 }
 
 /// Who chooses a consumer's partitions.
@@ -30,7 +35,8 @@ pub(crate) enum AssignedBy {
 }
 
 impl NextError {
-    pub(super) const NONE: Self = NextError { missing_at: NEVER, error: None, checked: HostOnly::NONE };
+    pub(super) const NONE: Self =
+        NextError { report_missing_at: NEVER, error: None, checked_revision: None, needs_refresh: false };
 
     pub fn is_none(&self) -> bool {
         self.error.is_none()
@@ -41,7 +47,7 @@ impl NextError {
         self.error = Some(error);
     }
 
-    /// Ready if there is an error. Without one, it takes the cluster's error.
+    /// Ready if there is an error. If none is set, it adopts the error that the cluster has reported.
     pub fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if self.error.is_none() {
             self.error = context.take_error().map(ConsumeError::Client);
@@ -49,7 +55,7 @@ impl NextError {
         if self.error.is_some() { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    /// Takes the error, or else the best explanation for the lack of a record.
+    /// Removes and returns the error. Without one, it returns the best explanation for the lack of a record.
     pub fn take(&mut self, context: &Context<'_>) -> ConsumeError {
         self.error.take().unwrap_or(context.cause().into())
     }
@@ -60,8 +66,10 @@ impl NextError {
         topic.slot(topics) == Some(topics[slot].topic) && *partition == topics[slot].index
     }
 
-    /// Drops an error about the position of a partition, or of any in the topic. Acting on it would undo a seek.
-    pub fn forget_position(&mut self, topics: &Topics<'_>, slot: TopicSlot, index: Option<i32>) {
+    /// Discards an error about the position of one partition, or with `None` of any partition in the topic.
+    ///
+    /// An application that acted on such an error after a seek would undo the seek.
+    pub fn discard_position_error(&mut self, topics: &Topics<'_>, slot: TopicSlot, index: Option<i32>) {
         use ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
         if let Some(
             OutOfRange { topic, partition, .. }
@@ -76,52 +84,62 @@ impl NextError {
         }
     }
 
-    /// Looks for what the cluster lacks, and reports it unless it appears soon: it may just have been created.
+    /// Reports a topic or partition that has been missing for `request_timeout_ms`. The delay lets a new topic appear.
     pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
-        if let Some(checked) = self.checked.get().filter(|checked| Some(checked.revision) == brokers.topics.revision())
-        {
-            if checked.needs_refresh {
+        if self.checked_revision.is_some() && self.checked_revision == brokers.topics.revision() {
+            if self.needs_refresh {
                 brokers.refresh();
             }
-            if brokers.context.poll_timer(self.missing_at).is_pending() {
+            if brokers.context.poll_timer(self.report_missing_at).is_pending() {
                 return;
             }
         }
-        let (mut missing, mut needs_refresh) = (None, false);
-        for slot in brokers.topics.slots() {
+        let missing = self.find_missing(brokers, assigned_by);
+        self.checked_revision = brokers.topics.revision();
+        let Some(missing) = missing else {
+            self.report_missing_at = NEVER;
+            return;
+        };
+        let context = &mut brokers.context;
+        self.report_missing_at = self.report_missing_at.min(context.after(context.config().request_timeout_ms));
+        if context.poll_timer(self.report_missing_at).is_ready() && self.is_none() {
+            let error = Problem::Refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+            self.set(error.of(&brokers.topics, missing.topic, missing.index, -1));
+            self.report_missing_at = NEVER;
+            self.checked_revision = None;
+        }
+    }
+
+    /// Finds a missing topic or partition. It also reports the errors of topics, and asks for metadata where that is lacking.
+    fn find_missing(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> Option<MissingPartition> {
+        let mut missing = None;
+        self.needs_refresh = false;
+        for topic in brokers.topics.slots() {
             let topics = &mut brokers.topics;
-            let (count, error) = (topics.partition_count(slot), topics.error(slot));
-            if topics.is_missing(slot) {
-                missing = Some((slot, -1));
+            let partition_count = topics.partition_count(topic);
+            let error = topics.error(topic);
+            if topics.is_missing(topic) {
+                missing = Some(MissingPartition { topic, index: -1 });
             } else {
-                topics.clear_error(slot);
-                if topics.is_retired(slot) {
+                topics.clear_error(topic);
+                if topics.is_retired(topic) {
                     continue;
                 }
-                if assigned_by == AssignedBy::Application {
-                    let mut partitions = topics.partitions_of(slot).map(|(_, found)| found.index);
-                    let beyond = partitions.find(|index| (1..=*index as usize).contains(&count));
-                    missing = beyond.map(|index| (slot, index)).or(missing);
+                if assigned_by == AssignedBy::Application && partition_count > 0 {
+                    let mut indexes = topics.partitions_of(topic).map(|(_, metadata)| metadata.index);
+                    if let Some(index) = indexes.find(|index| *index as usize >= partition_count) {
+                        missing = Some(MissingPartition { topic, index });
+                    }
                 }
             }
             if let Some(error) = error {
                 brokers.context.report(error);
             }
-            if count == 0 || error.is_some() {
+            if partition_count == 0 || error.is_some() {
                 brokers.refresh();
             }
-            needs_refresh |= IS_HOST && (count == 0 || brokers.topics.is_missing(slot));
+            self.needs_refresh |= partition_count == 0 || brokers.topics.is_missing(topic);
         }
-        self.checked = HostOnly::from_option(|| Some(Checked { revision: brokers.topics.revision()?, needs_refresh }));
-        let Some((topic, partition)) = missing else {
-            self.missing_at = NEVER;
-            return;
-        };
-        let context = &mut brokers.context;
-        self.missing_at = self.missing_at.min(context.after(context.config().request_timeout_ms));
-        if context.poll_timer(self.missing_at).is_ready() && self.is_none() {
-            self.set(Problem::Refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION).of(&brokers.topics, topic, partition, -1));
-            (self.missing_at, self.checked) = (NEVER, HostOnly::NONE);
-        }
+        missing
     }
 }

@@ -1,14 +1,14 @@
-//! How far a partition has been read into the record buffer.
+//! Tracks how far a partition has been read into the record buffer, and the error that stops it there.
 
-use super::checkpoint::Checkpoint;
 use super::consume_error::Problem;
+use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
 
-/// Where reading continues.
+/// The offset at which reading continues.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Position {
     pub offset: i64,
-    /// The leader epoch of the record before it, or -1.
+    /// The leader epoch of the record before the offset, or -1.
     pub leader_epoch: i32,
 }
 
@@ -19,31 +19,40 @@ impl Position {
     }
 }
 
+/// The part of a partition's cursor that changes while its records are read.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Progress {
+pub(super) struct FetchProgress {
     /// Every wanted record below this offset is verified, and has entered the buffer.
-    pub(crate) offset: i64,
-    /// The leader epoch of the batch that led there, or -1.
-    pub(crate) leader_epoch: i32,
-    /// Why nothing can be read at that offset. It is reported after the buffered records.
-    pub(crate) problem: Option<Problem>,
-    pub(super) checkpoint: Checkpoint,
+    pub offset: i64,
+    /// The leader epoch of the batch before the offset, or -1.
+    pub leader_epoch: i32,
+    /// Why nothing can be read at the offset. The error is reported after the buffered records.
+    pub error: Option<Problem>,
+    pub provisional: ProvisionalRecords,
 }
 
-impl Progress {
-    pub(crate) const fn new(offset: i64, leader_epoch: i32) -> Self {
-        Progress { offset, leader_epoch, problem: None, checkpoint: Checkpoint::NONE }
+impl FetchProgress {
+    pub const fn new(offset: i64, leader_epoch: i32) -> Self {
+        FetchProgress { offset, leader_epoch, error: None, provisional: ProvisionalRecords::NONE }
     }
 
-    /// Notes that a batch is unreadable from the current offset on. A record that is too large affects no other.
-    pub(crate) fn fail(&mut self, cause: Unreadable, last_offset: i64) {
-        let is_single = matches!(cause, Unreadable::TooLarge { .. });
-        let last_offset = if is_single { self.offset } else { last_offset.max(self.offset) };
-        self.problem = Some(Problem::Unreadable(cause, last_offset));
+    /// Marks a batch as unreadable from the current offset on. A record that is too large affects no other record.
+    pub fn set_unreadable(&mut self, cause: Unreadable, last_offset: i64) {
+        let is_single_record = matches!(cause, Unreadable::TooLarge { .. });
+        let last_offset = if is_single_record { self.offset } else { last_offset.max(self.offset) };
+        self.error = Some(Problem::Unreadable(cause, last_offset));
     }
 
     /// Why the records at the offset are unreadable, and the last offset that is affected.
-    pub(crate) fn failure(&self) -> Option<(Unreadable, i64)> {
-        if let Some(Problem::Unreadable(cause, last_offset)) = self.problem { Some((cause, last_offset)) } else { None }
+    pub fn unreadable(&self) -> Option<(Unreadable, i64)> {
+        match self.error {
+            Some(Problem::Unreadable(cause, last_offset)) => Some((cause, last_offset)),
+            _ => None,
+        }
+    }
+
+    /// The digest of the provisional records that the application has received after the offset, if any.
+    pub fn delivered_digest(&self) -> Option<RecordsDigest> {
+        self.provisional.digest_after(self.offset)
     }
 }

@@ -1,4 +1,4 @@
-//! Chooses the partitions of a request, and groups them by topic on the stack.
+//! Chooses the partitions that fit into one request, and builds the request's topics in arrays on the stack.
 
 use crate::cluster::{Partition, Topics};
 use crate::platform::SIZES;
@@ -11,6 +11,7 @@ pub(crate) const MAX_PARTITIONS: usize = SIZES.partitions_per_request;
 /// An upper bound for the bytes of a topic, without its name and partitions.
 const TOPIC_LEN: usize = 20;
 
+/// The partitions of one request, in the order in which the request lists them.
 pub(crate) struct Selection {
     slots: [PartitionSlot; MAX_PARTITIONS],
     len: usize,
@@ -19,41 +20,48 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Goes around the table from slot `first`, and takes partitions while they fit into `budget` bytes, but at least one.
-    /// `cost` returns the bytes of a partition, or 0 to leave it out.
+    /// Selects partitions in the order of their slots, starting at `first` and wrapping around.
+    ///
+    /// It stops at the first partition that exceeds `budget` bytes, but selects at least one. `partition_len` returns the
+    /// bytes that a partition needs in the request, or 0 to leave the partition out.
     pub fn new(
         topics: &Topics<'_>,
         first: PartitionSlot,
         budget: usize,
-        cost: &dyn Fn(PartitionSlot) -> usize,
+        partition_len: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
-        Self::among(topics, slots_from(first.index(), topics.partition_len()), budget, cost)
+        Self::among(topics, slots_from(first.index(), topics.partition_len()), budget, partition_len)
     }
 
-    /// Like `new`, for the `candidates` only.
+    /// Like `new`, but considers only the `candidates`, in their order.
     pub fn among(
         topics: &Topics<'_>,
         candidates: impl Iterator<Item = PartitionSlot>,
         budget: usize,
-        cost: &dyn Fn(PartitionSlot) -> usize,
+        partition_len: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
         let mut selection =
             Selection { slots: [PartitionSlot::FIRST; MAX_PARTITIONS], len: 0, is_partial: false, has_topic_ids: true };
-        let (mut topic, mut used) = (None, 0);
+        let mut previous_topic = None;
+        let mut request_len = 0;
         for slot in candidates {
-            let Some((partition, bytes @ 1..)) = topics.partition(slot).map(|found| (found, cost(slot))) else {
+            let Some(partition) = topics.partition(slot) else { continue };
+            let len = partition_len(slot);
+            if len == 0 {
                 continue;
-            };
-            used += bytes;
-            if topic.replace(partition.topic) != Some(partition.topic) {
-                used += TOPIC_LEN + topics.name(partition.topic).len();
             }
-            let Some(place) = selection.slots.get_mut(selection.len).filter(|_| used <= budget || selection.len == 0)
-            else {
+            request_len += len;
+            if previous_topic != Some(partition.topic) {
+                previous_topic = Some(partition.topic);
+                request_len += TOPIC_LEN + topics.name(partition.topic).len();
+            }
+            let is_within_budget = request_len <= budget || selection.len == 0;
+            let Some(entry) = selection.slots.get_mut(selection.len).filter(|_| is_within_budget) else {
                 selection.is_partial = true;
                 break;
             };
-            (*place, selection.len) = (slot, selection.len + 1);
+            *entry = slot;
+            selection.len += 1;
             selection.has_topic_ids &= topics.id(partition.topic) != Uuid::ZERO;
         }
         selection
@@ -63,60 +71,65 @@ impl Selection {
         self.slots.get(..self.len).unwrap_or_default()
     }
 
-    /// Whether a partition has to wait for another request.
+    /// Whether a partition did not fit, and has to wait for another request.
     pub fn is_partial(&self) -> bool {
         self.is_partial
     }
 
-    /// Whether the request can address its topics by ID, so that the broker refuses it for a recreated one.
+    /// Whether the request can address its topics by ID, so that the broker refuses it for a recreated topic.
     pub fn has_topic_ids(&self) -> bool {
         self.has_topic_ids
     }
 
-    /// Room for the partitions or the topics of a request.
+    /// An array for the partition entries or the topic entries of a request.
     #[inline(never)]
     pub fn room<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
         [T::default(); MAX_PARTITIONS]
     }
 
-    /// Builds the topics of a request. `partition` fills in each partition, and `topic` each run of one topic.
+    /// Builds the topic entries of a request in two arrays from [`room`](Self::room).
+    ///
+    /// Consecutive partitions of the same topic share a topic entry. `fill_topic` gets their partition entries.
     pub fn group<'p, 't, P, T>(
         &self,
         topics: &Topics<'_>,
-        (partition_room, topic_room): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
-        mut partition: impl FnMut(&mut P, PartitionSlot, &Partition),
-        mut topic: impl FnMut(&mut T, TopicSlot, &'p [P]),
+        (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
+        mut fill_partition: impl FnMut(&mut P, PartitionSlot, &Partition),
+        mut fill_topic: impl FnMut(&mut T, TopicSlot, &'p [P]),
     ) -> &'t [T] {
-        for (entry, slot) in partition_room.iter_mut().zip(self.slots()) {
-            partition(entry, *slot, &topics[*slot]);
+        for (entry, slot) in partition_entries.iter_mut().zip(self.slots()) {
+            fill_partition(entry, *slot, &topics[*slot]);
         }
-        let (partitions, mut start, mut count): (&'p [P], _, _) = (partition_room, 0, 0);
-        for entry in topic_room.iter_mut() {
+        let partition_entries: &'p [P] = partition_entries;
+        let mut start = 0;
+        let mut topic_count = 0;
+        for entry in topic_entries.iter_mut() {
             let Some(rest @ [first, ..]) = self.slots().get(start..) else { break };
-            let slot = topics[*first].topic;
-            let end = start + rest.iter().take_while(|other| topics[**other].topic == slot).count();
-            topic(entry, slot, partitions.get(start..end).unwrap_or_default());
-            (start, count) = (end, count + 1);
+            let topic = topics[*first].topic;
+            let end = start + rest.iter().take_while(|slot| topics[**slot].topic == topic).count();
+            fill_topic(entry, topic, partition_entries.get(start..end).unwrap_or_default());
+            start = end;
+            topic_count += 1;
         }
-        topic_room.get(..count).unwrap_or_default()
+        topic_entries.get(..topic_count).unwrap_or_default()
     }
 
-    /// Like `group`, for a request that lists each partition as a topic of its own.
+    /// Like [`group`](Self::group), but gives each partition a topic entry of its own.
     pub fn singly<'p, 't, P, T>(
         &self,
-        (partition_room, topic_room): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
-        mut partition: impl FnMut(&mut P, PartitionSlot),
-        mut topic: impl FnMut(&mut T, PartitionSlot, &'p [P]),
+        (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
+        mut fill_partition: impl FnMut(&mut P, PartitionSlot),
+        mut fill_topic: impl FnMut(&mut T, PartitionSlot, &'p [P]),
     ) -> &'t [T] {
-        for ((slot, entry), outer) in self.slots().iter().zip(partition_room).zip(topic_room.iter_mut()) {
-            partition(entry, *slot);
-            topic(outer, *slot, core::slice::from_ref(entry));
+        for ((slot, partition), topic) in self.slots().iter().zip(partition_entries).zip(topic_entries.iter_mut()) {
+            fill_partition(partition, *slot);
+            fill_topic(topic, *slot, core::slice::from_ref(partition));
         }
-        topic_room.get(..self.len).unwrap_or_default()
+        topic_entries.get(..self.len).unwrap_or_default()
     }
 }
 
-/// A limit as a request states it.
+/// Converts a limit to the `i32` of a request, saturating at its maximum.
 pub(crate) fn signed(limit: impl TryInto<i32>) -> i32 {
     limit.try_into().unwrap_or(i32::MAX)
 }
@@ -127,8 +140,8 @@ mod tests {
     use crate::cluster::{Coverage, with_brokers};
     use std::{format, string::String, vec::Vec};
 
-    /// The runs of a request, if the partitions a-0, a-1, b-2 and a-3 cost 10 bytes each.
-    fn runs(first: usize, budget: usize) -> (Vec<String>, bool) {
+    /// The topic entries of a request and whether it is partial, if a-0, a-1, b-2 and a-3 need 10 bytes each.
+    fn select(first: usize, budget: usize) -> (Vec<String>, bool) {
         with_brokers(|brokers| {
             let topics = &mut brokers.topics;
             for (name, index) in ["a", "a", "b", "a"].into_iter().zip(0..) {
@@ -136,21 +149,22 @@ mod tests {
                 topics.add_partition(topic, index).unwrap();
             }
             let selection = Selection::new(topics, Slot::at(first), budget, &|_| 10);
-            let (mut indexes, mut runs) = (Selection::room::<i32>(), Selection::room::<(&str, &[i32])>());
-            let runs = selection.group(
+            let mut indexes = Selection::room::<i32>();
+            let mut entries = Selection::room::<(&str, &[i32])>();
+            let entries = selection.group(
                 topics,
-                (&mut indexes, &mut runs),
-                |entry, _, found| *entry = found.index,
-                |entry, topic, run| *entry = (topics.name(topic), run),
+                (&mut indexes, &mut entries),
+                |entry, _, metadata| *entry = metadata.index,
+                |entry, topic, indexes| *entry = (topics.name(topic), indexes),
             );
-            (runs.iter().map(|(name, run)| format!("{name}{run:?}")).collect(), selection.is_partial())
+            (entries.iter().map(|(name, indexes)| format!("{name}{indexes:?}")).collect(), selection.is_partial())
         })
     }
 
     #[test]
     fn a_request_goes_around_the_table_until_its_budget_is_used() {
-        assert_eq!(runs(2, 1000), (["b[2]", "a[3, 0, 1]"].map(String::from).into(), false));
-        assert_eq!(runs(0, 72), (["a[0, 1]", "b[2]"].map(String::from).into(), true));
-        assert_eq!(runs(1, 0), (["a[1]"].map(String::from).into(), true));
+        assert_eq!(select(2, 1000), (["b[2]", "a[3, 0, 1]"].map(String::from).into(), false));
+        assert_eq!(select(0, 72), (["a[0, 1]", "b[2]"].map(String::from).into(), true));
+        assert_eq!(select(1, 0), (["a[1]"].map(String::from).into(), true));
     }
 }

@@ -1,11 +1,13 @@
-//! Hands over the records of a large batch while it arrives, one at a time.
+//! Delivers the records of a large batch one at a time, while the batch is still arriving.
 //!
-//! Such a record is *provisional*: it moves the partition's [checkpoint](super::checkpoint), and not its position. The last
-//! record of the batch waits for the checksum, and takes the usual way. So the position only ever passes verified records.
+//! Such a record is [provisional](super::provisional): delivering it does not move the partition's position. The last record
+//! of the batch waits for the checksum, and is then delivered like any other. So the position only passes verified records.
 
-use super::buffer::{Draft, MAX_NUMBERS_LEN, OVERHEAD, Overflow, RecordBuffer, size_and_delta};
-use super::checkpoint::Digest;
-use super::field::{Destination, FieldReader, Halt, Stream};
+use super::buffer::{
+    ENTRY_OVERHEAD, EntryOverflow, MAX_RECORD_PREFIX_LEN, PendingEntry, RecordBuffer, record_size_and_delta,
+};
+use super::provisional::RecordsDigest;
+use super::records_reader::{ReadInterruption, RecordsDestination, RecordsReader, RestOfField, StreamingState};
 use super::unreadable::Unreadable;
 use crate::bytes::copy;
 use core::fmt;
@@ -25,9 +27,11 @@ const MAX_SKIPPED_LEN: usize = 16 << 10;
 /// config.batch_mode = BatchMode::STREAMED;
 /// ```
 #[derive(Clone, Copy)]
-pub struct BatchMode(Option<Read>);
+pub struct BatchMode(Option<ReadRecordsFn>);
 
-type Read = fn(&mut FieldReader<'_>, &mut Window<'_>, Option<Destination<'_>>) -> Result<(), Halt>;
+/// A replacement for [`RecordsReader::read`]. As a pointer, it keeps the code for streaming out of programs that do not use it.
+type ReadRecordsFn =
+    fn(&mut RecordsReader<'_>, &mut Window<'_>, Option<RecordsDestination<'_>>) -> Result<(), ReadInterruption>;
 
 impl BatchMode {
     /// Hands over a record only after the checksum of its batch has matched. The batch is fetched again for each bufferful.
@@ -39,35 +43,37 @@ impl BatchMode {
     /// no commit covers an unverified record. A mismatch is [`ConsumeError::Unreadable`](super::ConsumeError::Unreadable):
     /// distrust the records from its `first_offset` on. Unless you skip them, they are handed over again.
     ///
-    /// After a lost connection or a pause, the consumer fetches the batch again. It leaves out the records that you have
-    /// taken, and checks that they are the same.
+    /// After a lost connection or a pause, the consumer fetches the batch again. It does not repeat the records that you
+    /// have received, but checks that they are unchanged.
     ///
     /// Compressed batches, and those that fit into the buffer, are read as with [`VERIFIED`](Self::VERIFIED).
-    pub const STREAMED: Self = BatchMode(Some(read));
+    pub const STREAMED: Self = BatchMode(Some(read_streaming));
 
     pub(crate) fn is_streamed(self) -> bool {
         self.0.is_some()
     }
 
-    /// Like [`FieldReader::read`].
+    /// Like [`RecordsReader::read`], in this mode.
     pub(super) fn read(
         self,
-        field: &mut FieldReader<'_>,
+        reader: &mut RecordsReader<'_>,
         window: &mut Window<'_>,
-        to: Option<Destination<'_>>,
-    ) -> Result<(), Halt> {
+        destination: Option<RecordsDestination<'_>>,
+    ) -> Result<(), ReadInterruption> {
         match self.0 {
-            Some(read) => read(field, window, to),
-            None => field.read(window, to),
+            Some(read) => read(reader, window, destination),
+            None => reader.read(window, destination),
         }
     }
 
-    /// The bytes to ask of each partition, so that few are transferred in vain.
-    pub(super) fn partition_limit(self, field: &FieldReader<'_>) -> usize {
-        match self.0 {
-            None => field.partition_limit(),
-            Some(_) if field.stream.has_small_batches => field.buffer.capacity(),
-            Some(_) => 1, // one whole batch, and no cut one
+    /// The bytes to ask of each partition, chosen so that few bytes are transferred in vain.
+    pub(super) fn partition_limit(self, reader: &RecordsReader<'_>) -> usize {
+        if !self.is_streamed() {
+            reader.partition_limit()
+        } else if reader.streaming.has_small_batches {
+            reader.buffer.capacity()
+        } else {
+            1 // the broker then sends one whole batch, and no truncated one
         }
     }
 
@@ -97,162 +103,211 @@ impl defmt::Format for BatchMode {
     }
 }
 
-fn read(field: &mut FieldReader<'_>, window: &mut Window<'_>, to: Option<Destination<'_>>) -> Result<(), Halt> {
-    if let Some(mut to) = to {
-        while field.goes_on(&to) {
-            let result =
-                if field.is_streaming() { stream(field, window, &mut to) } else { step(field, window, &mut to) };
-            field.is_skipping = !match result {
-                Err(Halt::Full) if !to.can_wait => false,
+/// Like [`RecordsReader::read`], but streams the uncompressed batches that exceed the buffer.
+fn read_streaming(
+    reader: &mut RecordsReader<'_>,
+    window: &mut Window<'_>,
+    destination: Option<RecordsDestination<'_>>,
+) -> Result<(), ReadInterruption> {
+    if let Some(mut destination) = destination {
+        while reader.should_read(&destination) {
+            let result = if reader.is_streaming() {
+                read_streamed_batch(reader, window, &mut destination)
+            } else {
+                read_until_streamed_batch(reader, window, &mut destination)
+            };
+            let rest = match result {
+                Err(ReadInterruption::BufferFull) if !destination.can_wait => RestOfField::Skip,
                 result => result?,
             };
+            reader.is_skipping = rest == RestOfField::Skip;
         }
     }
-    if field.is_streaming() && field.batch.as_ref().is_some_and(|batch| batch.payload.left() > MAX_SKIPPED_LEN) {
-        return Err(Halt::Abandoned);
+    if reader.is_streaming() && reader.batch.as_ref().is_some_and(|batch| batch.payload.left() > MAX_SKIPPED_LEN) {
+        return Err(ReadInterruption::TooLongToSkip);
     }
-    field.read(window, None)
+    reader.read(window, None)
 }
 
-impl FieldReader<'_> {
+impl RecordsReader<'_> {
     fn is_streaming(&self) -> bool {
-        self.stream.is_active && self.batch.is_some()
+        self.streaming.is_active && self.batch.is_some()
     }
 }
 
-/// Reads in the usual way, up to the header of a batch that is to be streamed.
-fn step(field: &mut FieldReader<'_>, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
-    let (before, is_between_batches) = (*to.progress, field.batch.is_none());
-    let (is_resumed, is_empty) = (before.checkpoint.after(before.offset).is_some(), field.buffer.front().is_none());
-    if is_resumed && !is_empty {
-        return Err(Halt::Full);
+/// Reads a header or a payload without streaming. After a header, it decides whether to stream the batch.
+fn read_until_streamed_batch(
+    reader: &mut RecordsReader<'_>,
+    window: &mut Window<'_>,
+    destination: &mut RecordsDestination<'_>,
+) -> Result<RestOfField, ReadInterruption> {
+    let progress_before = *destination.progress;
+    let is_at_header = reader.batch.is_none();
+    // An earlier transfer of the batch has delivered provisional records.
+    let is_resumed = progress_before.delivered_digest().is_some();
+    let is_buffer_empty = reader.buffer.front().is_none();
+    if is_resumed && !is_buffer_empty {
+        return Err(ReadInterruption::BufferFull);
     }
-    let result = field.step(window, to);
-    if is_resumed && to.progress.offset != before.offset {
-        // What has been read in place of the streamed batch is compressed or aborted, so it is another one.
-        let last_offset = to.progress.offset - 1;
-        field.buffer.discard(to.slot);
-        *to.progress = before;
-        to.progress.fail(Unreadable::Changed, last_offset);
-        return Ok(false);
+
+    let result = reader.read_next(window, destination);
+    if is_resumed && destination.progress.offset != progress_before.offset {
+        // A compressed or aborted batch has arrived in place of the streamed batch, so the log has changed.
+        let last_offset = destination.progress.offset - 1;
+        reader.buffer.discard(destination.slot);
+        *destination.progress = progress_before;
+        destination.progress.set_unreadable(Unreadable::Changed, last_offset);
+        return Ok(RestOfField::Skip);
     }
-    if let Some(batch) = field.batch.as_ref().filter(|_| is_between_batches) {
-        let (len, capacity) = (batch.payload.left().saturating_add(OVERHEAD), field.buffer.capacity());
-        let is_plain = batch.codec == Codec::None && matches!(batch.draft, Ok(Some(_)));
-        let stream = &mut field.stream;
-        (stream.is_active, stream.copied) = (is_plain && (is_resumed || len > capacity), 0);
-        stream.has_small_batches = len <= capacity / 4;
-        // Otherwise a provisional record may still need it. The batch is then given up, since it did not wait.
-        if is_empty {
-            stream.seen = Digest::of_header(field.buffer.space().get(..HEADER_LEN).unwrap_or_default());
+
+    if let Some(batch) = reader.batch.as_ref().filter(|_| is_at_header) {
+        let entry_len = batch.payload.left().saturating_add(ENTRY_OVERHEAD);
+        let capacity = reader.buffer.capacity();
+        let can_stream = batch.codec == Codec::None && matches!(batch.entry, Ok(Some(_)));
+        let streaming = &mut reader.streaming;
+        streaming.is_active = can_stream && (is_resumed || entry_len > capacity);
+        streaming.copied_len = 0;
+        streaming.has_small_batches = entry_len <= capacity / 4;
+        // A provisional record in the buffer still needs the old digest. In that case the response could not wait for the
+        // buffer, so the new batch will be skipped.
+        if is_buffer_empty {
+            let header = reader.buffer.next_entry_space().get(..HEADER_LEN).unwrap_or_default();
+            streaming.digest = RecordsDigest::of_header(header);
         }
     }
     result
 }
 
 /// Reads a streamed batch up to its next provisional record, or to its end.
-fn stream(field: &mut FieldReader<'_>, window: &mut Window<'_>, to: &mut Destination<'_>) -> Result<bool, Halt> {
-    let FieldReader { buffer, batch: Some(batch), stream, .. } = field else { return Ok(true) };
-    if let Ok(Some(draft @ Draft { overflow: None, .. })) = &mut batch.draft {
+fn read_streamed_batch(
+    reader: &mut RecordsReader<'_>,
+    window: &mut Window<'_>,
+    destination: &mut RecordsDestination<'_>,
+) -> Result<RestOfField, ReadInterruption> {
+    let RecordsReader { buffer, batch: Some(batch), streaming, .. } = reader else { return Ok(RestOfField::Read) };
+    if let Ok(Some(entry @ PendingEntry { overflow: None, .. })) = &mut batch.entry {
         if buffer.front().is_some() {
-            return Err(Halt::Full);
+            return Err(ReadInterruption::BufferFull);
         }
-        let taken = to.progress.checkpoint.after(to.progress.offset).unwrap_or(Digest::NONE);
-        match stream.assemble(buffer, draft, (&mut batch.payload, window), taken) {
-            Ok(Assembled::Part) => return Err(Halt::Input),
-            Ok(Assembled::Record) => {
-                buffer.push_provisional(to.slot, core::mem::take(&mut draft.len));
-                return Err(Halt::Full);
+        let delivered = destination.progress.delivered_digest().unwrap_or(RecordsDigest::NONE);
+        match streaming.copy_next_record(buffer, entry, &mut batch.payload, window, delivered) {
+            Ok(RecordCopy::Incomplete) => return Err(ReadInterruption::NeedsInput),
+            Ok(RecordCopy::Provisional) => {
+                buffer.push_provisional(destination.slot, entry.records_len);
+                entry.records_len = 0;
+                return Err(ReadInterruption::BufferFull);
             }
-            Ok(Assembled::End) if stream.seen.count < taken.count => batch.draft = Err(Unreadable::Changed),
-            Ok(Assembled::End) => {}
-            Err(cause) => batch.draft = Err(cause),
+            Ok(RecordCopy::EndOfBatch) => {
+                if streaming.digest.record_count < delivered.record_count {
+                    batch.entry = Err(Unreadable::Changed);
+                }
+            }
+            Err(cause) => batch.entry = Err(cause),
         }
-        // The window may hold the batch's end, which must not be stored a second time.
+        // The window may still hold the end of the batch, which must not be stored a second time.
         batch.payload.take(window);
     }
-    field.step(window, to)
+    reader.read_next(window, destination)
 }
 
-enum Assembled {
-    /// The window has no more.
-    Part,
-    /// The draft has a record for the application, and more follow.
-    Record,
-    /// Only the checksum is left to do. The draft has the last record, if any, or an overflow.
-    End,
+/// The outcome of copying the next record of a streamed batch.
+enum RecordCopy {
+    /// The window needs more bytes.
+    Incomplete,
+    /// The pending entry holds a record for the application, and more records follow.
+    Provisional,
+    /// Only the checksum remains. The pending entry holds the last record, an overflow, or nothing.
+    EndOfBatch,
 }
 
-impl Stream {
-    /// Copies the next wanted record to the start of the empty buffer. It leaves out those that have been `taken`.
-    fn assemble(
+impl StreamingState {
+    /// Copies the next wanted record to the start of the empty buffer. It leaves out the records that an earlier transfer
+    /// has `delivered`.
+    fn copy_next_record(
         &mut self,
         buffer: &mut RecordBuffer<'_>,
-        draft: &mut Draft,
-        (payload, window): (&mut ChunkedPayload, &mut Window<'_>),
-        taken: Digest,
-    ) -> Result<Assembled, Unreadable> {
-        let (header, memory) = buffer.space().split_at_mut_checked(HEADER_LEN).ok_or(Unreadable::Inconsistent)?;
+        entry: &mut PendingEntry,
+        payload: &mut ChunkedPayload,
+        window: &mut Window<'_>,
+        delivered: RecordsDigest,
+    ) -> Result<RecordCopy, Unreadable> {
+        let (header, memory) =
+            buffer.next_entry_space().split_at_mut_checked(HEADER_LEN).ok_or(Unreadable::Inconsistent)?;
         let (header, _) = BatchHeader::decode_prefix(header)?;
         loop {
-            let (left, record) =
-                (payload.left().saturating_sub(self.copied), memory.get(..draft.len).unwrap_or_default());
-            let missing = match size_and_delta(record) {
-                None if draft.len >= MAX_NUMBERS_LEN => return Err(Unreadable::Inconsistent),
-                // The numbers come byte by byte, so that nothing of the next record is copied.
-                None => draft.skip.max(1),
-                Some((size, delta)) if delta < draft.wanted => {
-                    if delta < 0 || self.seen.count > 0 {
+            let uncopied_len = payload.left().saturating_sub(self.copied_len);
+            let record = memory.get(..entry.records_len).unwrap_or_default();
+            let missing_len = match record_size_and_delta(record) {
+                None if entry.records_len >= MAX_RECORD_PREFIX_LEN => return Err(Unreadable::Inconsistent),
+                // A record's prefix is copied byte by byte, so that nothing of the next record is copied with it.
+                None => entry.skip_len.max(1),
+                Some((size, delta)) if delta < entry.first_wanted_delta => {
+                    if delta < 0 || self.digest.record_count > 0 {
                         return Err(Unreadable::Inconsistent);
                     }
-                    (draft.skip, draft.len) = (size.saturating_sub(draft.len), 0);
+                    entry.skip_len = size.saturating_sub(entry.records_len);
+                    entry.records_len = 0;
                     continue;
                 }
-                Some((size, delta)) if size > memory.len() => {
-                    let cause = Some(Unreadable::TooLarge { needed: size.saturating_add(OVERHEAD) });
-                    (draft.overflow, draft.len) = (Some(Overflow { delta, cause }), 0);
-                    return Ok(Assembled::End);
+                Some((size, offset_delta)) if size > memory.len() => {
+                    let unreadable = Some(Unreadable::TooLarge { needed: size.saturating_add(ENTRY_OVERHEAD) });
+                    entry.overflow = Some(EntryOverflow { offset_delta, unreadable });
+                    entry.records_len = 0;
+                    return Ok(RecordCopy::EndOfBatch);
                 }
-                Some((size, _)) if size > draft.len => size - draft.len,
+                Some((size, _)) if size > entry.records_len => size - entry.records_len,
                 Some((_, delta)) => {
-                    header.decode_record(record)?;
-                    if delta > header.last_offset_delta().into() {
-                        return Err(Unreadable::Inconsistent);
+                    self.check_record(&header, record, delta, delivered)?;
+                    let is_new = self.digest.record_count > delivered.record_count;
+                    if is_new && uncopied_len == 0 {
+                        return Ok(RecordCopy::EndOfBatch);
                     }
-                    self.seen.add(record);
-                    if self.seen.count == taken.count && self.seen != taken {
-                        return Err(Unreadable::Changed);
-                    }
-                    let is_new = self.seen.count > taken.count;
-                    if is_new && left == 0 {
-                        return Ok(Assembled::End);
-                    }
-                    draft.wanted = delta + 1;
+                    entry.first_wanted_delta = delta + 1;
                     if is_new {
-                        return Ok(Assembled::Record);
+                        return Ok(RecordCopy::Provisional);
                     }
-                    draft.len = 0;
+                    entry.records_len = 0;
                     continue;
                 }
             };
-            if left == 0 {
-                let is_within_record = draft.len > 0 || draft.skip > 0;
-                return if is_within_record { Err(Unreadable::Inconsistent) } else { Ok(Assembled::End) };
+            if uncopied_len == 0 {
+                let is_within_record = entry.records_len > 0 || entry.skip_len > 0;
+                return if is_within_record { Err(Unreadable::Inconsistent) } else { Ok(RecordCopy::EndOfBatch) };
             }
-            let arrived = window.unread().get(self.copied..).unwrap_or_default();
-            let piece = arrived.get(..missing.min(left)).unwrap_or(arrived);
-            if piece.is_empty() {
+
+            let arrived = window.unread().get(self.copied_len..).unwrap_or_default();
+            let chunk = arrived.get(..missing_len.min(uncopied_len)).unwrap_or(arrived);
+            if chunk.is_empty() {
                 payload.take(window);
-                self.copied = 0;
-                return Ok(Assembled::Part);
+                self.copied_len = 0;
+                return Ok(RecordCopy::Incomplete);
             }
-            self.copied += piece.len();
-            if draft.skip > 0 {
-                draft.skip -= piece.len();
+            self.copied_len += chunk.len();
+            if entry.skip_len > 0 {
+                entry.skip_len -= chunk.len();
             } else {
-                copy(memory.get_mut(draft.len..).unwrap_or_default(), piece);
-                draft.len += piece.len();
+                copy(memory.get_mut(entry.records_len..).unwrap_or_default(), chunk);
+                entry.records_len += chunk.len();
             }
         }
+    }
+
+    /// Validates a complete record, and adds it to the digest. At the last `delivered` record, the two digests must match.
+    fn check_record(
+        &mut self,
+        header: &BatchHeader<'_>,
+        record: &[u8],
+        offset_delta: i64,
+        delivered: RecordsDigest,
+    ) -> Result<(), Unreadable> {
+        header.decode_record(record)?;
+        if offset_delta > header.last_offset_delta().into() {
+            return Err(Unreadable::Inconsistent);
+        }
+        self.digest.add(record);
+        if self.digest.record_count == delivered.record_count && self.digest != delivered {
+            return Err(Unreadable::Changed);
+        }
+        Ok(())
     }
 }

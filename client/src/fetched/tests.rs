@@ -1,9 +1,9 @@
 //! Reads generated logs through small windows and buffers, and compares the result with what was written.
 
-use super::aborted::Aborted;
-use super::buffer::{OVERHEAD, RecordBuffer};
-use super::field::{Destination, FieldReader, Halt};
-use super::progress::Progress;
+use super::aborted_transactions::AbortedTransactions;
+use super::buffer::{ENTRY_OVERHEAD, RecordBuffer};
+use super::progress::FetchProgress;
+use super::records_reader::{ReadInterruption, RecordsDestination, RecordsReader};
 use super::unreadable::Unreadable;
 use crate::slot::Slot;
 use kafka_view::compression::{Codec, Decompressor, compress};
@@ -16,48 +16,53 @@ use std::vec::Vec;
 const CODECS: [Codec; 5] = [Codec::None, Codec::Gzip, Codec::Snappy, Codec::Lz4, Codec::Zstd];
 
 /// The offset of a record, and the length of its value.
-type Entry = (i64, usize);
+type TestRecord = (i64, usize);
 
-fn value((offset, len): Entry) -> Vec<u8> {
+fn value((offset, len): TestRecord) -> Vec<u8> {
     offset.to_le_bytes().into_iter().cycle().take(len).collect()
 }
 
+/// A partition's log, as a broker would store it.
 #[derive(Default)]
-struct Log {
-    /// Each with its last offset.
+struct TestLog {
+    /// The last offset and the bytes of each batch.
     batches: Vec<(i64, Vec<u8>)>,
-    /// Each with its producer.
+    /// The producer ID and the offsets of each aborted transaction.
     aborted: Vec<(i64, RangeInclusive<i64>)>,
 }
 
+/// The sizes of the window, of the record buffer and of each read from the socket, and how the reader behaves.
 #[derive(Clone, Copy)]
-struct Setup {
+struct ReaderSetup {
     window: usize,
     buffer: usize,
     chunk: usize,
     can_wait: bool,
-    has_codecs: bool,
+    has_decompressor: bool,
 }
 
-const SMALL: Setup = Setup { window: 512, buffer: 256, chunk: 7, can_wait: true, has_codecs: true };
+const SMALL: ReaderSetup = ReaderSetup { window: 512, buffer: 256, chunk: 7, can_wait: true, has_decompressor: true };
 
+/// What a consumer has got out of a log.
 #[derive(Debug, Default)]
-struct Outcome {
-    records: Vec<Entry>,
+struct ConsumedLog {
+    records: Vec<TestRecord>,
     failures: Vec<(RangeInclusive<i64>, Unreadable)>,
     fetches: usize,
 }
 
-impl Log {
-    fn push(&mut self, codec: Codec, entries: &[Entry]) -> &mut Vec<u8> {
+impl TestLog {
+    fn push(&mut self, codec: Codec, entries: &[TestRecord]) -> &mut Vec<u8> {
         self.push_with(BatchSettings::default(), codec, entries)
     }
 
-    fn push_with(&mut self, settings: BatchSettings, codec: Codec, entries: &[Entry]) -> &mut Vec<u8> {
-        let (mut plain, mut compressed) = (vec![0; 8192], vec![0; 8192]);
+    fn push_with(&mut self, settings: BatchSettings, codec: Codec, entries: &[TestRecord]) -> &mut Vec<u8> {
+        let mut plain = vec![0; 8192];
+        let mut compressed = vec![0; 8192];
         let mut builder = RecordBatchBuilder::new(&mut plain, BatchSettings { base_offset: None, ..settings }).unwrap();
         for &entry in entries {
-            let (offset, timestamp) = (Some(entry.0), entry.0 << 20);
+            let offset = Some(entry.0);
+            let timestamp = entry.0 << 20;
             builder.push(&NewRecord { offset, timestamp, value: Some(&value(entry)), ..Default::default() }).unwrap();
         }
         let batch = builder.finish().unwrap().compress(codec, &mut compressed).unwrap();
@@ -76,20 +81,26 @@ impl Log {
         };
         let batch = self.push_with(settings, Codec::None, &[(offset, 1)]);
         batch[22] |= u8::from(is_marker) << 5;
-        seal(batch);
+        update_checksum(batch);
         offset
     }
 
     /// Fetches up to the end of the log, and skips what fails.
-    fn consume(&self, from: i64, setup: Setup) -> Outcome {
-        let (mut window, mut buffer, mut history) = (vec![0; setup.window], vec![0; setup.buffer], vec![0; 1 << 17]);
-        let (mut window, mut decompressor) = (Window::new(&mut window), Decompressor::new(&mut history, 1 << 20));
-        let mut reader = FieldReader::new(&mut buffer, if setup.has_codecs { Some(&mut decompressor) } else { None });
-        let (mut progress, mut focus, mut outcome) = (Progress::new(from, -1), -1, Outcome::default());
+    fn consume(&self, from: i64, setup: ReaderSetup) -> ConsumedLog {
+        let mut window = vec![0; setup.window];
+        let mut buffer = vec![0; setup.buffer];
+        let mut history = vec![0; 1 << 17];
+        let mut window = Window::new(&mut window);
+        let mut decompressor = Decompressor::new(&mut history, 1 << 20);
+        let mut reader =
+            RecordsReader::new(&mut buffer, if setup.has_decompressor { Some(&mut decompressor) } else { None });
+        let mut progress = FetchProgress::new(from, -1);
+        let mut latest_producer_id = -1;
+        let mut outcome = ConsumedLog::default();
         while let Some(first) = self.batches.iter().position(|(last, _)| *last >= progress.offset) {
             outcome.fetches += 1;
             assert!(outcome.fetches < 1000, "stuck at {progress:?}");
-            let mut aborted = Aborted::new(focus);
+            let mut aborted = AbortedTransactions::new(latest_producer_id);
             for (producer_id, offsets) in self.aborted.iter().filter(|(_, offsets)| *offsets.end() >= progress.offset) {
                 aborted.add(*producer_id, *offsets.start());
             }
@@ -100,12 +111,17 @@ impl Log {
             let mut rest = &field[..];
             reader.start(field.len());
             loop {
-                let judge = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
-                    focus = batch.producer_id();
-                    aborted.judge(batch)
+                let on_batch = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
+                    latest_producer_id = batch.producer_id();
+                    aborted.on_batch(batch)
                 };
-                let to = Destination { slot: Slot::at(3), progress: &mut progress, can_wait: setup.can_wait, judge };
-                let result = reader.read(&mut window, Some(to));
+                let destination = RecordsDestination {
+                    slot: Slot::at(3),
+                    progress: &mut progress,
+                    can_wait: setup.can_wait,
+                    on_batch,
+                };
+                let result = reader.read(&mut window, Some(destination));
                 if setup.can_wait || result.is_ok() {
                     outcome.drain(&mut reader.buffer);
                 }
@@ -114,22 +130,22 @@ impl Log {
                 rest = &rest[n..];
                 match result {
                     Ok(()) => break,
-                    Err(Halt::Input) => assert!(n > 0, "it waits for bytes that cannot come"),
-                    Err(Halt::Full) => assert!(setup.can_wait),
-                    Err(Halt::Abandoned) => unreachable!("only a streamed batch is abandoned"),
+                    Err(ReadInterruption::NeedsInput) => assert!(n > 0, "it waits for bytes that cannot come"),
+                    Err(ReadInterruption::BufferFull) => assert!(setup.can_wait),
+                    Err(ReadInterruption::TooLongToSkip) => unreachable!("only a streamed batch is abandoned"),
                 }
             }
             assert!(rest.is_empty() && window.unread().is_empty());
-            if let Some((cause, last)) = progress.failure() {
+            if let Some((cause, last)) = progress.unreadable() {
                 outcome.failures.push((progress.offset..=last, cause));
-                progress = Progress::new(last + 1, -1);
+                progress = FetchProgress::new(last + 1, -1);
             }
         }
         outcome
     }
 }
 
-impl Outcome {
+impl ConsumedLog {
     fn drain(&mut self, buffer: &mut RecordBuffer<'_>) {
         while let Some(slot) = buffer.front() {
             let offset = buffer.peek_offset().unwrap();
@@ -143,7 +159,7 @@ impl Outcome {
 }
 
 /// Corrects the checksum of a changed batch.
-fn seal(batch: &mut [u8]) {
+fn update_checksum(batch: &mut [u8]) {
     let crc = crc32c(&batch[21..]);
     batch[17..21].copy_from_slice(&crc.to_be_bytes());
 }
@@ -151,24 +167,31 @@ fn seal(batch: &mut [u8]) {
 #[test]
 fn each_record_arrives_once_or_is_reported() {
     let mut state = 1u64;
-    let mut below = |n: usize| {
+    let mut random_below = |n: usize| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (state >> 33) as usize % n
     };
     for _ in 0..150 {
-        let (mut log, mut written, mut offset) = (Log::default(), Vec::new(), 0);
+        let mut log = TestLog::default();
+        let mut written = Vec::new();
+        let mut offset = 0;
         for _ in 0..4 {
             let start = written.len();
-            for _ in 0..=below(10) {
-                offset += 1 + below(2) as i64;
-                written.push((offset, if below(10) == 0 { 700 } else { below(60) }));
+            for _ in 0..=random_below(10) {
+                offset += 1 + random_below(2) as i64;
+                written.push((offset, if random_below(10) == 0 { 700 } else { random_below(60) }));
             }
-            log.push(CODECS[below(8) % 5], &written[start..]);
+            log.push(CODECS[random_below(8) % 5], &written[start..]);
         }
-        let setup = Setup { buffer: 145 + below(500), chunk: 1 + below(200), can_wait: below(2) == 0, ..SMALL };
-        let from = below(12) as i64;
+        let setup = ReaderSetup {
+            buffer: 145 + random_below(500),
+            chunk: 1 + random_below(200),
+            can_wait: random_below(2) == 0,
+            ..SMALL
+        };
+        let from = random_below(12) as i64;
         let outcome = log.consume(from, setup);
-        let (large, small): (Vec<Entry>, _) =
+        let (large, small): (Vec<TestRecord>, _) =
             written.iter().filter(|(offset, _)| *offset >= from).partition(|(_, len)| *len == 700);
         assert_eq!(outcome.records, small);
         assert!(outcome.failures.iter().map(|(offsets, _)| offsets.clone()).eq(large.iter().map(|(at, _)| *at..=*at)));
@@ -178,37 +201,38 @@ fn each_record_arrives_once_or_is_reported() {
 #[test]
 fn the_memory_that_an_error_names_is_exact() {
     for codec in CODECS {
-        let (mut log, entries) = (Log::default(), [(0, 10), (1, 900), (2, 10)]);
+        let mut log = TestLog::default();
+        let entries = [(0, 10), (1, 900), (2, 10)];
         log.push(codec, &entries);
         let [(_, Unreadable::TooLarge { needed })] = log.consume(0, SMALL).failures[..] else { panic!("{codec}") };
-        assert_eq!(log.consume(0, Setup { buffer: needed, ..SMALL }).records, entries);
+        assert_eq!(log.consume(0, ReaderSetup { buffer: needed, ..SMALL }).records, entries);
         for buffer in [RecordBuffer::MIN_LEN, needed - 1] {
-            assert_eq!(log.consume(0, Setup { buffer, ..SMALL }).records, [(0, 10), (2, 10)]);
+            assert_eq!(log.consume(0, ReaderSetup { buffer, ..SMALL }).records, [(0, 10), (2, 10)]);
         }
     }
 }
 
 #[test]
 fn batches_that_fit_are_fetched_once() {
-    let mut log = Log::default();
+    let mut log = TestLog::default();
     for (offset, codec) in (0..).zip(CODECS) {
         log.push(codec, &[(offset, 150)]);
     }
-    let outcome = log.consume(0, Setup { chunk: 512, ..SMALL });
+    let outcome = log.consume(0, ReaderSetup { chunk: 512, ..SMALL });
     assert_eq!((outcome.records.len(), outcome.fetches), (5, 1));
 }
 
 #[test]
 fn no_record_of_a_corrupt_batch_is_handed_over() {
     for codec in CODECS {
-        let mut log = Log::default();
+        let mut log = TestLog::default();
         log.push(Codec::None, &[(0, 5)]);
         let len = log.push(codec, &[(1, 80), (2, 80), (3, 80)]).len();
         log.push(Codec::None, &[(4, 5)]);
         // No checksum covers the base offset and the leader epoch.
         for at in (8..12).chain(16..len) {
             log.batches[1].1[at] ^= 0x14;
-            let Outcome { records, failures, .. } = log.consume(0, SMALL);
+            let ConsumedLog { records, failures, .. } = log.consume(0, SMALL);
             assert_eq!(records, [(0, 5), (4, 5)], "{codec}, byte {at}");
             assert!(failures.iter().all(|(_, cause)| !cause.is_configuration()), "{failures:?}");
             assert!(failures.into_iter().flat_map(|(offsets, _)| offsets).eq(1..=3));
@@ -219,27 +243,29 @@ fn no_record_of_a_corrupt_batch_is_handed_over() {
 
 #[test]
 fn a_missing_codec_or_a_small_window_is_named() {
-    let (mut log, entries) = (Log::default(), Vec::from_iter((0..20).map(|offset| (offset, 100))));
+    let mut log = TestLog::default();
+    let entries = Vec::from_iter((0..20).map(|offset| (offset, 100)));
     log.push(Codec::Lz4, &entries);
     assert_eq!(
-        log.consume(5, Setup { has_codecs: false, ..SMALL }).failures,
+        log.consume(5, ReaderSetup { has_decompressor: false, ..SMALL }).failures,
         [(5..=19, Unreadable::Compressed(Codec::Lz4))]
     );
-    let failures = log.consume(0, Setup { window: 64, ..SMALL }).failures;
+    let failures = log.consume(0, ReaderSetup { window: 64, ..SMALL }).failures;
     let [(_, Unreadable::Batch(ReadError::WindowTooSmall { needed }))] = failures[..] else { panic!("{failures:?}") };
-    assert_eq!(log.consume(0, Setup { window: needed, ..SMALL }).records, entries);
+    assert_eq!(log.consume(0, ReaderSetup { window: needed, ..SMALL }).records, entries);
 }
 
 #[test]
 fn an_invalid_record_hides_the_later_ones_of_its_partition_only() {
-    let (mut log, mut memory) = (Log::default(), [0; 4 * OVERHEAD]);
+    let mut log = TestLog::default();
+    let mut memory = [0; 4 * ENTRY_OVERHEAD];
     let mut buffer = RecordBuffer::new(&mut memory);
     for (offset, slot) in (0..).zip([1, 1, 2].map(Slot::at)) {
         let batch = log.push(Codec::None, &[(offset, 1)]);
         batch[HEADER_LEN + 3] = if offset == 0 { 2 } else { 0 }; // an offset delta beyond the batch
-        let mut draft = buffer.begin(batch, 0).unwrap();
-        buffer.extend(&mut draft, &batch[HEADER_LEN..]);
-        buffer.commit(&mut draft, slot).unwrap();
+        let mut entry = buffer.start_entry(batch, 0).unwrap();
+        buffer.extend_entry(&mut entry, &batch[HEADER_LEN..]);
+        buffer.commit_entry(&mut entry, slot).unwrap();
     }
     assert_eq!((buffer.front(), buffer.peek_offset()), (Some(Slot::at(1)), None));
     assert_eq!(buffer.pop(0), Err((Unreadable::Inconsistent, 0)));
@@ -248,13 +274,14 @@ fn an_invalid_record_hides_the_later_ones_of_its_partition_only() {
 
 #[test]
 fn more_aborted_transactions_than_the_table_holds_are_left_out() {
-    let (mut log, mut committed) = (Log::default(), Vec::new());
+    let mut log = TestLog::default();
+    let mut committed = Vec::new();
     // Many producers at once, and then one with many transactions.
-    for (round, producers) in (0..).zip([30, 30].into_iter().chain([1; 30])) {
+    for (wave, producers) in (0..).zip([30, 30].into_iter().chain([1; 30])) {
         let firsts = Vec::from_iter((0..producers).map(|producer| log.push_transactional(producer, false)));
         for (producer, first) in (0..).zip(firsts) {
             let marker = log.push_transactional(producer, true);
-            if (producer + round) % 4 == 0 {
+            if (producer + wave) % 4 == 0 {
                 committed.push((first, 1));
             } else {
                 log.aborted.push((producer, first..=marker));
@@ -272,16 +299,16 @@ fn message(offset: i64, timestamp: i64, codec: Codec, value: &[u8]) -> Vec<u8> {
 
 #[test]
 fn old_formats_mix_with_batches() {
-    let plain = |offset, entry: Entry| message(offset, entry.0 << 20, Codec::None, &value(entry));
-    let (inner, mut packed) =
-        ([plain(0, (2, 90)), plain(1, (3, 300)), plain(2, (4, 90)), plain(3, (5, 90))].concat(), [0; 512]);
+    let plain = |offset, entry: TestRecord| message(offset, entry.0 << 20, Codec::None, &value(entry));
+    let inner = [plain(0, (2, 90)), plain(1, (3, 300)), plain(2, (4, 90)), plain(3, (5, 90))].concat();
+    let mut packed = [0; 512];
     let len = compress(Codec::Snappy, &inner, &mut packed).unwrap();
     let batches = vec![(0, plain(0, (0, 3))), (1, plain(1, (1, 3))), (5, message(5, 0, Codec::Snappy, &packed[..len]))];
-    let mut log = Log { batches, ..Log::default() };
+    let mut log = TestLog { batches, ..TestLog::default() };
     log.batches[1].1[35] ^= 1;
     log.push(Codec::None, &[(6, 3)]);
     for can_wait in [false, true] {
-        let Outcome { records, failures, .. } = log.consume(0, Setup { can_wait, ..SMALL });
+        let ConsumedLog { records, failures, .. } = log.consume(0, ReaderSetup { can_wait, ..SMALL });
         assert_eq!(records, [(0, 3), (2, 90), (4, 90), (5, 90), (6, 3)]);
         assert!(
             failures

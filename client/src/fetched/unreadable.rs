@@ -1,4 +1,4 @@
-//! Why records cannot be handed over.
+//! The reasons why a consumer cannot deliver a record or a batch.
 
 use core::fmt;
 use kafka_view::compression::Codec;

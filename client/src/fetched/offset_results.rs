@@ -1,4 +1,4 @@
-//! Reduces the responses to ListOffsets, OffsetFetch and OffsetCommit to one form.
+//! Copies the results out of a ListOffsets, OffsetFetch or OffsetCommit response, in one form for all three.
 
 use super::progress::Position;
 use super::selection::MAX_PARTITIONS;
@@ -6,17 +6,19 @@ use crate::cluster::Topics;
 use crate::slot::{PartitionSlot, TopicSlot};
 use kafka_view::ErrorCode;
 
+/// The results for the partitions of one response.
 #[derive(Default)]
-pub(crate) struct Answers(heapless::Vec<Answer, MAX_PARTITIONS>);
+pub(crate) struct Answers(heapless::Vec<OffsetResult, MAX_PARTITIONS>);
 
-pub(crate) struct Answer {
+/// The error code and the offset that a response has for one partition.
+pub(crate) struct OffsetResult {
     pub slot: PartitionSlot,
     pub code: ErrorCode,
     pub position: Position,
 }
 
 impl Answers {
-    /// Adds the answer for a partition, unless the client does not use that.
+    /// Adds the result for a partition, unless the client does not use the partition.
     pub fn add(
         &mut self,
         topics: &Topics<'_>,
@@ -26,11 +28,11 @@ impl Answers {
         position: Position,
     ) {
         if let Some(slot) = topic.and_then(|topic| topics.find_partition(topic, index)) {
-            let _ = self.0.push(Answer { slot, code, position }); // there is room for all that were asked for
+            let _ = self.0.push(OffsetResult { slot, code, position }); // every requested partition fits
         }
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = &Answer> {
+    pub fn iter(&self) -> impl Iterator<Item = &OffsetResult> {
         self.0.iter()
     }
 }

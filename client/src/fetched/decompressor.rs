@@ -6,7 +6,8 @@ use kafka_view::records::ChunkedPayload;
 use kafka_view::records::RecordBatch;
 use kafka_view::{ReadError, Window};
 
-pub(crate) trait Codecs: Send {
+/// What a consumer needs of a [`Decompressor`].
+pub(crate) trait DynDecompressor: Send {
     /// See [`ChunkedPayload::decompress`].
     fn decompress(&mut self, payload: &mut ChunkedPayload, window: &mut Window<'_>)
     -> Result<Option<&[u8]>, ReadError>;
@@ -14,12 +15,12 @@ pub(crate) trait Codecs: Send {
     /// Lends the decompressor to another reader.
     fn lend(&mut self, reader: &mut dyn FnMut(&mut Decompressor<'_>));
 
-    /// Decompresses a message of magic 0 or 1 as a whole, because its offsets count back from its end.
+    /// Decompresses a message of magic 0 or 1 as a whole, because its offsets are relative to its last record.
     #[cfg(feature = "legacy")]
     fn decompress_message(&mut self, message: &RecordBatch<'_>) -> Result<&[u8], ReadError>;
 }
 
-impl Codecs for Decompressor<'_> {
+impl DynDecompressor for Decompressor<'_> {
     fn decompress(
         &mut self,
         payload: &mut ChunkedPayload,

@@ -1,15 +1,18 @@
-//! What `Memory::on_heap` adds to the bytes that it is asked for. Without the feature `std`, that is nothing.
+//! The decompressor that `Memory::on_heap` includes, and the larger windows that compressed batches need.
+//!
+//! Without the feature `std`, the memory has neither.
 
-use super::codecs::Codecs;
+use super::decompressor::DynDecompressor;
 use kafka_view::compression::Decompressor;
 
-/// Bounds the work for one batch.
+/// The most bytes that one batch may decompress to, which bounds the work for it.
 #[cfg(feature = "std")]
 const DECOMPRESSED_LIMIT: u64 = 1 << 30;
 
 /// A broker's default `message.max.bytes`, rounded down. franz-go and librdkafka compress such a batch as one block.
-const BATCH_LEN: usize = 1 << 20;
+const DEFAULT_MAX_BATCH_LEN: usize = 1 << 20;
 
+/// A decompressor with its own bytes on the heap. The default value has no bytes, and provides no decompressor.
 #[derive(Default)]
 pub(crate) struct HeapExtras<'m> {
     #[cfg(feature = "std")]
@@ -26,7 +29,7 @@ impl<'m> HeapExtras<'m> {
         HeapExtras { bytes: alloc::vec![0; len], decompressor: None }
     }
 
-    pub fn codecs(&'m mut self) -> Option<&'m mut dyn Codecs> {
+    pub fn codecs(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
         if self.bytes.is_empty() {
             return None;
         }
@@ -45,7 +48,7 @@ impl<'m> HeapExtras<'m> {
         Self::default()
     }
 
-    pub fn codecs(&'m mut self) -> Option<&'m mut dyn Codecs> {
+    pub fn codecs(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
         None
     }
 
@@ -55,8 +58,10 @@ impl<'m> HeapExtras<'m> {
 }
 
 impl HeapExtras<'_> {
-    /// The bytes that each window has beyond `window_len`. A program that asks for little memory has little to spare.
+    /// The bytes to add to the configured `window_len`, so that a whole compressed batch fits into each window.
+    ///
+    /// It is 0 for a small memory, because a program that asks for little memory has little to spare.
     pub fn window_len(&self) -> usize {
-        if self.len() >= 2 * BATCH_LEN { BATCH_LEN } else { 0 }
+        if self.len() >= 2 * DEFAULT_MAX_BATCH_LEN { DEFAULT_MAX_BATCH_LEN } else { 0 }
     }
 }

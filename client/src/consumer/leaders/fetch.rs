@@ -1,0 +1,220 @@
+//! Chooses the partitions and the limits of each Fetch, and tells the other parts what its response contains.
+//!
+//! A *full* Fetch lists every partition that it is for, and may open a fetch session. An *incremental* Fetch continues a
+//! session, and lists only the partitions that have changed.
+
+use super::{LeaderApi, LeaderRequest, LeaderRequests};
+use crate::cluster::{Brokers, DEFAULT_WAIT_MS, Lane};
+use crate::consumer::positions::Positions;
+use crate::fetched::{FetchEvent, FetchSessionFields, Limits, Selection};
+use crate::slot::{PartitionSlot, Slot, SocketSlot};
+use core::task::{Poll, ready};
+
+/// The longest wait of a Fetch while other partitions wait for the same socket.
+const SHARED_SOCKET_WAIT_MS: u32 = 50;
+
+/// The bytes of a partition that a request removes from its session.
+const FORGOTTEN_PARTITION_LEN: usize = 4;
+
+impl LeaderRequests<'_> {
+    /// Sends a Fetch that lists all partitions that it is for. It opens a session if it can.
+    pub(super) fn send_full_fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        socket: SocketSlot,
+        leader: i32,
+        selection: &Selection,
+    ) -> Option<LeaderRequest> {
+        self.use_turns(positions, selection);
+        let mut limits = self.fetch_limits(positions);
+        if selection.is_partial() {
+            limits.max_wait_ms = limits.max_wait_ms.min(SHARED_SOCKET_WAIT_MS);
+        } else {
+            limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
+        }
+        let session = self.sessions.get_mut().and_then(|sessions| sessions.open(brokers, socket, leader, selection));
+        self.send_fetch(brokers, positions, socket, selection, &limits, session.as_ref())
+    }
+
+    /// Records which partitions use up their turn in a full Fetch.
+    ///
+    /// The first partition with a backlog does. So does each partition at its end, so that the partitions that did not fit
+    /// into this request come first in the next one.
+    fn use_turns(&mut self, positions: &mut Positions<'_>, selection: &Selection) {
+        self.fetch_turn = self.fetch_turn.wrapping_add(1);
+        let mut has_seen_backlog = false;
+        let mut previous_index = 0;
+        for &slot in selection.slots() {
+            // Where the selection wraps around, the lower slots get a later turn, because they came later in the request.
+            if slot.index() < previous_index {
+                self.fetch_turn = self.fetch_turn.wrapping_add(1);
+            }
+            previous_index = slot.index();
+            let has_backlog = !positions.fetcher.cursors[slot].is_at_end();
+            if !has_backlog || !has_seen_backlog {
+                positions.partitions[slot].last_fetch_turn = self.fetch_turn;
+            }
+            has_seen_backlog |= has_backlog;
+        }
+    }
+
+    /// Sends a Fetch in each session that has no request in flight, because none of its partitions has changed.
+    pub(super) fn continue_unchanged_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
+        if self.sessions.get().is_none() || positions.should_drain_before_fetch() {
+            return;
+        }
+        for socket in brokers.links.slots() {
+            let Some(session) = self.session(socket).filter(|_| !self.is_busy(socket)) else { continue };
+            if brokers.socket_to(session.node(), Lane::Data) == Some(socket) {
+                self.send_incremental_fetch(brokers, positions, socket);
+            }
+        }
+    }
+
+    /// Sends a Fetch that lists the partitions that have changed in the socket's session, or closes the session.
+    pub(super) fn send_incremental_fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        socket: SocketSlot,
+    ) {
+        let Some(&session) = self.session(socket).filter(|session| session.can_continue(&brokers.links, socket)) else {
+            if let Some(sessions) = self.sessions.get_mut() {
+                sessions.close(brokers, &mut positions.due, socket);
+            }
+            return;
+        };
+        let topics = &brokers.topics;
+        let now = brokers.context.now();
+        let budget = positions.fetcher.budget();
+
+        let forgotten = Selection::among(topics, positions.due.iter(), budget / 2, &|slot| {
+            if self.should_forget(positions, slot, socket, now) { FORGOTTEN_PARTITION_LEN } else { 0 }
+        });
+        let has_forgotten = !forgotten.slots().is_empty();
+        let budget = if has_forgotten { budget / 2 } else { budget };
+        let partition_len: &dyn Fn(_) -> _ =
+            &|slot| self.len_in_request(topics, positions, slot, session.node(), LeaderApi::Fetch, now);
+        let first = self.longest_waiting(positions, partition_len);
+        let changed = Selection::among(topics, positions.due.iter_from(first), budget, partition_len);
+
+        if !session.can_identify_topics(&changed) || !session.can_identify_topics(&forgotten) {
+            if let Some(sessions) = self.sessions.get_mut() {
+                sessions.suspend(&brokers.context);
+                sessions.close(brokers, &mut positions.due, socket);
+            }
+            return;
+        }
+
+        self.fetch_turn = self.fetch_turn.wrapping_add(1);
+        for &slot in changed.slots() {
+            positions.partitions[slot].last_fetch_turn = self.fetch_turn;
+        }
+        let mut limits = self.fetch_limits(positions);
+        if changed.is_partial() || forgotten.is_partial() {
+            // The broker would send old records again for the changes that did not fit. So ask for one batch, at once.
+            limits.max_wait_ms = 0;
+            limits.max_bytes = 1;
+        } else {
+            limits.idle_wait_ms = idle_wait_ms(brokers, positions, socket);
+        }
+        let fields = session.request_fields(has_forgotten.then_some(&forgotten));
+        self.in_flight[socket] = self.send_fetch(brokers, positions, socket, &changed, &limits, Some(&fields));
+    }
+
+    /// Whether the socket's session fetches the wrong records for a partition, and there is no new position to give it.
+    fn should_forget(&self, positions: &Positions<'_>, slot: PartitionSlot, socket: SocketSlot, now: u64) -> bool {
+        self.outdated_session_socket(positions, slot, now) == Some(socket)
+            && self.next_request(positions, slot, now) != Some(LeaderApi::Fetch)
+    }
+
+    fn send_fetch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        socket: SocketSlot,
+        selection: &Selection,
+        limits: &Limits,
+        session: Option<&FetchSessionFields<'_>>,
+    ) -> Option<LeaderRequest> {
+        let ticket = positions.fetcher.send_fetch_in_session(brokers, socket, selection, limits, session)?;
+        if let (Some(sessions), Some(fields)) = (self.sessions.get_mut(), session) {
+            sessions.on_request_sent(&brokers.topics, &mut positions.fetcher.cursors, socket, selection, fields);
+        }
+        let sent_at = limits.idle_wait_ms.is_none().then_some(brokers.context.now());
+        Some(LeaderRequest { ticket, api: LeaderApi::Fetch, sent_at })
+    }
+
+    /// The configured limits, with a lower `max_bytes` once the link has broken.
+    ///
+    /// Records are delivered while their response arrives, so the size of a response matters only on a link that breaks. There,
+    /// the responses of the other leaders wait in their sockets, and are lost as a whole.
+    fn fetch_limits(&self, positions: &Positions<'_>) -> Limits {
+        let config = positions.config();
+        let link_limit = match self.link_sizer.get() {
+            Some(sizer) if sizer.has_broken() => sizer.limit(positions.fetcher.field.batch_len()).max(config.min_bytes),
+            _ => u32::MAX,
+        };
+        Limits {
+            max_wait_ms: config.max_wait_ms,
+            idle_wait_ms: None,
+            min_bytes: config.min_bytes,
+            max_bytes: config.max_bytes.min(link_limit).max(1),
+            max_partition_bytes: config.max_partition_bytes,
+            read_committed: config.read_committed,
+        }
+    }
+
+    /// Reads what has arrived of a Fetch response. Ready once the request has ended.
+    pub(super) fn poll_fetch_response(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        positions: &mut Positions<'_>,
+        request: LeaderRequest,
+        can_wait: bool,
+    ) -> Poll<()> {
+        let ticket = request.ticket;
+        let socket = ticket.socket();
+        let now = brokers.context.now();
+        let aborted = positions.config().read_committed.then_some(&mut self.aborted);
+        // Only the sizer needs the length, which is gone once the response has been read. A lost request has none.
+        let response_len = self.link_sizer.get().and_then(|_| ticket.response_len(&brokers.links));
+
+        let result = ready!(positions.fetcher.poll_response(brokers, ticket, aborted, can_wait, |event, cursors| {
+            match (event, self.sessions.get_mut()) {
+                (FetchEvent::PartitionProgress { slot }, _) => positions.due.insert(slot),
+                (FetchEvent::Session { id }, Some(sessions)) => sessions.on_session_id(socket, id),
+                (FetchEvent::PartitionStart { slot, end_offset }, Some(sessions)) => {
+                    sessions.on_partition_start(cursors, socket, slot, end_offset, now);
+                }
+                (_, None) => {}
+            }
+        }));
+
+        positions.on_request_ended(brokers, ticket);
+        if let (Some(sizer), Some(sent_at)) = (self.link_sizer.get_mut(), request.sent_at) {
+            match response_len {
+                Some(len) => sizer.answered(len, sent_at, now, u32::MAX),
+                None => sizer.lost(sent_at, now),
+            }
+        }
+        if let Some(sessions) = self.sessions.get_mut() {
+            sessions.on_request_ended(socket, result);
+        }
+        Poll::Ready(())
+    }
+}
+
+/// The wait of an idle poll. There is none while records are buffered, or while a partition is about to need the socket.
+#[inline(never)]
+fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
+    let config = positions.config();
+    let now = brokers.context.now();
+    let wait_ms = brokers.idle_wait_if_ready(socket, config.idle_wait_ms, config.group.is_some())?;
+    let has_default_limits = config.max_wait_ms == DEFAULT_WAIT_MS && config.min_bytes == 1;
+    let needs_only_fetch =
+        |slot| positions.needs_only_leader(slot, now) && positions.partitions[slot].next_offset_lookup().is_none();
+    let is_idle = has_default_limits && !positions.has_query() && positions.due.iter().all(needs_only_fetch);
+    is_idle.then_some(wait_ms)
+}

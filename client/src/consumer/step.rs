@@ -1,0 +1,139 @@
+//! One step of the partition consumer: it checks the metadata, then serves the coordinator, and then the leaders.
+//!
+//! A group consumer calls the same functions, with its own work between them.
+
+use super::due::DueIter;
+use super::leaders::LeaderApi;
+use super::resets;
+use super::state::Consumer;
+use crate::coordination::{Outsider, Sender};
+use crate::fetched::AssignedBy;
+use crate::machine::{Machine, Socket};
+use crate::slot::PartitionSlot;
+use crate::time::Time;
+
+impl<'m> Machine<'m> for Consumer<'m> {
+    fn advance(&mut self, now: Time) -> u64 {
+        let has_metadata_changed = self.begin(now, AssignedBy::Application, |_| ());
+        if has_metadata_changed {
+            self.assign_discovered_partitions();
+        }
+        self.talk_to_coordinator(Outsider);
+        let must_free_sockets = false;
+        self.talk_to_leaders(must_free_sockets);
+        self.cluster.end()
+    }
+
+    fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
+        self.cluster.socket(index)
+    }
+}
+
+impl Consumer<'_> {
+    /// Starts a step. Returns whether the topics may have changed since the previous step.
+    ///
+    /// `on_recreated` gets each partition whose topic has been recreated, or is now in another cluster.
+    pub(crate) fn begin(
+        &mut self,
+        now: Time,
+        assigned_by: AssignedBy,
+        on_recreated: impl FnMut(PartitionSlot),
+    ) -> bool {
+        self.cluster.begin(now);
+        let has_changed = self.positions.begin_step(&mut self.cluster.brokers, assigned_by);
+        if has_changed {
+            self.detect_recreated_topics(on_recreated);
+        }
+        self.positions.fail_recreated_partitions(self.cluster.brokers.context.now());
+        has_changed
+    }
+
+    fn detect_recreated_topics(&mut self, mut on_recreated: impl FnMut(PartitionSlot)) {
+        let brokers = &self.cluster.brokers;
+        for topic in brokers.topics.slots() {
+            let has_new_id = self.assignment.update_id(topic, brokers.topics.id(topic));
+            if has_new_id || brokers.is_replaced() {
+                warn!("topic {} was recreated, or is in another cluster", brokers.topics.name(topic));
+                for (slot, _) in brokers.topics.partitions().filter(|(_, metadata)| metadata.topic == topic) {
+                    self.positions.on_topic_recreated(slot);
+                    self.offsets.topic_recreated(slot);
+                    on_recreated(slot);
+                }
+            }
+        }
+    }
+
+    /// Reads the coordinator's response, and sends the next commit or lookup of committed offsets.
+    ///
+    /// Returns whether the coordinator has rejected the sender's member ID or epoch, which a heartbeat has to resolve.
+    pub(crate) fn talk_to_coordinator(&mut self, sender: impl Sender) -> bool {
+        let Some(group) = self.positions.config().group else { return false };
+        let brokers = &mut self.cluster.brokers;
+        let positions = &mut self.positions;
+        let is_member_rejected = self
+            .offsets
+            .receive(brokers, sender, |context, slot, result| positions.on_committed_offset(context, slot, result));
+        let now = brokers.context.now();
+        if self.offsets.has_work() || positions.needs_any_committed_offset(now) {
+            let budget = positions.fetcher.budget();
+            self.offsets.send(brokers, (group, sender), budget, |slot| positions.needs_committed_offset(slot, now));
+        }
+        is_member_rejected
+    }
+
+    /// Reads the leaders' responses, and sends the next requests.
+    ///
+    /// With `must_free_sockets`, no Fetch response waits in its socket for room in the buffer.
+    pub(crate) fn talk_to_leaders(&mut self, must_free_sockets: bool) {
+        self.read_leader_responses(must_free_sockets);
+        self.check_due_partitions();
+        self.leaders.send(&mut self.cluster.brokers, &mut self.positions, self.wants_records);
+    }
+
+    fn read_leader_responses(&mut self, must_free_sockets: bool) {
+        for socket in self.cluster.brokers.links.slots() {
+            if !self.leaders.is_busy(socket) {
+                continue;
+            }
+            // An application that waits for a query or a commit does not empty the buffer.
+            let could_deadlock = !self.wants_records && (self.positions.has_query() || self.can_fetch_block_commit());
+            let can_wait = !could_deadlock && !must_free_sockets;
+            self.leaders.receive(&mut self.cluster.brokers, &mut self.positions, socket, can_wait, |slot, error| {
+                self.offsets.start_found(slot, Err(error));
+            });
+        }
+    }
+
+    /// Whether an unread Fetch response can keep a commit from finishing.
+    fn can_fetch_block_commit(&self) -> bool {
+        let waits_for_partitions = self.offsets.has_commit() && self.assignment.is_commit_waiting();
+        let has_own_socket = self.offsets.socket().is_some_and(|socket| !self.leaders.is_busy(socket));
+        waits_for_partitions || self.offsets.awaits_starts() || (self.offsets.is_committing() && !has_own_socket)
+    }
+
+    /// Does what has to happen between the responses and the next requests: checks leader epochs, passes new positions to a
+    /// waiting commit, and handles errors.
+    fn check_due_partitions(&mut self) {
+        let brokers = &mut self.cluster.brokers;
+        let positions = &mut self.positions;
+        let mut due = DueIter::new();
+        while let Some(slot) = due.next(&positions.due) {
+            if self.wants_records
+                && self.leaders.next_request(positions, slot, brokers.context.now()) == Some(LeaderApi::Fetch)
+            {
+                positions.check_leader_epoch(brokers, slot);
+            }
+            // A start that this step has found joins the commit before a poll can move the position past it.
+            if let Some(start) = positions.partitions[slot].position() {
+                let was_awaited = self.offsets.start_found(slot, Ok(start));
+                if was_awaited {
+                    brokers.context.wake();
+                }
+            }
+        }
+        resets::advance_commits(brokers, positions, &mut self.offsets);
+        if self.wants_records && positions.next_record_slot().is_none() {
+            let _ = positions.poll_error(brokers); // the application's next poll returns the error
+        }
+    }
+}

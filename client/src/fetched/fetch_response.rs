@@ -1,0 +1,151 @@
+//! Reads a Fetch response event by event while it arrives, and applies everything but the records to the cursors.
+
+use super::aborted_transactions::AbortedTransactions;
+use super::consume_error::Problem;
+use super::cursor::{Cursor, Cursors};
+use crate::cluster::{Brokers, Refusal, Ticket};
+use crate::error::{Error, ProtocolError};
+use crate::platform::IS_HOST;
+use crate::slot::{PartitionSlot, SocketSlot, TopicSlot};
+use core::task::Poll;
+use kafka_view::events::Next;
+use kafka_view::messages::fetch::{FetchResponseEvent, FetchResponseView, PartitionDataView};
+use kafka_view::{ApiKey, ChunkedEvents, ErrorCode, Part};
+
+pub(super) type FetchResponseEvents = ChunkedEvents<FetchResponseView<'static>>;
+
+/// What a consumer learns of a Fetch response while the response is being read.
+#[derive(Clone, Copy)]
+pub(crate) enum FetchEvent {
+    /// The response belongs to the fetch session with this ID.
+    Session { id: i32 },
+    /// The data of a partition begins. `slot` is `None` if the consumer does not know the partition.
+    PartitionStart { slot: Option<PartitionSlot>, end_offset: Option<i64> },
+    /// The partition's data is being read, so its cursor may change.
+    PartitionProgress { slot: PartitionSlot },
+}
+
+/// The state of the response that is being read.
+pub(super) struct FetchResponseReader {
+    /// The decoder of a Fetch response. The share consumer has a decoder of its own for ShareFetch.
+    pub events: Option<FetchResponseEvents>,
+    topic: Option<TopicSlot>,
+    /// The partition that gets the next records.
+    pub partition: Option<PartitionSlot>,
+    has_records: bool,
+}
+
+impl FetchResponseReader {
+    pub fn new() -> Self {
+        FetchResponseReader { events: None, topic: None, partition: None, has_records: false }
+    }
+
+    pub fn start_response(&mut self) {
+        self.topic = None;
+        self.partition = None;
+        self.has_records = false;
+    }
+
+    pub fn has_records(&self) -> bool {
+        self.has_records
+    }
+
+    /// Reads one event. Returns the length of the records that follow it, or `None` if nothing more is to be read.
+    pub fn poll_event(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        ticket: Ticket,
+        cursors: &mut Cursors<'_>,
+        aborted: Option<&mut AbortedTransactions>,
+        on_event: &mut impl FnMut(FetchEvent, &mut Cursors<'_>),
+    ) -> Poll<Result<Option<usize>, Error>> {
+        let socket = ticket.socket();
+        let connection = &mut brokers.links[socket].connection;
+        let events = self.events.as_mut().ok_or(ProtocolError::Malformed(ApiKey::FETCH))?;
+        let next = events.next_part(connection.window());
+        let (event, records_len) = match &next {
+            Ok((Next::Event(event), records_len)) => (event, *records_len),
+            Ok((Next::End, _)) => {
+                connection.end_long_poll(self.has_records);
+                return Poll::Ready(Ok(None));
+            }
+            Ok(_) => return Poll::Pending,
+            Err(error) => return Poll::Ready(Err(Error::reading(ApiKey::FETCH, error))),
+        };
+        self.has_records |= records_len > 0;
+        match event {
+            FetchResponseEvent::FetchResponse(part) if part.is_start() => {
+                let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
+                let code = part.error_code().unwrap_or_default();
+                let session_id = part.session_id().filter(|id| *id != 0);
+                ticket.throttle(brokers, throttle_time_ms);
+                if !code.is_ok() {
+                    on_response_error(brokers, socket, code);
+                    return Poll::Ready(Ok(None));
+                }
+                if let Some(id) = session_id {
+                    on_event(FetchEvent::Session { id }, cursors);
+                }
+            }
+            FetchResponseEvent::FetchableTopicResponse(part) => {
+                self.topic = part.topic().and_then(|name| brokers.topics.find_either(name, part.topic_id()?));
+            }
+            FetchResponseEvent::AbortedTransaction(part) => {
+                if let (Some(aborted), Some(transaction)) = (aborted, part.whole()) {
+                    aborted.add(transaction.producer_id, transaction.first_offset);
+                }
+            }
+            FetchResponseEvent::PartitionData(part) => {
+                let end_offset = if aborted.is_some() { part.last_stable_offset() } else { part.high_watermark() };
+                if let Some(index) = part.partition_index() {
+                    self.partition = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
+                    on_event(FetchEvent::PartitionStart { slot: self.partition, end_offset }, cursors);
+                }
+                if let Some(slot) = self.partition.filter(|slot| cursors[*slot].waits_for(socket)) {
+                    match part.error_code().filter(|code| !code.is_ok()) {
+                        None => on_partition_data(&mut cursors[slot], part, end_offset, aborted),
+                        Some(code) => {
+                            let refusal = Refusal::new(ApiKey::FETCH, code);
+                            refusal.trace_for(brokers, socket, slot);
+                            cursors[slot].refused(brokers, refusal);
+                        }
+                    }
+                }
+            }
+            _ => {}
+        }
+        Poll::Ready(Ok(Some(records_len)))
+    }
+}
+
+/// Applies a part of a partition's data that contains no error. The aborted transactions and the records separate the parts.
+fn on_partition_data(
+    cursor: &mut Cursor,
+    part: &Part<PartitionDataView<'_>>,
+    end_offset: Option<i64>,
+    aborted: Option<&mut AbortedTransactions>,
+) {
+    let is_first_part = part.error_code().is_some();
+    if is_first_part {
+        cursor.set_end_offset(end_offset.unwrap_or(-1));
+        if let Some(aborted) = aborted {
+            *aborted = AbortedTransactions::new(cursor.latest_producer_id);
+        }
+    }
+    if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
+        cursor.set_error(Problem::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
+    }
+    if part.is_end() {
+        cursor.on_fetched();
+    }
+}
+
+/// Handles an error code for the response as a whole.
+fn on_response_error(brokers: &mut Brokers<'_>, socket: SocketSlot, code: ErrorCode) {
+    if IS_HOST && matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH) {
+        debug!("{} has dropped the fetch session: {}", brokers.describe(socket), code);
+    } else {
+        Refusal::new(ApiKey::FETCH, code).report(brokers, socket);
+        brokers.refresh(); // the topic IDs may be out of date
+    }
+}

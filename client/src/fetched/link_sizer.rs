@@ -1,0 +1,170 @@
+//! Chooses the `max_bytes` of a fetch from the speed and the reliability of the network link.
+//!
+//! A response is lost when its connection breaks, and acquisition locks can expire while it is in transit. So a response
+//! should arrive within a *target time*, which is a fraction of the time between two breaks, and of the lock duration.
+//!
+//! The limit starts small, grows while responses arrive in time, and shrinks when one is late or lost. All brokers share one
+//! limit, because they share the link.
+//!
+//! The producer's `SendWindow` is separate, because it times pipelined requests, and has no long polls to allow for.
+
+use crate::time::NEVER;
+
+/// The limit for the first response. A link of 64 kbit/s carries this many bytes in two seconds.
+pub(crate) const INITIAL_LEN: u32 = 16 << 10;
+const MIN_LEN: u32 = 1 << 10;
+
+/// The limit grows to at most this multiple of a response, because a link may let a short burst pass quickly.
+const MAX_GROWTH_FACTOR: u32 = 64;
+
+/// The time between two breaks spans this many target times. A break wastes half a target time on average.
+const TARGETS_PER_BREAK: u32 = 8;
+const MIN_TARGET_MS: u32 = 1000;
+
+/// The size of a response that the link can carry within the target time.
+pub(crate) struct Allowance {
+    len: u32,
+    /// The time of the latest break, or else of the first request.
+    up_since: u64,
+    /// How long the link had been up before the latest break.
+    previous_uptime_ms: Option<u32>,
+    breaks_since_response: u8,
+}
+
+impl Allowance {
+    pub const NEW: Self =
+        Allowance { len: INITIAL_LEN, up_since: NEVER, previous_uptime_ms: None, breaks_since_response: 0 };
+
+    /// The bytes to ask for, rounded up to whole batches of `batch_len` bytes, with a margin.
+    ///
+    /// A broker truncates the batch that exceeds the limit, and the truncated part is sent in vain.
+    pub fn limit(&self, batch_len: u32) -> u32 {
+        match self.len.checked_next_multiple_of(batch_len) {
+            Some(len) if batch_len < self.len => len.saturating_add(batch_len / 32),
+            _ => self.len,
+        }
+    }
+
+    /// Whether the link has ever broken.
+    pub fn has_broken(&self) -> bool {
+        self.previous_uptime_ms.is_some()
+    }
+
+    /// Whether the link has broken more than once since the latest response.
+    pub fn keeps_breaking(&self) -> bool {
+        self.breaks_since_response > 1
+    }
+
+    /// Adjusts the limit after a complete response of `len` bytes. The target time is at most `max_target_ms`.
+    pub fn answered(&mut self, len: usize, sent_at: u64, now: u64, max_target_ms: u32) {
+        self.record_first_request(sent_at);
+        self.breaks_since_response = 0;
+        let len = u32::try_from(len).unwrap_or(u32::MAX);
+        let elapsed_ms = ms_between(sent_at, now);
+        let target_ms = self.target_ms(now).min(max_target_ms);
+        let len_in_target_time = bytes_carried_in(target_ms, len, elapsed_ms);
+        let is_late = elapsed_ms > target_ms.saturating_add(target_ms / 4);
+        // A small response is late because of its long poll, not because of its size.
+        let is_large = len >= INITIAL_LEN.min(self.len / 2);
+        if is_late && is_large {
+            self.len = len_in_target_time.clamp(MIN_LEN, self.len.max(MIN_LEN));
+        } else {
+            self.len = self.len.max(len_in_target_time.min(len.saturating_mul(MAX_GROWTH_FACTOR)));
+        }
+    }
+
+    /// Shrinks the limit after a request whose connection has failed.
+    pub fn lost(&mut self, sent_at: u64, now: u64) {
+        self.record_first_request(sent_at);
+        // One break ends the requests of all connections, and counts only once.
+        if sent_at < self.up_since {
+            return;
+        }
+        self.previous_uptime_ms = Some(ms_between(self.up_since, now));
+        self.up_since = now;
+        self.breaks_since_response = self.breaks_since_response.saturating_add(1);
+        self.len = (self.len / 2).clamp(MIN_LEN, INITIAL_LEN);
+    }
+
+    /// Until the first break, the link counts as up since the earliest request.
+    fn record_first_request(&mut self, sent_at: u64) {
+        if !self.has_broken() {
+            self.up_since = self.up_since.min(sent_at);
+        }
+    }
+
+    fn target_ms(&self, now: u64) -> u32 {
+        let Some(previous_uptime_ms) = self.previous_uptime_ms else { return u32::MAX };
+        let uptime_ms = previous_uptime_ms.max(ms_between(self.up_since, now));
+        (uptime_ms / TARGETS_PER_BREAK).max(MIN_TARGET_MS)
+    }
+}
+
+/// The bytes that arrive in `target_ms`, if `len` bytes take `elapsed_ms`.
+fn bytes_carried_in(target_ms: u32, len: u32, elapsed_ms: u32) -> u32 {
+    let per_ms = len.checked_div(elapsed_ms).unwrap_or(len);
+    // The remainder matters if a response takes more milliseconds than it has bytes.
+    let remainder = len.checked_rem(elapsed_ms).unwrap_or(0);
+    let from_remainder = remainder.saturating_mul(target_ms).checked_div(elapsed_ms).unwrap_or(0);
+    per_ms.saturating_mul(target_ms).saturating_add(from_remainder)
+}
+
+fn ms_between(start: u64, end: u64) -> u32 {
+    u32::try_from(end.saturating_sub(start)).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TARGET_MS: u32 = 8000;
+
+    /// Receives a response of the full limit at `rate` bytes per millisecond, and returns the next limit.
+    fn respond(sizer: &mut Allowance, now: &mut u64, rate: u32) -> u32 {
+        let len = sizer.limit(0);
+        let sent_at = *now;
+        *now += u64::from(len / rate);
+        sizer.answered(len as usize, sent_at, *now, TARGET_MS);
+        sizer.limit(0)
+    }
+
+    #[test]
+    fn it_follows_the_link_in_both_directions() {
+        let mut sizer = Allowance::NEW;
+        let mut now = 5000;
+        let limits = [1024, 1024, 1024, 8, 8].map(|rate| respond(&mut sizer, &mut now, rate));
+        assert_eq!(limits, [1 << 20, 8_192_000, 8_192_000, 64_000, 64_000]);
+        sizer.answered(100, now, now + 60_000, TARGET_MS);
+        assert_eq!(sizer.limit(0), 64_000);
+    }
+
+    #[test]
+    fn a_break_counts_once_and_shortens_the_target_until_the_link_has_lasted() {
+        let mut sizer = Allowance::NEW;
+        let mut now = 0;
+        respond(&mut sizer, &mut now, 64);
+        for _ in 0..3 {
+            sizer.lost(9000, 16_000);
+        }
+        assert_eq!((sizer.limit(0), sizer.keeps_breaking()), (INITIAL_LEN, false));
+        now = 16_000;
+        assert_eq!(respond(&mut sizer, &mut now, 64), 64 * 2000);
+        now = 100_000;
+        assert_eq!(respond(&mut sizer, &mut now, 64), 64 * TARGET_MS);
+        sizer.lost(now, now + 10);
+        sizer.lost(now + 20, now + 30);
+        assert_eq!((sizer.limit(0), sizer.keeps_breaking()), (INITIAL_LEN / 2, true));
+    }
+
+    #[test]
+    fn the_smallest_limit_grows_despite_a_long_round_trip() {
+        let mut sizer = Allowance { len: MIN_LEN, ..Allowance::NEW };
+        sizer.answered(1000, 0, 2000, TARGET_MS);
+        assert_eq!(sizer.limit(0), 4000);
+    }
+
+    #[test]
+    fn the_limit_ends_just_after_a_batch() {
+        assert_eq!([0, 6400, 20_000].map(|len| Allowance::NEW.limit(len)), [INITIAL_LEN, 19_400, INITIAL_LEN]);
+    }
+}

@@ -1,0 +1,392 @@
+//! Moves the batches of a response's `records` field from the socket's window into the record buffer.
+//!
+//! The reader stores whole records, in order and without gaps. From the first record that it cannot store, it skips the rest
+//! of the field. The partition's [`FetchProgress`] then says where the next Fetch has to start.
+
+use super::buffer::{PendingEntry, RecordBuffer};
+use super::decompressor::DynDecompressor;
+use super::partition_sizer::PartitionFetchSizer;
+use super::progress::FetchProgress;
+use super::provisional::RecordsDigest;
+use super::unreadable::Unreadable;
+use crate::platform::HostOnly;
+use crate::slot::PartitionSlot;
+use kafka_view::Window;
+use kafka_view::compression::Codec;
+use kafka_view::records::{BatchHeader, ChunkedPayload, HEADER_LEN};
+
+/// Reads one `records` field at a time into its record buffer.
+pub(crate) struct RecordsReader<'m> {
+    pub(crate) buffer: RecordBuffer<'m>,
+    pub(super) decompressor: Option<&'m mut dyn DynDecompressor>,
+    /// The bytes of the field after the current batch.
+    remaining_len: usize,
+    /// The last offset of the previous batch in the field, or -1.
+    previous_last_offset: i64,
+    /// The size of the latest batch in any field, or 0.
+    latest_batch_len: u32,
+    pub(super) batch: Option<IncomingBatch>,
+    /// Whether the rest of the field is being skipped.
+    pub(super) is_skipping: bool,
+    pub(super) streaming: StreamingState,
+    /// Without a sizer, each partition is asked for one bufferful.
+    sizer: HostOnly<PartitionFetchSizer>,
+}
+
+/// A batch whose header has been read, and whose records are still arriving.
+pub(super) struct IncomingBatch {
+    pub payload: ChunkedPayload,
+    base_offset: i64,
+    last_offset: i64,
+    leader_epoch: i32,
+    pub codec: Codec,
+    /// Whether the record count agrees with the last offset. If so, that offset is trusted even when the checksum fails.
+    is_last_offset_confirmed: bool,
+    /// The buffer entry that collects the records. It is `None` if no record is wanted.
+    pub entry: Result<Option<PendingEntry>, Unreadable>,
+}
+
+/// The state that a [`RecordsReader`] keeps for [streaming](super::streaming).
+pub(super) struct StreamingState {
+    /// Whether the current batch is streamed.
+    pub is_active: bool,
+    /// Whether the latest batch was too small to be worth a request of its own.
+    pub has_small_batches: bool,
+    /// The bytes at the front of the window that have been copied, but have not passed through the checksum yet.
+    pub copied_len: usize,
+    /// The digest of the wanted records in this transfer of the batch, up to and including the provisional record.
+    pub digest: RecordsDigest,
+}
+
+/// What a consumer wants done with a batch.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum BatchAction {
+    Keep,
+    /// The records are not for the application, so the position moves past them.
+    Discard,
+    /// Reading stops before the batch, which has to be fetched again.
+    Refetch,
+}
+
+/// Why reading has stopped before the end of the field.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum ReadInterruption {
+    /// The window needs more bytes.
+    NeedsInput,
+    /// The application has to receive the buffered records first.
+    BufferFull,
+    /// The rest is not wanted, and is so long that closing the connection is cheaper than skipping it.
+    TooLongToSkip,
+}
+
+/// What to do with the rest of a field.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum RestOfField {
+    Read,
+    Skip,
+}
+
+/// The partition that gets the records of a field.
+pub(super) struct RecordsDestination<'a> {
+    pub slot: PartitionSlot,
+    pub progress: &'a mut FetchProgress,
+    /// Whether to pause when the buffer is full, instead of skipping the rest of the field.
+    pub can_wait: bool,
+    /// Decides what to do with each batch.
+    pub on_batch: &'a mut dyn FnMut(&BatchHeader<'_>) -> BatchAction,
+}
+
+impl<'m> RecordsReader<'m> {
+    pub(super) fn new(memory: &'m mut [u8], decompressor: Option<&'m mut dyn DynDecompressor>) -> Self {
+        let buffer = RecordBuffer::new(memory);
+        let sizer = HostOnly::new(|| PartitionFetchSizer::new(buffer.capacity()));
+        let streaming =
+            StreamingState { is_active: false, has_small_batches: false, copied_len: 0, digest: RecordsDigest::NONE };
+        RecordsReader {
+            buffer,
+            decompressor,
+            remaining_len: 0,
+            previous_last_offset: -1,
+            latest_batch_len: 0,
+            batch: None,
+            is_skipping: false,
+            streaming,
+            sizer,
+        }
+    }
+
+    /// The size of the latest batch, or 0.
+    pub(crate) fn batch_len(&self) -> u32 {
+        self.latest_batch_len
+    }
+
+    /// If the buffer's front record is provisional, the digest of the batch's records up to and including that record.
+    pub(crate) fn provisional_digest(&self) -> Option<RecordsDigest> {
+        self.buffer.is_provisional().then_some(self.streaming.digest)
+    }
+
+    /// The bytes to ask of each partition.
+    pub(super) fn partition_limit(&self) -> usize {
+        self.sizer.get().map_or(self.buffer.capacity(), PartitionFetchSizer::limit)
+    }
+
+    pub(super) fn on_response_end(&mut self) {
+        if let Some(sizer) = self.sizer.get_mut() {
+            sizer.on_response_end();
+        }
+    }
+
+    /// Notes that the response contains batches that have to be fetched again.
+    fn on_batches_wasted(&mut self) {
+        if let Some(sizer) = self.sizer.get_mut() {
+            sizer.on_batches_wasted();
+        }
+    }
+
+    /// Starts a field of `len` bytes, and forgets the previous field.
+    pub(crate) fn start(&mut self, len: usize) {
+        self.remaining_len = len;
+        self.previous_last_offset = -1;
+        self.batch = None;
+        self.is_skipping = false;
+    }
+
+    /// Reads up to the end of the field. Without a destination, the rest of the field is skipped.
+    pub(super) fn read(
+        &mut self,
+        window: &mut Window<'_>,
+        destination: Option<RecordsDestination<'_>>,
+    ) -> Result<(), ReadInterruption> {
+        if let Some(mut destination) = destination {
+            while self.should_read(&destination) {
+                let rest = self.read_next(window, &mut destination)?;
+                self.is_skipping = rest == RestOfField::Skip;
+            }
+        } else if !self.is_skipping && self.previous_last_offset >= 0 && self.remaining_len > 0 {
+            self.on_batches_wasted();
+        }
+        self.skip_rest(window)
+    }
+
+    pub(super) fn should_read(&self, destination: &RecordsDestination<'_>) -> bool {
+        !self.is_skipping && destination.progress.error.is_none()
+    }
+
+    fn skip_rest(&mut self, window: &mut Window<'_>) -> Result<(), ReadInterruption> {
+        self.is_skipping = true;
+        if let Some(batch) = self.batch.take() {
+            self.remaining_len += batch.payload.left();
+        }
+        let skipped_len = window.unread().len().min(self.remaining_len);
+        window.consume(skipped_len);
+        self.remaining_len -= skipped_len;
+        if self.remaining_len == 0 { Ok(()) } else { Err(ReadInterruption::NeedsInput) }
+    }
+
+    /// Reads the header of the next batch, or the payload of the current batch.
+    pub(super) fn read_next(
+        &mut self,
+        window: &mut Window<'_>,
+        destination: &mut RecordsDestination<'_>,
+    ) -> Result<RestOfField, ReadInterruption> {
+        match self.batch {
+            Some(_) => self.read_payload(window, destination),
+            None if self.remaining_len > 0 => self.read_header(window, destination),
+            None => Ok(RestOfField::Skip),
+        }
+    }
+
+    /// Leaves the rest of the field to another Fetch.
+    fn refetch_rest(&mut self) -> RestOfField {
+        self.on_batches_wasted();
+        RestOfField::Skip
+    }
+
+    /// Reads the header of a batch, and starts a buffer entry if any of its records are wanted.
+    fn read_header(
+        &mut self,
+        window: &mut Window<'_>,
+        destination: &mut RecordsDestination<'_>,
+    ) -> Result<RestOfField, ReadInterruption> {
+        let bytes = window.unread().get(..HEADER_LEN.min(self.remaining_len)).ok_or(ReadInterruption::NeedsInput)?;
+        let header = match BatchHeader::decode_prefix(bytes) {
+            Ok((header, _)) if header.size() <= self.remaining_len => header,
+            #[cfg(feature = "legacy")]
+            Err(error) if matches!(error.kind, kafka_view::DecodeErrorKind::UnsupportedMagic(0 | 1)) => {
+                return self.read_legacy_message(window, destination);
+            }
+            Err(error) if !error.is_incomplete() => {
+                destination.progress.set_unreadable(error.into(), -1);
+                return Ok(RestOfField::Skip);
+            }
+            _ => return Ok(self.on_truncated_batch(destination)),
+        };
+        if let Some(sizer) = self.sizer.get_mut() {
+            sizer.on_batch(header.size());
+        }
+        self.latest_batch_len = u32::try_from(header.size()).unwrap_or(u32::MAX);
+
+        let base_offset = header.base_offset();
+        let last_offset = header.last_offset();
+        if base_offset <= self.previous_last_offset || last_offset < base_offset || last_offset == i64::MAX {
+            destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
+            return Ok(RestOfField::Skip);
+        }
+
+        let codec = if header.size() == HEADER_LEN { Codec::None } else { header.codec() };
+        let max_stored_len = if codec == Codec::None { header.size() } else { usize::MAX };
+        if destination.can_wait && self.buffer.should_drain_before(max_stored_len) {
+            return Err(ReadInterruption::BufferFull);
+        }
+
+        let fetch_offset = destination.progress.offset;
+        let entry = match (destination.on_batch)(&header) {
+            BatchAction::Refetch => return Ok(self.refetch_rest()),
+            BatchAction::Keep if !header.is_control() && last_offset >= fetch_offset => {
+                let first_wanted_delta = fetch_offset.max(base_offset) - base_offset;
+                let Some(entry) = self.buffer.start_entry(bytes, first_wanted_delta) else {
+                    return Ok(self.refetch_rest());
+                };
+                Some(entry)
+            }
+            BatchAction::Keep | BatchAction::Discard => None,
+        };
+        self.batch = Some(IncomingBatch {
+            payload: ChunkedPayload::new(&header),
+            base_offset,
+            last_offset,
+            leader_epoch: header.partition_leader_epoch(),
+            codec,
+            is_last_offset_confirmed: header.records_count() == header.last_offset_delta().checked_add(1),
+            entry: Ok(entry),
+        });
+        self.remaining_len -= header.size();
+        self.previous_last_offset = last_offset;
+        window.consume(HEADER_LEN);
+        Ok(RestOfField::Read)
+    }
+
+    /// A broker may truncate the last batch of a field, but never the first one (KIP-74).
+    fn on_truncated_batch(&self, destination: &mut RecordsDestination<'_>) -> RestOfField {
+        if self.previous_last_offset < 0 {
+            destination.progress.set_unreadable(Unreadable::Inconsistent, -1);
+        }
+        RestOfField::Skip
+    }
+
+    /// Reads what has arrived of the current batch's payload, and verifies the batch at its end.
+    fn read_payload(
+        &mut self,
+        window: &mut Window<'_>,
+        destination: &mut RecordsDestination<'_>,
+    ) -> Result<RestOfField, ReadInterruption> {
+        let Some(batch) = &mut self.batch else { return Ok(RestOfField::Read) };
+        while let Ok(Some(entry @ PendingEntry { overflow: None, .. })) = &mut batch.entry {
+            let chunk = match (batch.codec, &mut self.decompressor) {
+                (Codec::None, _) if batch.payload.left() == 0 => Ok(None),
+                (Codec::None, _) => Ok(Some(batch.payload.take(window))),
+                (_, Some(decompressor)) => {
+                    decompressor.decompress(&mut batch.payload, window).map_err(Unreadable::Batch)
+                }
+                (codec, None) => Err(Unreadable::Compressed(codec)),
+            };
+            match chunk {
+                Ok(None) => break,
+                Ok(Some([])) => return Err(ReadInterruption::NeedsInput),
+                Ok(Some(bytes)) => self.buffer.extend_entry(entry, bytes),
+                Err(cause) => batch.entry = Err(cause),
+            }
+        }
+        // The bytes that are not stored still have to pass through the checksum.
+        batch.payload.take(window);
+        if batch.payload.left() > 0 {
+            return Err(ReadInterruption::NeedsInput);
+        }
+        let rest = match batch.verify_and_commit(&mut self.buffer, destination) {
+            Ok(rest) => rest,
+            Err(cause) => {
+                destination.progress.set_unreadable(cause, batch.last_offset);
+                RestOfField::Skip
+            }
+        };
+        self.batch = None;
+        if rest == RestOfField::Skip {
+            self.on_batches_wasted();
+        }
+        Ok(rest)
+    }
+
+    /// Reads a message of magic 0 or 1, which has to fit into the window as a whole.
+    #[cfg(feature = "legacy")]
+    fn read_legacy_message(
+        &mut self,
+        window: &mut Window<'_>,
+        destination: &mut RecordsDestination<'_>,
+    ) -> Result<RestOfField, ReadInterruption> {
+        use super::legacy::{self, LegacyStored};
+        let (offset, size) = legacy::offset_and_size(window.unread());
+        if size > self.remaining_len {
+            return Ok(self.on_truncated_batch(destination));
+        }
+        if size > window.capacity() {
+            let cause = Unreadable::Batch(kafka_view::ReadError::WindowTooSmall { needed: size });
+            destination.progress.set_unreadable(cause, offset);
+            return Ok(RestOfField::Skip);
+        }
+        let message = window.unread().get(..size).ok_or(ReadInterruption::NeedsInput)?;
+        let decompressor = self.decompressor.as_deref_mut();
+        match legacy::store(message, decompressor, &mut self.buffer, destination.slot, destination.progress) {
+            Ok(LegacyStored::AllRecords) => {
+                window.consume(size);
+                self.remaining_len -= size;
+                self.previous_last_offset = offset.max(0);
+                Ok(RestOfField::Read)
+            }
+            Ok(LegacyStored::UntilBufferFull) if destination.can_wait => Err(ReadInterruption::BufferFull),
+            Ok(LegacyStored::UntilBufferFull) => Ok(RestOfField::Skip),
+            Err(cause) => {
+                destination.progress.set_unreadable(cause, offset);
+                Ok(RestOfField::Skip)
+            }
+        }
+    }
+}
+
+impl IncomingBatch {
+    /// Verifies the checksum, makes the stored records readable, and moves the partition's progress past them.
+    ///
+    /// The rest of the field has to be skipped if some records of the batch did not fit.
+    fn verify_and_commit(
+        &mut self,
+        buffer: &mut RecordBuffer<'_>,
+        destination: &mut RecordsDestination<'_>,
+    ) -> Result<RestOfField, Unreadable> {
+        if let Err(error) = self.payload.verify_crc() {
+            if !self.is_last_offset_confirmed {
+                self.last_offset = self.base_offset;
+            }
+            return Err(error.into());
+        }
+        let mut next_offset = self.last_offset + 1;
+        let mut overflow = None;
+        if let Some(entry) = self.entry.as_mut().map_err(|cause| *cause)? {
+            overflow = entry.overflow;
+            if let Some(overflow) = overflow {
+                if overflow.offset_delta > self.last_offset - self.base_offset {
+                    return Err(Unreadable::Inconsistent);
+                }
+                next_offset = self.base_offset + overflow.offset_delta;
+            }
+            buffer.commit_entry(entry, destination.slot)?;
+        }
+        if next_offset > destination.progress.offset {
+            destination.progress.offset = next_offset;
+            destination.progress.leader_epoch = self.leader_epoch;
+        }
+        let Some(overflow) = overflow else { return Ok(RestOfField::Read) };
+        match overflow.unreadable {
+            Some(cause) => Err(cause),
+            None => Ok(RestOfField::Skip),
+        }
+    }
+}
