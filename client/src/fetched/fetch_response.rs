@@ -5,7 +5,6 @@ use super::consume_error::Problem;
 use super::cursor::{Cursor, Cursors};
 use crate::cluster::{Brokers, Refusal, Ticket};
 use crate::error::{Error, ProtocolError};
-use crate::platform::IS_HOST;
 use crate::slot::{PartitionSlot, SocketSlot, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;
@@ -142,7 +141,7 @@ fn on_partition_data(
 
 /// Handles an error code for the response as a whole.
 fn on_response_error(brokers: &mut Brokers<'_>, socket: SocketSlot, code: ErrorCode) {
-    if IS_HOST && matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH) {
+    if matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH) {
         debug!("{} has dropped the fetch session: {}", brokers.describe(socket), code);
     } else {
         Refusal::new(ApiKey::FETCH, code).report(brokers, socket);
