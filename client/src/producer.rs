@@ -5,7 +5,6 @@
 // `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
 // `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, `pool` the memory, and `window`
 // the size of requests. `outbox_producer` is the facade for the outbox.
-mod agenda;
 mod arena;
 mod batch;
 mod block;
@@ -21,6 +20,8 @@ mod overflow;
 mod partitioner;
 mod partitions;
 mod pool;
+mod ready;
+mod ready_queues;
 mod record;
 mod response;
 mod sequencer;

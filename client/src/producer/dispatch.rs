@@ -5,12 +5,13 @@ use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, TOPIC_OVE
 use super::identity::Identity;
 use super::partitions::Partitions;
 use super::pool::Pool;
+use super::ready::DueLeader;
 use super::sequencer::Clock;
 use crate::cluster::{Brokers, Channel, Cluster, Lane, Ticket};
 use crate::connection::{Payload, Splice};
 use crate::machine::{Machine, Socket};
-use crate::platform::{HostOnly, IS_HOST, SIZES};
-use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table, slots_from};
+use crate::platform::{IS_HOST, SIZES};
+use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -42,15 +43,12 @@ pub(super) struct Request {
     splices: [Splice; BATCHES_PER_REQUEST],
     blocks: [Option<BlockSlot>; BATCHES_PER_REQUEST],
     /// Its region of the scratch, where there can be fewer regions than sockets.
-    region: HostOnly<usize>,
+    region: usize,
 }
 
 impl Request {
-    pub const NONE: Self = Request {
-        splices: [Splice::EMPTY; BATCHES_PER_REQUEST],
-        blocks: [None; BATCHES_PER_REQUEST],
-        region: HostOnly::NONE,
-    };
+    pub const NONE: Self =
+        Request { splices: [Splice::EMPTY; BATCHES_PER_REQUEST], blocks: [None; BATCHES_PER_REQUEST], region: 0 };
 }
 
 /// A request that is being filled.
@@ -116,66 +114,49 @@ impl<'m> Dispatcher<'m> {
         identity: &mut Identity,
         clock: &Clock,
     ) {
-        for index in 0.. {
-            let (leader, due_at) = if partitions.agenda.is_kept() {
-                let Some(leader) = partitions.agenda.leader(index) else { return };
-                leader
-            } else if index < brokers.topics.partition_len() {
-                let Some(due_at) = partitions.due_at(Slot::at(index), clock) else { continue };
-                (brokers.topics[PartitionSlot::at(index)].leader, due_at)
-            } else {
-                return;
-            };
-            if brokers.context.poll_timer(due_at).is_ready() {
-                if let Some(channel) = open(brokers, partitions, leader, index) {
-                    let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
-                    let mut draft = Draft::new(brokers, partitions, channel.socket, leader, region);
-                    self.fill(brokers, partitions, &mut draft, index, identity, clock);
-                    self.send_draft(brokers, partitions, channel, &draft.batches);
-                }
-            }
+        let mut previous = None;
+        while let Some(leader) = partitions.next_due_leader(brokers, previous, clock) {
+            previous = Some(leader);
+            let Some(channel) = open(brokers, partitions, leader) else { continue };
+            let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
+            let mut draft = Draft::new(brokers, partitions, channel.socket, leader.node, region);
+            self.fill(brokers, partitions, &mut draft, leader, identity, clock);
+            self.send_draft(brokers, partitions, channel, &draft.batches);
         }
     }
 
     /// The region of the scratch for a socket's next request. If all are in use, one is free once a request is written.
     fn take_region(&mut self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot) -> Option<usize> {
-        if !partitions.agenda.is_kept() || self.scratch.is_empty() {
+        if self.scratch.is_empty() {
             return Some(socket.index());
         }
         let writing = || brokers.links.slots().filter(|other| brokers.links[*other].connection.is_writing_records());
         let mut regions = 0..self.scratch.len().checked_div(partitions.pool.batch_len())?;
-        let region = regions.find(|region| writing().all(|other| self.requests[other].region.get() != Some(region)))?;
-        self.requests[socket].region = HostOnly::new(|| region);
+        let region = regions.find(|region| writing().all(|other| self.requests[other].region != *region))?;
+        self.requests[socket].region = region;
         Some(region)
     }
 
-    /// Adds a batch of each of the leader's partitions, until the request is full. The agenda has the leader at `index`.
+    /// Adds a batch of each of the leader's partitions, until the request is full.
     fn fill(
         &mut self,
         brokers: &mut Brokers<'_>,
         partitions: &mut Partitions<'_>,
         draft: &mut Draft,
-        index: usize,
+        leader: DueLeader,
         identity: &mut Identity,
         clock: &Clock,
     ) {
-        if partitions.agenda.is_kept() {
-            while let Some(slot) = partitions.agenda.first_waiting(index) {
-                // The batch may have become too old for its numbers while it waited.
-                partitions.settle(brokers, slot, identity, clock);
-                if partitions.due_at(slot, clock).is_none() {
-                    partitions.agenda.push_changed(slot);
-                    brokers.context.wake();
-                } else if self.add(brokers, partitions, draft, slot, identity, clock).is_break() {
-                    return;
-                }
-                partitions.agenda.pop_waiting(index);
+        let mut walk = partitions.ready.partitions_for(brokers, leader);
+        while let Some(slot) = partitions.ready.current(&walk) {
+            // The batch may have become too old for its numbers while it waited.
+            partitions.settle(brokers, slot, identity, clock);
+            if partitions.due_at(slot, clock).is_none() {
+                partitions.ready.on_nothing_to_send(slot, &mut brokers.context);
+            } else if self.add(brokers, partitions, draft, slot, identity, clock).is_break() {
+                return;
             }
-        } else {
-            // If not all fit, a random start keeps any partition from starving.
-            let count = brokers.topics.partition_len();
-            let mut slots = slots_from((brokers.context.random() as usize).checked_rem(count).unwrap_or(0), count);
-            let _ = slots.try_for_each(|slot| self.add(brokers, partitions, draft, slot, identity, clock));
+            partitions.ready.advance(&mut walk);
         }
     }
 
@@ -268,9 +249,9 @@ impl<'m> Dispatcher<'m> {
             if let Some(ticket) = ticket {
                 partitions.pool[sealed.block].send(ticket, departure);
             }
-            partitions.agenda.push_changed(sealed.partition);
+            partitions.ready.mark_changed(sealed.partition);
         }
-        ticket.into_iter().for_each(|ticket| partitions.agenda.sent(ticket, batches.len()));
+        ticket.into_iter().for_each(|ticket| partitions.ready.on_request_sent(ticket, batches.len()));
     }
 
     fn encode(
@@ -333,13 +314,12 @@ impl Draft {
     }
 }
 
-/// The agenda has the leader at `index`.
-fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: i32, index: usize) -> Option<Channel> {
-    let (socket, config) = (brokers.socket_to(leader, Lane::Data)?, partitions.config());
+fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: DueLeader) -> Option<Channel> {
+    let (socket, config) = (brokers.socket_to(leader.node, Lane::Data)?, partitions.config());
     let connection = &brokers.links[socket].connection;
     let is_kept_busy = partitions.window.is_queueing() && connection.in_flight() >= BUSY_IN_FLIGHT;
     if connection.in_flight() >= config.max_in_flight
-        || is_kept_busy && partitions.waits_with_less(index, SMALL_BATCH_LEN)
+        || is_kept_busy && partitions.waits_with_less(leader, SMALL_BATCH_LEN)
     {
         return None;
     }

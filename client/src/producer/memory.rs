@@ -1,11 +1,12 @@
 //! The memory of a producer.
 
-use super::agenda::{self, Agenda};
 use super::config::ProducerConfig;
 use super::dispatch::{Dispatcher, Request};
 use super::partitioner::{Partitioner, Topic};
 use super::partitions::Partitions;
 use super::pool::{Pool, Row, VACANT};
+use super::ready::ReadyPartitions;
+use super::ready_queues::{ReadyQueues, ReadyQueuesStorage};
 use super::response::{NO_READINGS, Readings, Responses};
 use super::sequencer::Sequencer;
 use crate::bytes::take;
@@ -75,12 +76,12 @@ pub struct Memory<
     topics: TableStorage<Topic, TOPICS>,
     requests: TableStorage<Request, SOCKETS>,
     readings: TableStorage<Readings, SOCKETS>,
+    ready: HostOnly<ReadyQueuesStorage<SOCKETS, PARTITIONS>>,
     heap: HostOnly<Heap>,
 }
 
 /// What `on_heap` has beyond the const parameters and the bytes.
 struct Heap {
-    agenda: agenda::Memory,
     #[cfg(feature = "alloc")]
     scratch: alloc::vec::Vec<u8>,
 }
@@ -98,6 +99,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             topics: TableStorage::filled(Topic::NEW),
             requests: TableStorage::from_fn(|| Request::NONE),
             readings: TableStorage::from_fn(|| NO_READINGS),
+            ready: HostOnly::new(ReadyQueuesStorage::new),
             heap: HostOnly::NONE,
         }
     }
@@ -123,7 +125,10 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
         memory.topics.reserve(limits::TOPICS, || Topic::NEW);
         memory.requests.reserve(limits::SOCKETS, || Request::NONE);
         memory.readings.reserve(limits::SOCKETS, || NO_READINGS);
-        memory.heap = HostOnly::new(|| Heap { agenda: agenda::Memory::new(), scratch: alloc::vec::Vec::new() });
+        if let Some(ready) = memory.ready.get_mut() {
+            ready.reserve();
+        }
+        memory.heap = HostOnly::new(|| Heap { scratch: alloc::vec::Vec::new() });
         memory
     }
 
@@ -159,26 +164,26 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         core.bytes = take(&mut bytes, config.memory_len(S, Q, 0));
         let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
         let mut batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
-        let (scratch, agenda) = match (self.heap.get_mut(), config.compression) {
-            (Some(heap), None) => (&mut [][..], Some(&mut heap.agenda)),
+        let scratch = match (self.heap.get_mut(), config.compression) {
+            (_, None) => &mut [][..],
             #[cfg(feature = "alloc")]
             (Some(heap), Some(_)) => {
                 batch_len = batch_len.min(MAX_SCRATCH_LEN);
                 let len = batch_len * S;
                 heap.scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
-                (&mut heap.scratch[..], Some(&mut heap.agenda))
+                &mut heap.scratch[..]
             }
             (_, Some(_)) => {
                 batch_len = block_len;
-                (take(&mut bytes, S * block_len), None)
+                take(&mut bytes, S * block_len)
             }
-            (None, None) => (&mut [][..], None),
         };
         let pool = Pool::new(self.blocks.table(invalid_slot)?, bytes, batch_len);
+        let queues = self.ready.get_mut().map(|storage| ReadyQueues::new(storage, invalid_slot)).transpose()?;
         let parts = (
             core.into_cluster(&config.client, entropy)?,
             Partitioner::new(self.topics.table(invalid_slot)?),
-            Partitions::new(config, pool, self.sequencers.table(invalid_slot)?, Agenda::new(agenda, invalid_slot)?),
+            Partitions::new(config, pool, self.sequencers.table(invalid_slot)?, ReadyPartitions::new(queues)),
             Dispatcher::new(self.requests.table(invalid_slot)?, scratch),
             Responses::new(self.readings.table(invalid_slot)?),
         );

@@ -252,6 +252,8 @@ impl OutboxProducer<'_> {
             let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
             topics.replace_partition(idle, topic, index);
             sequencers[idle] = Sequencer::NEW;
+            // The slot may still be in its former leader's queue.
+            self.partitions.ready.request_full_scan();
             Ok(idle)
         })
     }
@@ -330,7 +332,7 @@ impl OutboxProducer<'_> {
             }
             failed(&self.fail(slot, block, Reason::Withdrawn));
         }
-        self.partitions.agenda.sweep_at(0);
+        self.partitions.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
@@ -366,7 +368,7 @@ impl OutboxProducer<'_> {
         }
         let has_id = self.identity.receive(brokers);
         if has_id || brokers.has_new_metadata() {
-            partitions.agenda.sweep_at(now.uptime());
+            partitions.ready.request_full_scan_by(now.uptime());
         }
         brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
         let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing();
@@ -401,7 +403,7 @@ impl OutboxProducer<'_> {
                 }
                 sequencer.pin(self.numbers, false);
                 self.partitions.pool[block].repeat();
-                self.partitions.agenda.push_changed(slot);
+                self.partitions.ready.mark_changed(slot);
             }
             // One that needs an operator matters most.
             cause = cause.filter(|cause: &Error| !cause.is_retriable()).or(self.cause(slot)).or(cause);
@@ -414,10 +416,10 @@ impl OutboxProducer<'_> {
     /// Frees the batches in doubt that exceed the send window.
     fn fail_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
-            let Partitions { sequencers, pool, window, agenda, .. } = &mut self.partitions;
+            let Partitions { sequencers, pool, window, ready, .. } = &mut self.partitions;
             let Some(block) = sequencers[slot].queue.first() else { continue };
             if pool[block].is_queued() && pool[block].needs_probe(window.len()) {
-                agenda.sweep_at(0);
+                ready.request_full_scan();
                 failed(&self.fail(slot, block, Reason::ExceedsWindow));
             }
         }

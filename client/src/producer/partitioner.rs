@@ -383,8 +383,8 @@ impl TopicState for Queues<'_, '_, '_> {
     fn forget(&mut self, partition: PartitionSlot) {
         self.partitioner.has_forgotten = true;
         self.partitions.sequencers[partition] = Sequencer::NEW;
-        // The agenda may still list the slot for its former leader.
-        self.partitions.agenda.sweep_at(0);
+        // The slot may still be in its former leader's queue.
+        self.partitions.ready.request_full_scan();
     }
 }
 

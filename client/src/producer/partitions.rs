@@ -1,6 +1,5 @@
 //! The queued batches of all partitions: their memory, their timeouts, and which of them may be sent.
 
-use super::agenda::{Agenda, FLOWING_MS};
 use super::arena::Effort;
 use super::batch::{Batch, Head, ID_LEN, OVERHEAD};
 use super::block::Block;
@@ -8,13 +7,15 @@ use super::config::ProducerConfig;
 use super::identity::Identity;
 use super::overflow::Parked;
 use super::pool::{Pool, Terms};
+use super::ready::{DueLeader, ReadyPartitions};
+use super::ready_queues::IMMINENT_RESPONSE_MS;
 use super::sequencer::{Clock, Sequencer};
 use super::window::SendWindow;
 use crate::cluster::{Brokers, Refusal, Ticket};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
 use crate::platform::IS_HOST;
-use crate::slot::{BlockSlot, PartitionSlot, Table, slots};
+use crate::slot::{BlockSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::compression::Codec;
 use kafka_view::{ApiKey, ErrorCode};
@@ -30,7 +31,7 @@ pub(super) struct Partitions<'m> {
     batch_limit: usize,
     pub pool: Pool<'m>,
     pub sequencers: Table<'m, PartitionSlot, Sequencer>,
-    pub agenda: Agenda<'m>,
+    pub ready: ReadyPartitions<'m>,
     pub window: SendWindow,
     /// Whether the batches are an outbox's, which fits them to the window itself, because it has to store each split.
     keeps_batches_whole: bool,
@@ -59,14 +60,14 @@ impl<'m> Partitions<'m> {
         config: &'m ProducerConfig<'m>,
         pool: Pool<'m>,
         sequencers: Table<'m, PartitionSlot, Sequencer>,
-        agenda: Agenda<'m>,
+        ready: ReadyPartitions<'m>,
     ) -> Self {
         Partitions {
             config,
             batch_limit: config.batch_limit(),
             pool,
             sequencers,
-            agenda,
+            ready,
             window: SendWindow::new(config.client.request_timeout_ms),
             keeps_batches_whole: false,
             next_round: NEVER,
@@ -111,13 +112,13 @@ impl<'m> Partitions<'m> {
         self.pool.push(queue, block);
         let linger_ms = if self.pool[block].is_lingering() && !follows_unsent { self.config.linger_ms } else { 0 };
         self.hasten(self.pool[block].since() + u64::from(linger_ms));
-        self.agenda.push_changed(slot);
+        self.ready.mark_changed(slot);
     }
 
     /// Ends all lingering.
     pub fn flush(&mut self) {
         self.pool.flush();
-        self.agenda.flush();
+        self.ready.end_lingering();
     }
 }
 
@@ -139,7 +140,7 @@ impl Partitions<'_> {
         let max_len = pool.batch_len().min(if needs_sorting { pool.reserve(1) } else { usize::MAX });
         let Some(len) = len_within(&pool[block].batch, head, max_len, limit) else {
             self.pool.close(block);
-            to.into_iter().for_each(|slot| self.agenda.push_changed(slot));
+            to.into_iter().for_each(|slot| self.ready.mark_changed(slot));
             return Ok(false);
         };
         let terms = self.terms(brokers, to, Some(block).filter(|_| len <= pool.ration()), origin);
@@ -218,7 +219,10 @@ impl Partitions<'_> {
             None if self.pool.is_empty() => 1,
             None => reachable.max(1),
         };
-        Terms { spare, effort: if self.agenda.is_flowing(origin.now) { Effort::Wait } else { Effort::Compact } }
+        Terms {
+            spare,
+            effort: if self.ready.is_response_imminent(origin.now) { Effort::Wait } else { Effort::Compact },
+        }
     }
 }
 
@@ -232,7 +236,7 @@ impl Partitions<'_> {
     /// instead if a response is imminent.
     fn parking_block(&self, slot: PartitionSlot, origin: &Origin) -> Option<BlockSlot> {
         let queue = &self.sequencers[slot].queue;
-        let is_stalled = self.pool[queue.first()?].since() + FLOWING_MS < origin.now;
+        let is_stalled = self.pool[queue.first()?].since() + IMMINENT_RESPONSE_MS < origin.now;
         queue.last().filter(|_| origin.source.is_none() && (is_stalled || self.pool.is_small()))
     }
 
@@ -284,54 +288,54 @@ fn len_within(batch: &Batch, head: &Head, max_len: usize, limit: usize) -> Optio
 
 /// The steps of a round.
 impl Partitions<'_> {
-    /// Settles the partitions that may have changed, and tells the agenda what they wait for.
+    /// Settles the partitions that may have changed, and records what they wait for.
     pub fn review(&mut self, brokers: &mut Brokers<'_>, identity: &mut Identity, clock: &Clock) {
-        if self.agenda.take_sweep(&brokers.links, brokers.context.now()) {
+        if self.ready.take_full_scan(brokers) {
             for slot in brokers.topics.partition_slots() {
                 self.settle(brokers, slot, identity, clock);
                 if !self.sequencers[slot].queue.is_empty() {
-                    self.agenda.push_changed(slot);
+                    self.ready.mark_changed(slot);
                 }
             }
             let (pool, sequencers, max_in_flight) = (&self.pool, &self.sequencers, self.config.max_in_flight);
-            self.agenda.retain_waiting(|slot, leader| {
+            self.ready.retain_for_leaders(|slot, leader| {
                 sequencers[slot].sendable(pool, max_in_flight, clock).is_some() && brokers.topics[slot].leader == leader
             });
         }
-        while let Some(slot) = self.agenda.pop_changed() {
+        while let Some(slot) = self.ready.pop_changed() {
             self.settle(brokers, slot, identity, clock);
             self.schedule(brokers, slot, clock);
         }
-        brokers.context.wake_at(self.agenda.next_sweep());
+        brokers.context.wake_at(self.ready.next_full_scan_at());
         debug_assert!(brokers.topics.partition_slots().take(FEW).all(|slot| self.is_attended(brokers, slot, clock)));
     }
 
     fn schedule(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &Clock) {
         let sequencer = &self.sequencers[slot];
-        if self.has_outcome(slot) {
-            self.agenda.push_finished(slot);
+        if sequencer.has_outcome(&self.pool) {
+            self.ready.mark_deliverable(slot);
         }
         if let Some(head) = sequencer.unsettled_head(&self.pool) {
-            self.agenda.sweep_at(self.expiry(head, u32::MAX));
+            self.ready.request_full_scan_by(self.expiry(head, u32::MAX));
         }
         match self.due_at(slot, clock) {
             Some(_) if sequencer.backoff.until() > brokers.context.now() => {
-                self.agenda.sweep_at(sequencer.backoff.until())
+                self.ready.request_full_scan_by(sequencer.backoff.until())
             }
-            Some(due_at) => self.agenda.push_waiting(slot, brokers.topics[slot].leader, due_at),
+            Some(due_at) => self.ready.enqueue_for_leader(slot, brokers.topics[slot].leader, due_at),
             None => {}
         }
     }
 
-    /// Whether the agenda has what a sweep would find.
+    /// Whether `ready` has what a sweep would find.
     fn is_attended(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &Clock) -> bool {
         let (sequencer, pool) = (&self.sequencers[slot], &self.pool);
         let mut tickets = pool.iter(sequencer.head(pool)).take(MAX_IN_FLIGHT).filter_map(|(_, block)| block.ticket());
         let expiry = sequencer.unsettled_head(pool).map_or(NEVER, |head| self.expiry(head, u32::MAX));
         let waits = sequencer.resting_head(pool).is_some() && self.due_at(slot, clock).is_some();
         !tickets.any(|ticket| ticket.is_over(&brokers.links) && brokers.links[ticket.socket()].connection.is_open())
-            && (!self.agenda.is_kept() || self.agenda.next_sweep() <= expiry)
-            && (!waits || self.agenda.attends_to(slot, sequencer.backoff.until()))
+            && self.ready.will_scan_by(expiry)
+            && (!waits || self.ready.will_visit(slot, sequencer.backoff.until()))
     }
 
     /// When a partition's next batch is due, if it may be sent. Until then it lingers, or pauses after a failure.
@@ -343,28 +347,26 @@ impl Partitions<'_> {
         Some(due_at.max(sequencer.backoff.until()))
     }
 
-    /// Whether the partition that is next for the agenda's leader at `index` has only an open batch below `len` to send.
-    pub fn waits_with_less(&self, index: usize, len: usize) -> bool {
-        let Some(slot) = self.agenda.first_waiting(index) else { return false };
+    /// Whether the partition that is next for a leader has only an open batch below `len` to send.
+    pub fn waits_with_less(&self, leader: DueLeader, len: usize) -> bool {
+        let Some(slot) = self.ready.longest_waiting(leader) else { return false };
         let mut queue = self.pool.iter(self.sequencers[slot].queue.first()).map(|(_, block)| block);
         queue.find(|block| block.is_queued()).is_some_and(|block| block.is_open() && block.batch.front.len < len)
     }
 
-    fn has_outcome(&self, slot: PartitionSlot) -> bool {
-        self.sequencers[slot].queue.first().is_some_and(|first| self.pool[first].outcome().is_some())
-    }
-
     /// A partition whose oldest batch has its outcome, which the caller is going to take.
     pub fn next_outcome(&mut self, brokers: &Brokers<'_>) -> Option<PartitionSlot> {
-        let mut all = slots(if self.agenda.is_kept() { 0 } else { brokers.topics.partition_len() });
-        loop {
-            let slot = all.next().or_else(|| self.agenda.pop_finished())?;
-            if self.has_outcome(slot) {
-                self.agenda.push_finished(slot);
-                self.agenda.push_changed(slot);
-                return Some(slot);
-            }
-        }
+        self.ready.next_deliverable(brokers, |slot| self.sequencers[slot].has_outcome(&self.pool))
+    }
+
+    /// The next leader after `previous` for which a request is due.
+    pub fn next_due_leader(
+        &self,
+        brokers: &mut Brokers<'_>,
+        previous: Option<DueLeader>,
+        clock: &Clock,
+    ) -> Option<DueLeader> {
+        self.ready.next_due_leader(brokers, previous, |slot| self.due_at(slot, clock))
     }
 
     /// Takes the answer for a partition's batch in a request.
@@ -376,7 +378,7 @@ impl Partitions<'_> {
         if self.pool.has_overflow(&sequencer.queue) {
             brokers.context.wake(); // taking the outcome gives a parked batch its row
         }
-        self.agenda.answered(ticket, slot, brokers.context.now());
+        self.ready.on_batch_answered(ticket, slot, brokers.context.now());
         // A refusal is quicker than a write, so it would make all other responses look slow.
         if let Some(departure) = block.departure().filter(|_| answer.code.is_ok()) {
             self.window.answered(departure, block.batch.front.len, brokers.context.now());

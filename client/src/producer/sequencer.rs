@@ -122,6 +122,11 @@ impl Sequencer {
         blocks.find(|(_, block)| !block.is_stored() && !block.awaits_successor()).map(|(slot, _)| slot)
     }
 
+    /// Whether the oldest batch has its outcome.
+    pub fn has_outcome(&self, pool: &Pool<'_>) -> bool {
+        self.queue.first().is_some_and(|first| pool[first].outcome().is_some())
+    }
+
     /// The head, unless it has failed and waits for its outcome to be taken.
     pub fn unsettled_head(&self, pool: &Pool<'_>) -> Option<BlockSlot> {
         self.head(pool).filter(|head| pool[*head].outcome().is_none())

@@ -204,7 +204,7 @@ impl Producer<'_> {
         let half_timeout = u64::from(self.partitions.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
         if !self.is_awaited && now.saturating_sub(self.partitions.next_round()) > half_timeout.max(LATE_MS) {
             self.partitions.pool.for_each(&|block| block.excuse(now));
-            self.partitions.agenda.sweep_at(now);
+            self.partitions.ready.request_full_scan_by(now);
         }
     }
 }
@@ -230,7 +230,7 @@ impl<'m> Machine<'m> for Producer<'m> {
         self.partitioner.assign(brokers, partitions);
         self.partitioner.retire_numbers(&mut self.identity);
         if self.identity.receive(brokers) || brokers.has_new_metadata() {
-            partitions.agenda.sweep_at(now.uptime());
+            partitions.ready.request_full_scan_by(now.uptime());
         }
         brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
         if !partitions.pool.is_empty() {
