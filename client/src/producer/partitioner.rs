@@ -10,7 +10,6 @@ use super::sticky::Sticky;
 use crate::bytes::shift;
 use crate::cluster::{Brokers, Coverage, TopicState, Topics};
 use crate::error::{Error, Invalid};
-use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot};
 use core::ops::ControlFlow::{self, Break, Continue};
 use kafka_view::records::partition_for_key;
@@ -20,8 +19,8 @@ pub(super) const NO_SUCH_PARTITION: Error = Error::Broker(ApiKey::METADATA, Erro
 
 pub(super) struct Partitioner<'m> {
     topics: Table<'m, TopicSlot, Topic>,
-    /// Whether a topic may have unassigned batches, or be one to retire. Only a host has enough topics to keep track.
-    is_waiting: [bool; IS_HOST as usize],
+    /// Whether a topic may have unassigned batches, or be one to retire.
+    is_waiting: bool,
     /// Whether the sequence numbers of a partition have been forgotten, and the `Identity` does not know yet.
     has_forgotten: bool,
 }
@@ -50,7 +49,7 @@ pub(super) struct Destination {
 
 impl<'m> Partitioner<'m> {
     pub fn new(topics: Table<'m, TopicSlot, Topic>) -> Self {
-        Partitioner { topics, is_waiting: [false; IS_HOST as usize], has_forgotten: false }
+        Partitioner { topics, is_waiting: false, has_forgotten: false }
     }
 
     /// The batches that wait for a topic's metadata.
@@ -60,7 +59,7 @@ impl<'m> Partitioner<'m> {
 
     /// The topics that may have unassigned batches.
     pub fn waiting(&self, brokers: &Brokers<'_>) -> impl Iterator<Item = TopicSlot> + use<> {
-        crate::slot::slots(if self.is_waiting.contains(&false) { 0 } else { brokers.topics.len() })
+        crate::slot::slots(if !self.is_waiting { 0 } else { brokers.topics.len() })
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
@@ -116,7 +115,7 @@ impl<'m> Partitioner<'m> {
     ) -> Result<Destination, Error> {
         let topics = &mut brokers.topics;
         let Some(index) = to.partition.filter(|index| (*index as usize) < topics.partition_count(to.topic)) else {
-            self.is_waiting.fill(true);
+            self.is_waiting = true;
             return Ok(to);
         };
         let slot = match topics.find_partition(to.topic, index) {
@@ -214,7 +213,7 @@ impl<'m> Partitioner<'m> {
             Some(partition) => partitions.push(partition, slot),
             None => {
                 brokers.refresh();
-                self.is_waiting.fill(true);
+                self.is_waiting = true;
                 partitions.pool.push(self.unassigned(to.topic), slot);
                 partitions.hasten(block.since());
             }
@@ -234,7 +233,7 @@ impl<'m> Partitioner<'m> {
                 is_waiting = true;
             }
         }
-        self.is_waiting.fill(is_waiting);
+        self.is_waiting = is_waiting;
     }
 
     /// Moves the records of a topic's oldest batch. `is_current` says that no newer metadata is on its way.

@@ -14,7 +14,6 @@ use super::window::SendWindow;
 use crate::cluster::{Brokers, Refusal, Ticket};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
-use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::compression::Codec;
@@ -201,7 +200,7 @@ impl Partitions<'_> {
             return Terms::ANY;
         }
         let (most, mut idle, mut reachable) = (self.pool.capacity() / 2, 0, 0);
-        if IS_HOST && brokers.topics.partition_len() > FEW && self.pool.len() < most {
+        if brokers.topics.partition_len() > FEW && self.pool.len() < most {
             (idle, reachable) = (1, 1);
         } else {
             for (slot, found) in brokers.topics.partitions() {
@@ -462,7 +461,7 @@ impl Partitions<'_> {
 
     /// An uptime by which the last batch reaches its delivery timeout. With few batches, it is the earliest.
     pub fn expires_by(&self, now: u64) -> u64 {
-        let latest = if IS_HOST && self.pool.len() > 2 * FEW { Some(now) } else { self.pool.latest_since() };
+        let latest = if self.pool.len() > 2 * FEW { Some(now) } else { self.pool.latest_since() };
         latest.map_or(NEVER, |since| self.timeout_after(since, u32::MAX))
     }
 

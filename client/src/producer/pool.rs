@@ -274,7 +274,7 @@ impl<'m> Pool<'m> {
 
     /// Ends all lingering.
     pub fn flush(&mut self) {
-        if !IS_HOST || core::mem::take(&mut self.has_lingering) {
+        if core::mem::take(&mut self.has_lingering) {
             self.for_each(&Block::flush);
         }
     }

@@ -17,7 +17,6 @@ use crate::cluster::{Brokers, Cluster};
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
-use crate::platform::IS_HOST;
 use crate::slot::BlockSlot;
 use crate::time::{LATE_MS, Time};
 use core::fmt;
@@ -73,8 +72,8 @@ impl<'m> Producer<'m> {
         }
         let to = partitioner.destination(brokers, partitions, record.topic, record.partition, record.key)?;
         let head = Head { id: record.id, timestamp, content_len: record.content_len() };
-        // A host takes the usual case without the checks for memory.
-        if let Some((block, limit)) = IS_HOST.then(|| partitioner.joinable(partitions, to)).flatten() {
+        // The usual case skips the checks for memory.
+        if let Some((block, limit)) = partitioner.joinable(partitions, to) {
             if append(&mut partitions.pool, block, limit, &head, record) {
                 return Ok(());
             }

@@ -4,7 +4,6 @@
 
 use super::partitions::Partitions;
 use crate::cluster::{Brokers, Lane, Partition};
-use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
@@ -86,7 +85,7 @@ impl Sticky {
             }
             !lacks_row && health <= Health::Backlogged && !needs_turn
         };
-        let sample = (start..count).chain(0..start).take(if IS_HOST && count > SAMPLE { SAMPLE } else { 0 });
+        let sample = (start..count).chain(0..start).take(if count > SAMPLE { SAMPLE } else { 0 });
         let sample = sample.filter_map(|index| topics.find_partition(topic, index.try_into().ok()?));
         let mut has_fit = false;
         for slot in sample {
@@ -138,7 +137,5 @@ fn health(brokers: &Brokers<'_>, partitions: &Partitions<'_>, slot: PartitionSlo
 /// Grows with the closed batches of a partition. It is one less if a record can join an open batch.
 fn load(partitions: &Partitions<'_>, slot: PartitionSlot) -> u32 {
     let queue = partitions.pool.iter(partitions.sequencers[slot].queue.first());
-    queue
-        .take(if IS_HOST { 64 } else { usize::MAX })
-        .fold(1, |load, (_, block)| if block.is_open() { load & !1 } else { (load | 1) + 2 })
+    queue.take(64).fold(1, |load, (_, block)| if block.is_open() { load & !1 } else { (load | 1) + 2 })
 }
