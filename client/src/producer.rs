@@ -2,39 +2,40 @@
 //!
 //! Each accepted record ends in one [`Outcome`], which also states the guarantee.
 
-// `state` is the facade. A record passes `partitioner`, waits as part of a `block` in `partitions`, and goes on through
-// `dispatch`, `response` and `delivery`. `sequencer` has the rules of idempotence, `pool` the memory, and `window`
-// the size of requests. `outbox_producer` is the facade for the outbox.
+// `state` is the public facade, and `outbox_producer` is the facade for the outbox. The `partitioner` routes a record to a
+// `producer_batch`, which waits in the `accumulator` and goes on through `dispatch`, `response` and `delivery`. The
+// `sequencer` has the rules of idempotence, the `pool` has the memory, and the `window` limits the size of requests.
+mod accumulator;
 mod arena;
-mod batch;
-mod block;
 mod config;
 mod delivery;
 mod dispatch;
-mod identity;
+mod encoded_batch;
+mod expiry_clock;
 mod memory;
-mod numbering;
 mod outbox_producer;
 mod outcome;
 mod overflow;
 mod partitioner;
-mod partitions;
 mod pool;
+mod producer_batch;
+mod producer_id;
 mod ready;
 mod ready_queues;
 mod record;
 mod response;
+mod sequence_state;
 mod sequencer;
 mod state;
 mod sticky;
 mod window;
 
-pub(crate) use batch::Numbers;
-pub(crate) use block::MAX_REFUSED_PROBES;
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;
+pub(crate) use encoded_batch::Numbers;
 pub use memory::Memory;
 pub(crate) use outbox_producer::{Failure, Fit, OutboxProducer, Reason};
 pub use outcome::{Outcome, ProduceError};
+pub(crate) use producer_batch::MAX_REFUSED_PROBES;
 pub use record::Record;
 pub use state::Producer;

@@ -1,38 +1,43 @@
 //! Divides bytes into regions of any size, which can grow, shrink and move.
 //!
 //! The regions form a list in the order of their addresses. A search for a gap continues where the last one ended, so
-//! regions that are freed in the order of their age make the bytes a ring. If no gap is large enough, compaction joins
-//! all of them.
+//! the bytes act as a ring buffer while regions are freed oldest first. If no gap is large enough, compaction moves the
+//! regions to join all gaps.
 //!
 //! A region can end in a *tail*, which moves with it but is not part of its [range](Arena::range).
 
 use crate::bytes::shift;
-use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, Slot, Table};
 use core::ops::{Index, IndexMut, Range};
 
-/// Up to this many bytes, and on a device, compaction costs too little to avoid it.
-const SMALL_LEN: usize = 64 << 10;
+/// Whether the arena may be so large that moving its bytes is expensive. A microcontroller's is not, which saves it the code
+/// that avoids moves, here and in the pool.
+pub(super) const AVOIDS_MOVES: bool = crate::platform::IS_HOST;
 
-/// Beyond that, it has to join at least one free byte for this many that it moves.
+/// Up to this many bytes in use, compaction costs too little to avoid it.
+const CHEAP_COMPACTION_LEN: usize = 64 << 10;
+
+/// In a larger arena, compaction has to gain at least one free byte for this many bytes that it moves.
 const MOVES_PER_BYTE: usize = 16;
 
+/// An allocator whose regions each have a slot and a value of type `T`.
 pub(super) struct Arena<'m, T> {
-    rows: Table<'m, BlockSlot, Row<T>>,
+    rows: Table<'m, BlockSlot, RegionRow<T>>,
     bytes: &'m mut [u8],
     /// The region at the lowest address.
     first: Option<BlockSlot>,
     /// Where the next search starts.
-    latest: Gap,
-    /// The rows that have been given back, linked by `after`.
+    search_start: ArenaGap,
+    /// The first of the rows that have been freed. They are linked by `after`.
     vacant: Option<BlockSlot>,
     count: usize,
-    used: usize,
-    has_compacted: bool,
+    used_len: usize,
+    has_moved: bool,
 }
 
+/// Where a region lies, its neighbours in the order of addresses, and its value.
 #[derive(Clone, Copy)]
-pub(super) struct Row<T> {
+pub(super) struct RegionRow<T> {
     start: usize,
     /// Zero in a vacant row.
     len: usize,
@@ -43,27 +48,36 @@ pub(super) struct Row<T> {
     value: T,
 }
 
-impl<T> Row<T> {
+impl<T> RegionRow<T> {
     pub const fn vacant(value: T) -> Self {
-        Row { start: 0, len: 0, tail_len: 0, before: None, after: None, value }
+        RegionRow { start: 0, len: 0, tail_len: 0, before: None, after: None, value }
     }
 }
 
 /// The free bytes after a region, or before the first.
 #[derive(Clone, Copy)]
-struct Gap(Option<BlockSlot>);
+struct ArenaGap(Option<BlockSlot>);
 
-/// Whether a caller that finds no gap wants the other regions moved.
+/// Whether other regions may be moved if no gap is large enough.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Effort {
-    Compact,
-    /// Regions are about to be freed, which costs less.
-    Wait,
+pub(super) enum Compaction {
+    Allow,
+    /// Only if that is cheap, because regions are about to be freed anyway.
+    Avoid,
 }
 
 impl<'m, T> Arena<'m, T> {
-    pub fn new(rows: Table<'m, BlockSlot, Row<T>>, bytes: &'m mut [u8]) -> Self {
-        Arena { rows, bytes, first: None, latest: Gap(None), vacant: None, count: 0, used: 0, has_compacted: false }
+    pub fn new(rows: Table<'m, BlockSlot, RegionRow<T>>, bytes: &'m mut [u8]) -> Self {
+        Arena {
+            rows,
+            bytes,
+            first: None,
+            search_start: ArenaGap(None),
+            vacant: None,
+            count: 0,
+            used_len: 0,
+            has_moved: false,
+        }
     }
 
     /// The number of regions.
@@ -71,13 +85,13 @@ impl<'m, T> Arena<'m, T> {
         self.count
     }
 
-    /// The most regions.
+    /// The maximum number of regions.
     pub fn capacity(&self) -> usize {
         self.rows.capacity()
     }
 
     pub fn free_len(&self) -> usize {
-        self.bytes.len() - self.used
+        self.bytes.len() - self.used_len
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -89,8 +103,8 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Whether moving regions costs too little to avoid it.
-    pub fn is_small(&self) -> bool {
-        !IS_HOST || self.used <= SMALL_LEN
+    pub fn is_cheap_to_compact(&self) -> bool {
+        !AVOIDS_MOVES || self.used_len <= CHEAP_COMPACTION_LEN
     }
 
     /// Where a region lies in the [bytes](Self::bytes), without its tail.
@@ -100,13 +114,13 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Where a region lies, with its tail.
-    fn extent(&self, slot: BlockSlot) -> Range<usize> {
+    fn range_with_tail(&self, slot: BlockSlot) -> Range<usize> {
         let row = &self.rows[slot];
         row.start..row.start + row.len
     }
 
     pub fn tail(&self, slot: BlockSlot) -> Range<usize> {
-        self.range(slot).end..self.extent(slot).end
+        self.range(slot).end..self.range_with_tail(slot).end
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
@@ -116,20 +130,24 @@ impl<'m, T> Arena<'m, T> {
         (&mut row.value, self.bytes.get_mut(row.start..row.start + row.len - row.tail_len).unwrap_or_default())
     }
 
-    /// The region that follows one, or the first.
+    /// The region that follows `slot`, or the first region for `None`.
     pub fn after(&self, slot: Option<BlockSlot>) -> Option<BlockSlot> {
         slot.map_or(self.first, |slot| self.rows[slot].after)
     }
 
     /// Returns whether regions have moved since the last call, other than by growing themselves.
-    pub fn take_compacted(&mut self) -> bool {
-        core::mem::take(&mut self.has_compacted)
+    pub fn take_has_moved(&mut self) -> bool {
+        core::mem::take(&mut self.has_moved)
     }
 
-    /// Adds a region. The caller has checked that a row and `len` bytes are free, and assigns its value.
-    pub fn insert(&mut self, len: usize, effort: Effort) -> Option<BlockSlot> {
+    /// Adds a region, unless that needs a compaction that does not pay. The caller has checked that a row and `len` bytes
+    /// are free, and assigns the region's value.
+    pub fn insert(&mut self, len: usize, compaction: Compaction) -> Option<BlockSlot> {
         debug_assert!(self.count < self.capacity() && (1..=self.free_len()).contains(&len));
-        let gap = self.find_gap(len).or_else(|| self.compact(self.latest, effort))?;
+        let gap = match self.find_gap(len) {
+            Some(gap) => gap,
+            None => self.compact(self.search_start, compaction)?,
+        };
         let slot = self.vacant.unwrap_or(Slot::at(self.count));
         self.vacant = self.rows[slot].after;
         self.count += 1;
@@ -143,21 +161,23 @@ impl<'m, T> Arena<'m, T> {
         debug_assert!(self.tail(slot).is_empty(), "the tail would be lost");
         self.unlink(slot);
         self.set_len(slot, 0);
-        self.rows[slot].after = self.vacant.replace(slot);
+        self.rows[slot].after = self.vacant;
+        self.vacant = Some(slot);
         self.count -= 1;
     }
 
-    /// Extends a region to `len` bytes, for which enough are free. If it can reach `min_len` where it is, that will do.
-    /// Returns whether it has grown.
-    pub fn grow(&mut self, slot: BlockSlot, min_len: usize, len: usize, effort: Effort) -> bool {
-        let (old, own) = (self.extent(slot), Gap(Some(slot)));
+    /// Extends a region to `len` bytes, or only to `min_len` or more if that avoids a move. The caller has checked that
+    /// enough bytes are free. Returns whether the region has grown.
+    pub fn grow(&mut self, slot: BlockSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
+        let old = self.range_with_tail(slot);
+        let own = ArenaGap(Some(slot));
         debug_assert!(old.len() < min_len && min_len <= len && len - old.len() <= self.free_len());
         if self.gap(own).end - old.start < min_len {
             if let Some(gap) = self.find_gap(len) {
                 self.unlink(slot);
                 self.link(slot, gap);
                 shift(self.bytes, old, self.rows[slot].start);
-            } else if self.compact(own, effort).is_none() {
+            } else if self.compact(own, compaction).is_none() {
                 return false;
             }
         }
@@ -165,25 +185,25 @@ impl<'m, T> Arena<'m, T> {
         true
     }
 
-    /// Like `grow`, for the tail. The region may move although it is closed.
-    pub fn grow_tail(&mut self, slot: BlockSlot, min_len: usize, len: usize, effort: Effort) -> bool {
+    /// Like `grow`, but for the tail. It counts as a move, because the region's bytes may be in use by a request.
+    pub fn grow_tail(&mut self, slot: BlockSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
         let front_len = self.range(slot).len();
-        let has_grown = self.grow(slot, front_len + min_len, front_len + len, effort);
+        let has_grown = self.grow(slot, front_len + min_len, front_len + len, compaction);
         let row = &mut self.rows[slot];
         row.tail_len = row.len - front_len;
-        self.has_compacted = true;
+        self.has_moved = true;
         has_grown
     }
 
-    /// Frees the bytes of `slot`, and gives it the tail of `owner` instead, which may be the same region. The bytes after the
-    /// first `len` are its tail.
+    /// Frees the bytes of `slot`, and gives `slot` the tail of `owner` instead. Both may be the same region. The first `len`
+    /// bytes of that tail become the range of `slot`, and the rest becomes its tail.
     pub fn take_tail(&mut self, slot: BlockSlot, owner: BlockSlot, len: usize) {
         let tail = self.tail(owner);
         self.rows[owner].tail_len = 0;
         if slot != owner {
             self.set_len(owner, self.rows[owner].len - tail.len());
             self.unlink(slot);
-            self.link(slot, Gap(Some(owner)));
+            self.link(slot, ArenaGap(Some(owner)));
         }
         self.set_len(slot, tail.len());
         let row = &mut self.rows[slot];
@@ -198,34 +218,42 @@ impl<'m, T> Arena<'m, T> {
     }
 
     fn set_len(&mut self, slot: BlockSlot, len: usize) {
-        self.used = self.used + len - core::mem::replace(&mut self.rows[slot].len, len);
+        let row = &mut self.rows[slot];
+        self.used_len = self.used_len - row.len + len;
+        row.len = len;
     }
 
-    fn gap(&self, Gap(before): Gap) -> Range<usize> {
-        let start = before.map_or(0, |slot| self.extent(slot).end);
+    fn gap(&self, gap: ArenaGap) -> Range<usize> {
+        let ArenaGap(before) = gap;
+        let start = before.map_or(0, |slot| self.range_with_tail(slot).end);
         start..self.after(before).map_or(self.bytes.len(), |slot| self.rows[slot].start)
     }
 
-    fn find_gap(&self, len: usize) -> Option<Gap> {
-        // A ring through all bytes would make them resident, however few are in use.
-        let is_far_ahead = IS_HOST && self.gap(self.latest).start / 4 > self.used + SMALL_LEN;
-        let mut gap = if is_far_ahead { Gap(None) } else { self.latest };
+    /// The next gap of at least `len` bytes.
+    fn find_gap(&self, len: usize) -> Option<ArenaGap> {
+        // Cycling through all bytes would make all pages resident, however few bytes are in use.
+        let is_far_ahead = AVOIDS_MOVES && self.gap(self.search_start).start / 4 > self.used_len + CHEAP_COMPACTION_LEN;
+        let mut gap = if is_far_ahead { ArenaGap(None) } else { self.search_start };
         for _ in 0..=self.count {
             if self.gap(gap).len() >= len {
                 return Some(gap);
             }
-            gap = Gap(self.after(gap.0));
+            gap = ArenaGap(self.after(gap.0));
         }
         None
     }
 
-    /// Moves the regions to both ends, so that all free bytes are in one gap.
-    fn compact(&mut self, gap: Gap, effort: Effort) -> Option<Gap> {
-        if !self.is_small() && (effort == Effort::Wait || self.free_len() < self.used / MOVES_PER_BYTE) {
+    /// Moves the regions towards both ends, so that all free bytes are in `gap`. Returns `None` if that does not pay.
+    fn compact(&mut self, gap: ArenaGap, compaction: Compaction) -> Option<ArenaGap> {
+        if !self.is_cheap_to_compact()
+            && (compaction == Compaction::Avoid || self.free_len() < self.used_len / MOVES_PER_BYTE)
+        {
             return None;
         }
         // The walk up moves the regions before the gap, and the walk down the others.
-        let (mut at, mut edge, mut is_before) = (None, 0, gap.0.is_some());
+        let mut at = None;
+        let mut edge = 0;
+        let mut is_before = gap.0.is_some();
         while let Some(slot) = self.after(at) {
             if is_before {
                 edge = self.move_to(slot, edge).end;
@@ -238,36 +266,41 @@ impl<'m, T> Arena<'m, T> {
             edge = self.move_to(slot, edge - self.rows[slot].len).start;
             at = self.rows[slot].before;
         }
-        (self.latest, self.has_compacted) = (gap, true);
+        self.search_start = gap;
+        self.has_moved = true;
         Some(gap)
     }
 
     fn move_to(&mut self, slot: BlockSlot, start: usize) -> Range<usize> {
-        let old = self.extent(slot);
+        let old = self.range_with_tail(slot);
         shift(self.bytes, old, start);
         self.rows[slot].start = start;
-        self.extent(slot)
+        self.range_with_tail(slot)
     }
 
     /// Puts a region at the start of a gap.
-    fn link(&mut self, slot: BlockSlot, gap: Gap) {
-        let (start, after) = (self.gap(gap).start, self.after(gap.0));
+    fn link(&mut self, slot: BlockSlot, gap: ArenaGap) {
+        let start = self.gap(gap).start;
+        let after = self.after(gap.0);
         self.rows[slot].start = start;
-        self.join(gap.0, Some(slot));
-        self.join(Some(slot), after);
-        self.latest = Gap(Some(slot));
+        self.make_adjacent(gap.0, Some(slot));
+        self.make_adjacent(Some(slot), after);
+        self.search_start = ArenaGap(Some(slot));
     }
 
     fn unlink(&mut self, slot: BlockSlot) {
-        let Row { before, after, .. } = self.rows[slot];
-        self.join(before, after);
-        if self.latest.0 == Some(slot) {
-            self.latest = Gap(before);
+        let RegionRow { before, after, .. } = self.rows[slot];
+        self.make_adjacent(before, after);
+        if self.search_start.0 == Some(slot) {
+            self.search_start = ArenaGap(before);
         }
     }
 
-    fn join(&mut self, before: Option<BlockSlot>, after: Option<BlockSlot>) {
-        *before.map_or(&mut self.first, |slot| &mut self.rows[slot].after) = after;
+    fn make_adjacent(&mut self, before: Option<BlockSlot>, after: Option<BlockSlot>) {
+        match before {
+            Some(slot) => self.rows[slot].after = after,
+            None => self.first = after,
+        }
         if let Some(slot) = after {
             self.rows[slot].before = before;
         }
@@ -295,20 +328,24 @@ mod tests {
     use super::*;
     use std::{vec, vec::Vec};
 
-    /// Each region has a vector as its model. Whatever the history, every free byte can be had.
+    /// Each region has a vector as its model. Whatever the history, every free byte can be allocated.
     #[test]
     fn regions_keep_their_bytes_and_free_bytes_are_never_out_of_reach() {
-        let (mut rows, mut bytes, mut rng) = ([Row::vacant(()); 8], [0; 300], oorandom::Rand32::new(1));
-        let (mut arena, mut models) = (Arena::new(Table::new(&mut rows).unwrap(), &mut bytes), Vec::new());
+        let mut rows = [RegionRow::vacant(()); 8];
+        let mut bytes = [0; 300];
+        let mut rng = oorandom::Rand32::new(1);
+        let mut arena = Arena::new(Table::new(&mut rows).unwrap(), &mut bytes);
+        let mut models = Vec::new();
         let mut below = |limit: usize| rng.rand_range(0..limit.max(1) as u32) as usize;
         for step in 0..20_000 {
-            let (at, extra) = (below(models.len()), arena.free_len().min(1 + below(80)));
+            let at = below(models.len());
+            let extra = arena.free_len().min(1 + below(80));
             match (below(4), models.get_mut(at)) {
                 (0, _) if extra > 0 && arena.count() < 8 => {
-                    models.push((arena.insert(extra, Effort::Compact).unwrap(), Vec::new()));
+                    models.push((arena.insert(extra, Compaction::Allow).unwrap(), Vec::new()));
                 }
                 (1, Some((slot, model))) if extra > 0 => {
-                    assert!(arena.grow(*slot, model.len() + 1 + below(extra), model.len() + extra, Effort::Compact));
+                    assert!(arena.grow(*slot, model.len() + 1 + below(extra), model.len() + extra, Compaction::Allow));
                 }
                 (2, Some((slot, model))) => arena.shrink(*slot, 1 + below(model.len())),
                 (3, Some(_)) if below(2) == 0 => arena.remove(models.swap_remove(at).0),
@@ -316,7 +353,9 @@ mod tests {
             }
             for (slot, model) in &mut models {
                 let bytes = arena.with_bytes(*slot).1;
-                bytes.iter_mut().skip(model.len()).zip(step..).for_each(|(byte, fill)| *byte = fill as u8);
+                for (byte, fill) in bytes.iter_mut().skip(model.len()).zip(step..) {
+                    *byte = fill as u8;
+                }
                 assert!(bytes.iter().zip(&*model).all(|(byte, expected)| byte == expected), "step {step}");
                 *model = bytes.to_vec();
             }
@@ -327,26 +366,32 @@ mod tests {
     #[test]
     #[cfg(not(kafka_view_small))]
     fn a_large_arena_is_compacted_only_on_request_and_if_that_pays() {
-        let (mut rows, mut bytes) = ([Row::vacant(()); 64], vec![0; 64 * SMALL_LEN]);
+        let mut rows = [RegionRow::vacant(()); 64];
+        let mut bytes = vec![0; 64 * CHEAP_COMPACTION_LEN];
         let mut arena = Arena::new(Table::new(&mut rows).unwrap(), &mut bytes);
-        let slots = [(); 64].map(|()| arena.insert(SMALL_LEN, Effort::Wait).unwrap());
-        [0, 2].into_iter().for_each(|at| arena.remove(slots[at]));
-        assert_eq!(arena.insert(2 * SMALL_LEN, Effort::Compact), None);
-        [4, 6].into_iter().for_each(|at| arena.remove(slots[at]));
-        assert_eq!((arena.insert(2 * SMALL_LEN, Effort::Wait), arena.take_compacted()), (None, false));
-        assert!(arena.insert(2 * SMALL_LEN, Effort::Compact).is_some() && arena.take_compacted());
+        let slots = [(); 64].map(|()| arena.insert(CHEAP_COMPACTION_LEN, Compaction::Avoid).unwrap());
+        for at in [0, 2] {
+            arena.remove(slots[at]);
+        }
+        assert_eq!(arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Allow), None);
+        for at in [4, 6] {
+            arena.remove(slots[at]);
+        }
+        assert_eq!((arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Avoid), arena.take_has_moved()), (None, false));
+        assert!(arena.insert(2 * CHEAP_COMPACTION_LEN, Compaction::Allow).is_some() && arena.take_has_moved());
     }
 
     #[test]
     #[cfg(not(kafka_view_small))]
     fn a_light_load_stays_at_the_front() {
-        let (mut rows, mut bytes) = ([Row::vacant(()); 2], vec![0; 64 * SMALL_LEN]);
+        let mut rows = [RegionRow::vacant(()); 2];
+        let mut bytes = vec![0; 64 * CHEAP_COMPACTION_LEN];
         let mut arena = Arena::new(Table::new(&mut rows).unwrap(), &mut bytes);
-        let mut previous = arena.insert(1000, Effort::Wait).unwrap();
+        let mut previous = arena.insert(1000, Compaction::Avoid).unwrap();
         for _ in 0..5000 {
-            let slot = arena.insert(1000, Effort::Wait).unwrap();
+            let slot = arena.insert(1000, Compaction::Avoid).unwrap();
             arena.remove(core::mem::replace(&mut previous, slot));
-            assert!(arena.range(slot).end < 5 * SMALL_LEN);
+            assert!(arena.range(slot).end < 5 * CHEAP_COMPACTION_LEN);
         }
     }
 }

@@ -7,10 +7,13 @@ use crate::error::{Error, Invalid, Resource};
 use core::fmt;
 use kafka_view::compression::Codec;
 
-/// Upper bounds for the bytes of a request or response without client ID and topics, of each topic in it without its name,
-/// and of each partition.
+/// An upper bound for the bytes of a Produce request or response without its client ID and topics.
 pub(super) const MESSAGE_OVERHEAD: usize = 32;
+
+/// An upper bound for the bytes of each topic in such a message, without its name and partitions.
 pub(super) const TOPIC_OVERHEAD: usize = 8;
+
+/// An upper bound for the bytes of each partition in such a message, without its records.
 pub(super) const PARTITION_OVERHEAD: usize = 40;
 
 /// Azure Event Hubs recommends this limit, and closes the connection above 1,046,528 bytes.
@@ -74,10 +77,11 @@ impl<'a> ProducerConfig<'a> {
     #[must_use]
     pub const fn memory_len(&self, sockets: usize, batches: usize, block_len: usize) -> usize {
         let for_sockets = self.client.request_buffer_len.saturating_mul(sockets.saturating_mul(2));
-        for_sockets.saturating_add(self.blocks(sockets, batches).saturating_mul(block_len))
+        for_sockets.saturating_add(self.block_count(sockets, batches).saturating_mul(block_len))
     }
 
-    pub(super) const fn blocks(&self, sockets: usize, batches: usize) -> usize {
+    /// The number of equal blocks into which the memory is divided. With compression, each socket has one as scratch.
+    pub(super) const fn block_count(&self, sockets: usize, batches: usize) -> usize {
         if self.compression.is_some() { batches.saturating_add(sockets) } else { batches }
     }
 

@@ -1,8 +1,8 @@
-//! Hands outcomes to the application.
+//! Hands outcomes to the application. A delivery borrows the oldest batch of a queue, and frees or requeues it when dropped.
 
-use super::batch;
+use super::encoded_batch::record_id;
 use super::outcome::Outcome;
-use super::pool::{Pool, Queue};
+use super::pool::{BatchPool, BatchQueue};
 use crate::cluster::Context;
 use crate::error::Error;
 use crate::slot::BlockSlot;
@@ -11,10 +11,10 @@ use kafka_view::Records;
 
 /// The outcome of consecutive records of one partition. Dropping it frees their memory.
 pub struct Delivery<'a, 'm> {
-    pool: &'a mut Pool<'m>,
-    queue: &'a mut Queue,
-    /// The first batch of the queue. The records are its front.
-    block: BlockSlot,
+    pool: &'a mut BatchPool<'m>,
+    queue: &'a mut BatchQueue,
+    /// The first batch of the queue. The delivery covers the records of its front.
+    batch: BlockSlot,
     topic: &'a str,
     outcome: Outcome,
     now: u64,
@@ -24,18 +24,20 @@ pub struct Delivery<'a, 'm> {
 impl<'a, 'm> Delivery<'a, 'm> {
     /// The delivery of a queue's first batch, if that has its outcome.
     pub(super) fn new(
-        pool: &'a mut Pool<'m>,
-        queue: &'a mut Queue,
+        pool: &'a mut BatchPool<'m>,
+        queue: &'a mut BatchQueue,
         topic: &'a str,
         context: &Context<'_>,
     ) -> Option<Self> {
-        let (block, outcome) = Self::waiting_in(pool, queue)?;
+        let (batch, outcome) = Self::first_outcome(pool, queue)?;
         let outcome = if context.is_corrupt() { Outcome::Unknown(Error::Internal) } else { outcome };
-        Some(Delivery { pool, queue, block, topic, outcome, now: context.now(), is_sent_again: false })
+        Some(Delivery { pool, queue, batch, topic, outcome, now: context.now(), is_sent_again: false })
     }
 
-    pub(super) fn waiting_in(pool: &Pool<'_>, queue: &Queue) -> Option<(BlockSlot, Outcome)> {
-        queue.first().and_then(|block| Some((block, pool[block].outcome()?)))
+    /// A queue's first batch and its outcome, if it has one.
+    pub(super) fn first_outcome(pool: &BatchPool<'_>, queue: &BatchQueue) -> Option<(BlockSlot, Outcome)> {
+        let batch = queue.first()?;
+        Some((batch, pool[batch].outcome()?))
     }
 
     pub(crate) fn is_sent_again(&self) -> bool {
@@ -48,36 +50,38 @@ impl<'a, 'm> Delivery<'a, 'm> {
         self.outcome
     }
 
-    /// Their topic.
+    /// The topic of the records.
     #[must_use]
     pub fn topic(&self) -> &str {
         self.topic
     }
 
-    /// Their partition, unless they were refused before it was chosen.
+    /// The partition of the records, unless they were refused before it was chosen.
     #[must_use]
     pub fn partition(&self) -> Option<i32> {
-        self.pool[self.block].partition()
+        self.pool[self.batch].partition()
     }
 
     /// The number of records.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.pool[self.block].batch.front.count
+        self.pool[self.batch].encoded.front.count
     }
 
     /// The [ID](super::Record::id) of each record, or the one ID of a finished batch.
     pub fn ids(&self) -> impl Iterator<Item = u32> {
-        let (block, memory) = (&self.pool[self.block], self.pool.memory(self.block));
-        let count = if block.batch.finished.is_some() { 1 } else { self.count() };
-        (0..count).map(|index| batch::id(memory, index))
+        let batch = &self.pool[self.batch];
+        let memory = self.pool.memory(self.batch);
+        let count = if batch.encoded.finished_codec.is_some() { 1 } else { self.count() };
+        (0..count).map(|index| record_id(memory, index))
     }
 
-    /// The records as one batch, for example to keep failed ones in flash. It is compressed only if it was accepted so.
+    /// The records as one batch, for example to keep failed ones in flash. It is compressed only if it was passed in compressed.
     #[must_use]
     pub fn records(&self) -> Records<'_> {
-        let (block, memory) = (&self.pool[self.block], self.pool.memory(self.block));
-        memory.get(..block.batch.front.len).unwrap_or_default().into()
+        let batch = &self.pool[self.batch];
+        let memory = self.pool.memory(self.batch);
+        memory.get(..batch.encoded.front.len).unwrap_or_default().into()
     }
 
     /// Queues refused or unknown records again, ahead of their partition's other queued records. They get a new delivery
@@ -89,12 +93,12 @@ impl<'a, 'm> Delivery<'a, 'm> {
 
 impl Drop for Delivery<'_, '_> {
     fn drop(&mut self) {
-        let (block, memory) = self.pool.with_memory(self.block);
+        let (batch, memory) = self.pool.with_memory(self.batch);
         if self.is_sent_again {
-            block.requeue();
-            block.restart(self.now);
-        } else if block.batch.held_back > 0 {
-            block.queue_held_back(memory);
+            batch.requeue_as_new();
+            batch.restart_after_backoff(self.now);
+        } else if batch.encoded.held_back > 0 {
+            batch.queue_held_back(memory);
         } else {
             self.pool.release_first(self.queue);
         }

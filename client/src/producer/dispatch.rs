@@ -1,348 +1,450 @@
 //! Builds and sends Produce requests.
+//!
+//! For each leader that is due, the dispatcher seals one batch per partition until the request is full. The batches are not
+//! copied into the request: the connection writes them from the pool, or their compressed copies from the scratch.
 
-use super::batch::{Batch, Extent, ID_LEN, Numbers};
-use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, TOPIC_OVERHEAD};
-use super::identity::Identity;
-use super::partitions::Partitions;
-use super::pool::Pool;
+use super::accumulator::RecordAccumulator;
+use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, ProducerConfig, TOPIC_OVERHEAD};
+use super::encoded_batch::{BatchFront, EncodedBatch, ID_LEN, Numbers};
+use super::expiry_clock::ExpiryClock;
+use super::pool::BatchPool;
+use super::producer_id::ProducerIdManager;
 use super::ready::DueLeader;
-use super::sequencer::Clock;
 use crate::cluster::{Brokers, Channel, Cluster, Lane, Ticket};
 use crate::connection::{Payload, Splice};
 use crate::machine::{Machine, Socket};
-use crate::platform::{IS_HOST, SIZES};
-use crate::slot::{BlockSlot, PartitionSlot, Slot, SocketSlot, Table};
+use crate::platform::SIZES;
+use crate::slot::{BlockSlot, PartitionSlot, SocketSlot, Table};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
 use kafka_view::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use kafka_view::records::HEADER_LEN;
 
-/// The most partitions in one request.
+/// The most batches in one request. Each is for another partition.
 pub(super) const BATCHES_PER_REQUEST: usize = SIZES.partitions_per_request;
 
-/// While requests are queueing, two in flight keep the broker or the link busy.
+/// While requests are queueing, this many in flight keep the broker or the link busy.
 const BUSY_IN_FLIGHT: usize = 2;
 
 /// An open batch below this size then waits for more records, because each batch costs a header and work in the broker.
 const SMALL_BATCH_LEN: usize = 32 << 10;
 
-/// Kafka's longest error message quotes three invalid records.
-const WINDOW_FOR_MESSAGES: usize = 4096;
-
-pub(super) struct Dispatcher<'m> {
-    requests: Table<'m, SocketSlot, Request>,
-    /// With compression, regions of one batch for the requests that are being written. Splices count it as following the
-    /// pool's bytes.
+/// Sends the batches that are due, and tells each socket where the batches of its request lie.
+pub(super) struct ProduceDispatcher<'m> {
+    payloads: Table<'m, SocketSlot, ProducePayload>,
+    /// Room for compressed copies. Each request that is being written has a region of the size of one batch. Splices address
+    /// the scratch as if it followed the pool's bytes.
     scratch: &'m mut [u8],
+    /// The version of Produce to use, unless a broker requires a newer one.
+    preferred_version: i16,
 }
 
 /// The batches of the latest request on a socket. Unused entries are empty.
 #[derive(Clone, Copy)]
-pub(super) struct Request {
+pub(super) struct ProducePayload {
     splices: [Splice; BATCHES_PER_REQUEST],
-    blocks: [Option<BlockSlot>; BATCHES_PER_REQUEST],
-    /// Its region of the scratch, where there can be fewer regions than sockets.
-    region: usize,
+    batches: [Option<BlockSlot>; BATCHES_PER_REQUEST],
+    /// The index of the request's region of the scratch. There can be fewer regions than sockets.
+    scratch_region: usize,
 }
 
-impl Request {
-    pub const NONE: Self =
-        Request { splices: [Splice::EMPTY; BATCHES_PER_REQUEST], blocks: [None; BATCHES_PER_REQUEST], region: 0 };
+impl ProducePayload {
+    pub const EMPTY: Self = ProducePayload {
+        splices: [Splice::EMPTY; BATCHES_PER_REQUEST],
+        batches: [None; BATCHES_PER_REQUEST],
+        scratch_region: 0,
+    };
 }
 
-/// A request that is being filled.
-struct Draft {
+/// Collects the batches of one request.
+struct ProduceRequestBuilder {
     socket: SocketSlot,
-    leader: i32,
-    /// Its share of the send window.
+    leader: DueLeader,
+    /// The request's share of the send window.
     max_len: usize,
-    /// Those of a topic are adjacent.
-    batches: heapless::Vec<Sealed, BATCHES_PER_REQUEST>,
-    message_len: usize,
-    payload_len: usize,
-    /// What is left of the socket's scratch, and what the previous batch took.
-    scratch: Range<usize>,
-    previous_len: usize,
+    /// The batches of one topic are adjacent.
+    batches: heapless::Vec<SealedBatch, BATCHES_PER_REQUEST>,
+    /// An upper bound for the bytes of the request without its batches.
+    framing_len: usize,
+    /// The bytes of the batches before compression.
+    batches_len: usize,
+    /// What is left of the request's region of the scratch.
+    free_scratch: Range<usize>,
+    /// The size of the previous copy in the scratch, which serves as an estimate for the next.
+    last_compressed_len: usize,
 }
 
-/// A batch that is sealed for a request.
+/// A batch whose header and checksum are written, and where the bytes to send lie.
 #[derive(Clone, Copy)]
-struct Sealed {
+struct SealedBatch {
     partition: PartitionSlot,
-    block: BlockSlot,
+    batch: BlockSlot,
     splice: Splice,
 }
 
-impl<'m> Dispatcher<'m> {
-    pub fn new(requests: Table<'m, SocketSlot, Request>, scratch: &'m mut [u8]) -> Self {
-        Dispatcher { requests, scratch }
+impl<'m> ProduceDispatcher<'m> {
+    pub fn new(payloads: Table<'m, SocketSlot, ProducePayload>, scratch: &'m mut [u8], preferred_version: i16) -> Self {
+        ProduceDispatcher { payloads, scratch, preferred_version }
     }
 
-    /// A socket, with the batches that its latest request refers to.
+    /// A socket, together with the batches that its latest request refers to.
     pub fn socket<'a>(
         &'a mut self,
         cluster: &'a mut Cluster<'m>,
-        pool: &'a mut Pool<'_>,
+        pool: &'a mut BatchPool<'_>,
         index: usize,
     ) -> Option<Socket<'a, 'm>> {
-        if pool.take_moved() {
-            self.follow(&cluster.brokers, pool);
+        if pool.take_has_moved() {
+            self.relocate_splices(&cluster.brokers, pool);
         }
-        let splices = &self.requests[cluster.brokers.links.slot(index)?].splices;
+        let splices = &self.payloads[cluster.brokers.links.slot(index)?].splices;
         Some(cluster.socket(index)?.with_payload(Payload { bytes: [pool.bytes(), self.scratch], splices }))
     }
 
-    /// Finds the batches of the requests that are being written again, after they have moved.
-    fn follow(&mut self, brokers: &Brokers<'_>, pool: &Pool<'_>) {
-        for socket in brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records()) {
-            let Request { splices, blocks, .. } = &mut self.requests[socket];
-            for (splice, block) in splices.iter_mut().zip(blocks) {
-                if let Some(block) = block.filter(|_| splice.start < pool.bytes().len()) {
-                    let len = pool[block].batch.front.len;
-                    splice.start = pool.range(block).start + if splice.len < len { len } else { 0 };
+    /// Updates the requests that are being written, after their batches have moved in the pool.
+    fn relocate_splices(&mut self, brokers: &Brokers<'_>, pool: &BatchPool<'_>) {
+        for socket in sockets_writing_records(brokers) {
+            let ProducePayload { splices, batches, .. } = &mut self.payloads[socket];
+            for (splice, batch) in splices.iter_mut().zip(batches) {
+                let Some(batch) = *batch else { continue };
+                let is_in_scratch = splice.start >= pool.bytes().len();
+                if is_in_scratch {
+                    continue;
                 }
+                // A shorter splice is a compressed copy, which follows the original.
+                let original_len = pool[batch].encoded.front.len;
+                let offset = if splice.len < original_len { original_len } else { 0 };
+                splice.start = pool.range(batch).start + offset;
             }
         }
     }
 
-    /// Sends a request to each leader for which a batch is due. It also takes the leader's batches that still linger.
+    /// Sends a request to each leader for which a batch is due. The request includes the leader's batches that still linger.
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
-        partitions: &mut Partitions<'_>,
-        identity: &mut Identity,
-        clock: &Clock,
+        accumulator: &mut RecordAccumulator<'_>,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
     ) {
         let mut previous = None;
-        while let Some(leader) = partitions.next_due_leader(brokers, previous, clock) {
+        while let Some(leader) = accumulator.next_due_leader(brokers, previous, clock) {
             previous = Some(leader);
-            let Some(channel) = open(brokers, partitions, leader) else { continue };
-            let Some(region) = self.take_region(brokers, partitions, channel.socket) else { continue };
-            let mut draft = Draft::new(brokers, partitions, channel.socket, leader.node, region);
-            self.fill(brokers, partitions, &mut draft, leader, identity, clock);
-            self.send_draft(brokers, partitions, channel, &draft.batches);
+            let Some(channel) = self.open_channel(brokers, accumulator, leader) else { continue };
+            let Some(scratch) = self.claim_scratch(brokers, &accumulator.pool, channel.socket) else { continue };
+            let mut request = ProduceRequestBuilder::new(brokers, accumulator, channel.socket, leader, scratch);
+            self.fill_request(brokers, accumulator, &mut request, producer_ids, clock);
+            self.send_request(brokers, accumulator, channel, &request.batches);
         }
     }
 
-    /// The region of the scratch for a socket's next request. If all are in use, one is free once a request is written.
-    fn take_region(&mut self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot) -> Option<usize> {
-        if self.scratch.is_empty() {
-            return Some(socket.index());
-        }
-        let writing = || brokers.links.slots().filter(|other| brokers.links[*other].connection.is_writing_records());
-        let mut regions = 0..self.scratch.len().checked_div(partitions.pool.batch_len())?;
-        let region = regions.find(|region| writing().all(|other| self.requests[other].region != *region))?;
-        self.requests[socket].region = region;
-        Some(region)
-    }
-
-    /// Adds a batch of each of the leader's partitions, until the request is full.
-    fn fill(
-        &mut self,
+    /// Opens a channel to a leader, unless its connection is not ready or has enough requests in flight.
+    fn open_channel(
+        &self,
         brokers: &mut Brokers<'_>,
-        partitions: &mut Partitions<'_>,
-        draft: &mut Draft,
+        accumulator: &RecordAccumulator<'_>,
         leader: DueLeader,
-        identity: &mut Identity,
-        clock: &Clock,
-    ) {
-        let mut walk = partitions.ready.partitions_for(brokers, leader);
-        while let Some(slot) = partitions.ready.current(&walk) {
-            // The batch may have become too old for its numbers while it waited.
-            partitions.settle(brokers, slot, identity, clock);
-            if partitions.due_at(slot, clock).is_none() {
-                partitions.ready.on_nothing_to_send(slot, &mut brokers.context);
-            } else if self.add(brokers, partitions, draft, slot, identity, clock).is_break() {
-                return;
-            }
-            partitions.ready.advance(&mut walk);
+    ) -> Option<Channel> {
+        let socket = brokers.socket_to(leader.node, Lane::Data)?;
+        let connection = &brokers.links[socket].connection;
+        if connection.in_flight() >= accumulator.config().max_in_flight {
+            return None;
         }
+        let is_kept_busy = accumulator.window.is_queueing() && connection.in_flight() >= BUSY_IN_FLIGHT;
+        if is_kept_busy && accumulator.is_next_batch_open_below(leader, SMALL_BATCH_LEN) {
+            return None;
+        }
+        let oldest_supported = *connection.versions(ApiKey::PRODUCE).start();
+        let newest = oldest_supported.max(self.preferred_version).min(12);
+        Channel::open(&mut brokers.links, socket, ApiKey::PRODUCE, 3..=newest)
     }
 
-    /// Seals a partition's next batch, if it belongs into the request. Breaks if it does not fit.
-    fn add(
+    /// Claims a region of the scratch for a socket's next request. If all regions are in use, one becomes free once a
+    /// request has been written. Without compression, the region is never used.
+    fn claim_scratch(
         &mut self,
         brokers: &Brokers<'_>,
-        partitions: &mut Partitions<'_>,
-        draft: &mut Draft,
-        slot: PartitionSlot,
-        identity: &mut Identity,
-        clock: &Clock,
-    ) -> ControlFlow<()> {
-        let Some(found) = brokers.topics.partition(slot) else { return ControlFlow::Continue(()) };
-        let config = partitions.config();
-        let split_limit = partitions.split_limit(draft.max_len);
-        let (pool, sequencer) = (&mut partitions.pool, &mut partitions.sequencers[slot]);
-        let belongs = found.leader == draft.leader
-            && sequencer.backoff.until() <= brokers.context.now()
-            && sequencer.socket(pool).is_none_or(|used| used == draft.socket);
-        let next = belongs.then(|| sequencer.sendable(pool, config.max_in_flight, clock));
-        let Some(next) = next.flatten() else { return ControlFlow::Continue(()) };
-        // Only the head is split, so a batch that is too large waits until those before it are stored.
-        if pool[next].batch.front.len > split_limit && sequencer.head(pool) != Some(next) {
-            return ControlFlow::Continue(());
+        pool: &BatchPool<'_>,
+        socket: SocketSlot,
+    ) -> Option<Range<usize>> {
+        if self.scratch.is_empty() {
+            return Some(0..0);
         }
+        let region_len = pool.max_batch_len();
+        let region_count = self.scratch.len().checked_div(region_len)?;
+        let is_free = |region: &usize| {
+            sockets_writing_records(brokers).all(|other| self.payloads[other].scratch_region != *region)
+        };
+        let region = (0..region_count).find(is_free)?;
+        self.payloads[socket].scratch_region = region;
+        Some(region * region_len..(region + 1) * region_len)
+    }
 
-        let sibling = draft.batches.iter().rposition(|sealed| brokers.topics[sealed.partition].topic == found.topic);
-        draft.message_len += PARTITION_OVERHEAD;
-        if sibling.is_none() {
-            draft.message_len += TOPIC_OVERHEAD + brokers.topics.name(found.topic).len();
+    /// Adds a batch from each of the leader's partitions, until the request is full.
+    fn fill_request(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        request: &mut ProduceRequestBuilder,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
+    ) {
+        let mut walk = accumulator.ready.partitions_for(brokers, request.leader);
+        while let Some(slot) = accumulator.ready.current(&walk) {
+            // While the batch waited, it may have become too old to be repeated.
+            accumulator.check_partition(brokers, slot, producer_ids, clock);
+            if accumulator.due_at(slot, clock).is_none() {
+                accumulator.ready.on_nothing_to_send(slot, &mut brokers.context);
+            } else if self.add_batch(brokers, accumulator, request, slot, producer_ids, clock).is_break() {
+                return;
+            }
+            accumulator.ready.advance(&mut walk);
         }
-        draft.payload_len += pool[next].batch.front.len;
-        let is_full = draft.message_len > config.client.request_buffer_len
-            || draft.message_len + draft.payload_len > config.request_limit().min(draft.max_len)
-            || draft.previous_len > draft.scratch.len();
-        if draft.batches.is_full() || is_full && !draft.batches.is_empty() {
+    }
+
+    /// Seals a partition's next batch and adds it, if it belongs into the request. Breaks if the batch does not fit.
+    fn add_batch(
+        &mut self,
+        brokers: &Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        request: &mut ProduceRequestBuilder,
+        slot: PartitionSlot,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
+    ) -> ControlFlow<()> {
+        let Some(next) = request.eligible_batch(brokers, accumulator, slot, clock) else {
+            return ControlFlow::Continue(());
+        };
+        let config = accumulator.config();
+        let split_limit = accumulator.split_limit(request.max_len);
+        let pool = &mut accumulator.pool;
+        let sequencer = &mut accumulator.sequencers[slot];
+
+        let topic = brokers.topics[slot].topic;
+        let last_of_topic = request.batches.iter().rposition(|sealed| brokers.topics[sealed.partition].topic == topic);
+        request.framing_len += PARTITION_OVERHEAD;
+        if last_of_topic.is_none() {
+            request.framing_len += TOPIC_OVERHEAD + brokers.topics.name(topic).len();
+        }
+        request.batches_len += pool[next].encoded.front.len;
+        if request.is_overfull(config) {
             return ControlFlow::Break(());
         }
 
         pool.close(next);
-        let (range, (block, memory)) = (pool.range(next), pool.with_memory(next));
-        let numbers = sequencer.number(block, memory, split_limit, clock);
-        identity.note_sent(&numbers, sequencer.has_repeated());
-        block.batch.seal(memory, &numbers);
-        let batch = block.batch;
-        let mut splice = Splice { after: 0, start: range.start, len: batch.front.len };
-        if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.finished) {
-            let (scratch_start, batch_len) = (pool.bytes().len() + draft.scratch.start, pool.batch_len());
-            let (_, memory) = pool.with_memory(next);
-            let (original, own) = memory.split_at_mut_checked(splice.len).unwrap_or_default();
-            // A large record has room for the copy in its own memory.
-            if let Some(own) =
-                own.split_last_chunk_mut::<ID_LEN>().map(|(own, _)| own).filter(|own| own.len() > batch_len)
-            {
-                if let Some(len) = compress(compression, &batch, &numbers, original, own) {
-                    splice = Splice { start: splice.start + splice.len, len, ..splice };
-                }
-            } else {
-                let room = self.scratch.get_mut(draft.scratch.clone()).unwrap_or_default();
-                match compress(compression, &batch, &numbers, original, room) {
-                    Some(len) => {
-                        splice = Splice { start: scratch_start, len, ..splice };
-                        (draft.scratch.start, draft.previous_len) = (draft.scratch.start + len, len);
-                    }
-                    // It gets the whole scratch when it comes first.
-                    None if room.len() < splice.len.min(batch_len) => return ControlFlow::Break(()),
-                    None => {}
-                }
-            }
+        let start = pool.range(next).start;
+        let (batch, memory) = pool.with_memory(next);
+        let fields = sequencer.assign_sequence(batch, memory, split_limit, clock);
+        producer_ids.on_batch_sent(&fields, sequencer.has_repeated());
+        batch.encoded.seal(memory, &fields);
+        let mut sealed = SealedBatch {
+            partition: slot,
+            batch: next,
+            splice: Splice { after: 0, start, len: batch.encoded.front.len },
+        };
+        if let (Some(compression), None | Some(Codec::None)) = (&config.compression, batch.encoded.finished_codec) {
+            self.compress_batch(pool, request, &mut sealed, compression, &fields)?;
         }
-        draft.insert(sibling, Sealed { partition: slot, block: next, splice });
+        request.insert_after(last_of_topic, sealed);
         ControlFlow::Continue(())
     }
 
+    /// Points a batch's splice at a compressed copy, if that is shorter. Breaks if the batch has to wait for an empty scratch.
+    fn compress_batch(
+        &mut self,
+        pool: &mut BatchPool<'_>,
+        request: &mut ProduceRequestBuilder,
+        sealed: &mut SealedBatch,
+        compression: &Compression,
+        fields: &Numbers,
+    ) -> ControlFlow<()> {
+        let scratch_start = pool.bytes().len() + request.free_scratch.start;
+        let region_len = pool.max_batch_len();
+        let splice = &mut sealed.splice;
+        let (batch, memory) = pool.with_memory(sealed.batch);
+        let (original, rest) = memory.split_at_mut_checked(splice.len).unwrap_or_default();
+
+        // A large record has room for the copy in its own memory, before its ID.
+        let own_room = rest.split_last_chunk_mut::<ID_LEN>().map(|(room, _)| room);
+        if let Some(room) = own_room.filter(|room| room.len() > region_len) {
+            if let Some(len) = write_compressed_copy(compression, &batch.encoded, fields, original, room) {
+                splice.start += splice.len;
+                splice.len = len;
+            }
+            return ControlFlow::Continue(());
+        }
+
+        let room = self.scratch.get_mut(request.free_scratch.clone()).unwrap_or_default();
+        if let Some(len) = write_compressed_copy(compression, &batch.encoded, fields, original, room) {
+            splice.start = scratch_start;
+            splice.len = len;
+            request.free_scratch.start += len;
+            request.last_compressed_len = len;
+        } else if room.len() < splice.len.min(region_len) {
+            // The batch gets the whole region when it is the first of a request.
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Starts a request, and marks its batches as in flight.
     #[inline(never)]
-    fn send_draft(
+    fn send_request(
         &mut self,
         brokers: &mut Brokers<'_>,
-        partitions: &mut Partitions<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
         channel: Channel,
-        batches: &[Sealed],
+        batches: &[SealedBatch],
     ) {
         if batches.is_empty() {
             return;
         }
-        let ticket = self.encode(brokers, partitions, channel, batches);
-        let departure = partitions.window.depart(brokers.context.now());
+        let ticket = self.encode_request(brokers, accumulator, channel, batches);
+        let snapshot = accumulator.window.snapshot(brokers.context.now());
         for sealed in batches {
             if let Some(ticket) = ticket {
-                partitions.pool[sealed.block].send(ticket, departure);
+                accumulator.pool[sealed.batch].on_sent(ticket, snapshot);
             }
-            partitions.ready.mark_changed(sealed.partition);
+            accumulator.ready.mark_changed(sealed.partition);
         }
-        ticket.into_iter().for_each(|ticket| partitions.ready.on_request_sent(ticket, batches.len()));
+        if let Some(ticket) = ticket {
+            accumulator.ready.on_request_sent(ticket, batches.len());
+        }
     }
 
-    fn encode(
+    /// Writes a request into its connection's buffer, with a splice in place of each batch.
+    fn encode_request(
         &mut self,
         brokers: &mut Brokers<'_>,
-        partitions: &Partitions<'_>,
+        accumulator: &RecordAccumulator<'_>,
         channel: Channel,
-        batches: &[Sealed],
+        batches: &[SealedBatch],
     ) -> Option<Ticket> {
-        let (known, config) = (&brokers.topics, partitions.config());
-        let payload = Payload { bytes: [partitions.pool.bytes(), self.scratch], splices: &[] };
-        let mut entries = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
-        for Sealed { partition, splice, .. } in batches {
-            let (index, records) = (known[*partition].index, Some(payload.records(splice)?.into()));
-            entries.push(PartitionProduceData { index, records, ..Default::default() }).ok()?;
+        let metadata = &brokers.topics;
+        let config = accumulator.config();
+        let payload = Payload { bytes: [accumulator.pool.bytes(), self.scratch], splices: &[] };
+        let mut partitions = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+        for sealed in batches {
+            let index = metadata[sealed.partition].index;
+            let records = Some(payload.records(&sealed.splice)?.into());
+            partitions.push(PartitionProduceData { index, records, ..Default::default() }).ok()?;
         }
-        let (mut topics, mut start) = (heapless::Vec::<_, BATCHES_PER_REQUEST>::new(), 0);
+
+        let mut topics = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+        let mut start = 0;
         for (end, sealed) in (1..).zip(batches) {
-            let topic = known[sealed.partition].topic;
-            if batches.get(end).is_none_or(|next| known[next.partition].topic != topic) {
-                let (name, partition_data) = (known.name(topic).into(), entries.get(start..end)?.into());
+            let topic = metadata[sealed.partition].topic;
+            let is_last_of_topic = batches.get(end).is_none_or(|next| metadata[next.partition].topic != topic);
+            if is_last_of_topic {
+                let name = metadata.name(topic).into();
+                let partition_data = partitions.get(start..end)?.into();
                 topics.push(TopicProduceData { name, partition_data, ..Default::default() }).ok()?;
                 start = end;
             }
         }
-        let Request { splices, blocks, .. } = &mut self.requests[channel.socket];
-        for (index, (splice, block)) in splices.iter_mut().zip(blocks).enumerate() {
-            (*splice, *block) = batches.get(index).map_or((Splice::EMPTY, None), |new| (new.splice, Some(new.block)));
+
+        let ProducePayload { splices, batches: slots, .. } = &mut self.payloads[channel.socket];
+        for (index, (splice, slot)) in splices.iter_mut().zip(slots).enumerate() {
+            let sealed = batches.get(index);
+            *splice = sealed.map_or(Splice::EMPTY, |sealed| sealed.splice);
+            *slot = sealed.map(|sealed| sealed.batch);
         }
-        // The broker should give up first, so that the other partitions of the request get their answers.
+        // The broker should time out before the client, so that the other partitions of the request get their results.
         let timeout_ms = i32::try_from(config.client.request_timeout_ms / 4 * 3).unwrap_or(i32::MAX);
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
-        let len = batches.iter().map(|sealed| partitions.pool[sealed.block].batch.front.len).sum();
-        let extra_time_ms = partitions.window.extra_time_ms(len);
+        let len = batches.iter().map(|sealed| accumulator.pool[sealed.batch].encoded.front.len).sum();
+        let extra_time_ms = accumulator.window.extra_time_ms(len);
         channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
 
-impl Draft {
-    fn new(brokers: &Brokers<'_>, partitions: &Partitions<'_>, socket: SocketSlot, leader: i32, region: usize) -> Self {
-        let scratch_len = partitions.pool.batch_len();
-        let is_busy = |other: &SocketSlot| *other != socket && brokers.links[*other].connection.in_flight() > 0;
-        Draft {
+impl ProduceRequestBuilder {
+    fn new(
+        brokers: &Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        socket: SocketSlot,
+        leader: DueLeader,
+        scratch: Range<usize>,
+    ) -> Self {
+        let is_other_busy = |other: &SocketSlot| *other != socket && brokers.links[*other].connection.in_flight() > 0;
+        let other_connections = brokers.links.slots().filter(is_other_busy).count();
+        ProduceRequestBuilder {
             socket,
             leader,
-            max_len: partitions.window.share(brokers.links.slots().filter(is_busy).count()),
+            max_len: accumulator.window.max_request_len(other_connections),
             batches: heapless::Vec::new(),
-            message_len: MESSAGE_OVERHEAD + partitions.config().client.client_id.len(),
-            payload_len: 0,
-            scratch: region * scratch_len..(region + 1) * scratch_len,
-            previous_len: 0,
+            framing_len: MESSAGE_OVERHEAD + accumulator.config().client.client_id.len(),
+            batches_len: 0,
+            free_scratch: scratch,
+            last_compressed_len: 0,
         }
     }
 
-    /// Adds a batch after another one, or at the end.
-    fn insert(&mut self, after: Option<usize>, mut sealed: Sealed) {
-        let later = after.and_then(|index| self.batches.get_mut(index + 1..)).unwrap_or_default();
-        later.iter_mut().for_each(|later| core::mem::swap(later, &mut sealed));
-        let _ = self.batches.push(sealed); // it is not full
+    /// A partition's next batch, if it may be sent in this request.
+    fn eligible_batch(
+        &self,
+        brokers: &Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        slot: PartitionSlot,
+        clock: &ExpiryClock,
+    ) -> Option<BlockSlot> {
+        let pool = &accumulator.pool;
+        let sequencer = &accumulator.sequencers[slot];
+        let has_other_leader = brokers.topics.partition(slot)?.leader != self.leader.node;
+        let is_backing_off = sequencer.backoff.until() > brokers.context.now();
+        if has_other_leader || is_backing_off || sequencer.socket_in_use(pool).is_some_and(|used| used != self.socket) {
+            return None;
+        }
+        let next = sequencer.next_sendable(pool, accumulator.config().max_in_flight, clock)?;
+        // Only the head is split, so a batch that is too large waits until the batches before it are stored.
+        let needs_split = pool[next].encoded.front.len > accumulator.split_limit(self.max_len);
+        if needs_split && sequencer.head(pool) != Some(next) {
+            return None;
+        }
+        Some(next)
+    }
+
+    /// Whether the batch that was counted last has to wait for another request. The first batch is always accepted.
+    fn is_overfull(&self, config: &ProducerConfig<'_>) -> bool {
+        let exceeds_buffer = self.framing_len > config.client.request_buffer_len;
+        let exceeds_limit = self.framing_len + self.batches_len > config.request_limit().min(self.max_len);
+        let lacks_scratch = self.last_compressed_len > self.free_scratch.len();
+        self.batches.is_full() || (!self.batches.is_empty() && (exceeds_buffer || exceeds_limit || lacks_scratch))
+    }
+
+    /// Inserts a batch after the one at `index`, or else at the end. The caller has checked that there is room.
+    fn insert_after(&mut self, index: Option<usize>, mut sealed: SealedBatch) {
+        let later_batches = index.and_then(|index| self.batches.get_mut(index + 1..)).unwrap_or_default();
+        for later in later_batches {
+            core::mem::swap(later, &mut sealed);
+        }
+        let _ = self.batches.push(sealed);
     }
 }
 
-fn open(brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, leader: DueLeader) -> Option<Channel> {
-    let (socket, config) = (brokers.socket_to(leader.node, Lane::Data)?, partitions.config());
-    let connection = &brokers.links[socket].connection;
-    let is_kept_busy = partitions.window.is_queueing() && connection.in_flight() >= BUSY_IN_FLIGHT;
-    if connection.in_flight() >= config.max_in_flight
-        || is_kept_busy && partitions.waits_with_less(leader, SMALL_BATCH_LEN)
-    {
-        return None;
-    }
-    // Version 8 adds error messages, each of which has to fit into the window.
-    let preferred = if IS_HOST && config.client.request_buffer_len >= WINDOW_FOR_MESSAGES { 8 } else { 7 };
-    let newest = (*connection.versions(ApiKey::PRODUCE).start()).max(preferred).min(12);
-    Channel::open(&mut brokers.links, socket, ApiKey::PRODUCE, 3..=newest)
+fn sockets_writing_records(brokers: &Brokers<'_>) -> impl Iterator<Item = SocketSlot> {
+    brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records())
 }
 
-/// Writes a compressed copy of a batch, and returns its length if that is shorter. The original stays, so that it can be
-/// split or handed back.
+/// Writes a compressed copy of a batch, and returns its length if it is shorter than the original. The original is kept, so
+/// that it can be split or handed back to the application.
 #[inline(never)]
-fn compress(
+fn write_compressed_copy(
     compression: &Compression,
-    batch: &Batch,
-    numbers: &Numbers,
+    batch: &EncodedBatch,
+    fields: &Numbers,
     original: &[u8],
     out: &mut [u8],
 ) -> Option<usize> {
     let records = original.get(HEADER_LEN..)?;
-    let len =
-        (compression.compress)(records, out.get_mut(HEADER_LEN..)?).filter(|len| *len < records.len())? + HEADER_LEN;
-    let compressed = Batch { front: Extent { len, ..batch.front }, finished: Some(compression.codec), ..*batch };
-    compressed.seal(out.get_mut(..len)?, numbers);
+    let compressed_len = (compression.compress)(records, out.get_mut(HEADER_LEN..)?)?;
+    if compressed_len >= records.len() {
+        return None;
+    }
+    let len = HEADER_LEN + compressed_len;
+    let front = BatchFront { len, ..batch.front };
+    let compressed = EncodedBatch { front, finished_codec: Some(compression.codec), ..*batch };
+    compressed.seal(out.get_mut(..len)?, fields);
     Some(len)
 }

@@ -1,13 +1,13 @@
-//! The memory of a producer.
+//! The memory of a producer, and how it is divided among the producer's parts.
 
+use super::accumulator::RecordAccumulator;
 use super::config::ProducerConfig;
-use super::dispatch::{Dispatcher, Request};
-use super::partitioner::{Partitioner, Topic};
-use super::partitions::Partitions;
-use super::pool::{Pool, Row, VACANT};
+use super::dispatch::{ProduceDispatcher, ProducePayload};
+use super::partitioner::{Partitioner, TopicPartitioning};
+use super::pool::{BatchPool, BatchRow, VACANT_BATCH_ROW};
 use super::ready::ReadyPartitions;
 use super::ready_queues::{ReadyQueues, ReadyQueuesStorage};
-use super::response::{NO_READINGS, Readings, Responses};
+use super::response::{PartialProduceResponse, ProduceResponseReader};
 use super::sequencer::Sequencer;
 use crate::bytes::take;
 use crate::cluster::{self, Cluster};
@@ -18,9 +18,9 @@ use crate::slot::TableStorage;
 use crate::{
     cluster::{on_heap_limits, set_max_sockets},
     limits,
-    platform::IS_HOST,
 };
 
+/// The least memory per batch with which a producer starts.
 const MIN_BLOCK_LEN: usize = 96;
 
 /// A batch takes at most this fraction of the memory, so that others can be filled while it is in flight.
@@ -71,19 +71,20 @@ pub struct Memory<
     const BATCHES: usize = 6,
 > {
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    blocks: TableStorage<Row, BATCHES>,
+    batches: TableStorage<BatchRow, BATCHES>,
     sequencers: TableStorage<Sequencer, PARTITIONS>,
-    topics: TableStorage<Topic, TOPICS>,
-    requests: TableStorage<Request, SOCKETS>,
-    readings: TableStorage<Readings, SOCKETS>,
-    ready: HostOnly<ReadyQueuesStorage<SOCKETS, PARTITIONS>>,
-    heap: HostOnly<Heap>,
+    topics: TableStorage<TopicPartitioning, TOPICS>,
+    payloads: TableStorage<ProducePayload, SOCKETS>,
+    host: HostOnly<ProducerHostStorage<SOCKETS, PARTITIONS>>,
 }
 
-/// What `on_heap` has beyond the const parameters and the bytes.
-struct Heap {
+/// The memory for the parts of a producer that a microcontroller does without.
+struct ProducerHostStorage<const SOCKETS: usize, const PARTITIONS: usize> {
+    ready_queues: ReadyQueuesStorage<SOCKETS, PARTITIONS>,
+    partial_responses: TableStorage<Option<PartialProduceResponse>, SOCKETS>,
+    /// After `on_heap`, the compression scratch is allocated separately instead of being taken from the bytes.
     #[cfg(feature = "alloc")]
-    scratch: alloc::vec::Vec<u8>,
+    heap_scratch: Option<alloc::vec::Vec<u8>>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
@@ -94,13 +95,16 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
         const { assert!(Q >= 2, "a producer needs two batches") };
         Memory {
             cluster: cluster::Memory::new(bytes),
-            blocks: TableStorage::filled(VACANT),
+            batches: TableStorage::filled(VACANT_BATCH_ROW),
             sequencers: TableStorage::filled(Sequencer::NEW),
-            topics: TableStorage::filled(Topic::NEW),
-            requests: TableStorage::from_fn(|| Request::NONE),
-            readings: TableStorage::from_fn(|| NO_READINGS),
-            ready: HostOnly::new(ReadyQueuesStorage::new),
-            heap: HostOnly::NONE,
+            topics: TableStorage::filled(TopicPartitioning::NEW),
+            payloads: TableStorage::from_fn(|| ProducePayload::EMPTY),
+            host: HostOnly::new(|| ProducerHostStorage {
+                ready_queues: ReadyQueuesStorage::new(),
+                partial_responses: TableStorage::from_fn(|| None),
+                #[cfg(feature = "alloc")]
+                heap_scratch: None,
+            }),
         }
     }
 }
@@ -116,19 +120,19 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let for_sockets = if IS_HOST { ProducerConfig::new("").memory_len(16, 0, 0) } else { 0 };
+        let for_sockets = if crate::platform::IS_HOST { ProducerConfig::new("").memory_len(16, 0, 0) } else { 0 };
         let mut memory = alloc::boxed::Box::new(Self::new(alloc::vec![0; len.saturating_add(for_sockets)]));
         memory.cluster.reserve();
         // No batch is as short as its header.
-        memory.blocks.reserve(len / kafka_view::records::HEADER_LEN, || VACANT);
+        memory.batches.reserve(len / kafka_view::records::HEADER_LEN, || VACANT_BATCH_ROW);
         memory.sequencers.reserve(limits::PARTITIONS, || Sequencer::NEW);
-        memory.topics.reserve(limits::TOPICS, || Topic::NEW);
-        memory.requests.reserve(limits::SOCKETS, || Request::NONE);
-        memory.readings.reserve(limits::SOCKETS, || NO_READINGS);
-        if let Some(ready) = memory.ready.get_mut() {
-            ready.reserve();
+        memory.topics.reserve(limits::TOPICS, || TopicPartitioning::NEW);
+        memory.payloads.reserve(limits::SOCKETS, || ProducePayload::EMPTY);
+        if let Some(host) = memory.host.get_mut() {
+            host.ready_queues.reserve();
+            host.partial_responses.reserve(limits::SOCKETS, || None);
+            host.heap_scratch = Some(alloc::vec::Vec::new());
         }
-        memory.heap = HostOnly::new(|| Heap { scratch: alloc::vec::Vec::new() });
         memory
     }
 
@@ -138,12 +142,19 @@ impl Memory<'_, alloc::vec::Vec<u8>, 16, 512, 32, 32, 64> {
     }
 }
 
-type Parts<'m> = (Cluster<'m>, Partitioner<'m>, Partitions<'m>, Dispatcher<'m>, Responses<'m>);
+/// The parts that a `Producer` and an `OutboxProducer` have in common.
+pub(super) struct ProducerParts<'m> {
+    pub cluster: Cluster<'m>,
+    pub partitioner: Partitioner<'m>,
+    pub accumulator: RecordAccumulator<'m>,
+    pub dispatcher: ProduceDispatcher<'m>,
+    pub responses: ProduceResponseReader<'m>,
+}
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>
     Memory<'m, B, S, P, T, N, Q>
 {
-    /// Lets the client use the sockets of its network. It needs at least `S`.
+    /// Lets the client use the sockets of its network. The network must have at least `S`.
     pub(crate) fn offer_sockets(&mut self, sockets: usize) -> Result<(), Error> {
         self.cluster.offer_sockets(sockets)
     }
@@ -154,7 +165,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         config: &'m ProducerConfig<'m>,
         spare_len: usize,
         entropy: [u8; 32],
-    ) -> Result<(Parts<'m>, &'m mut [u8]), Error> {
+    ) -> Result<(ProducerParts<'m>, &'m mut [u8]), Error> {
         config.check()?;
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
@@ -162,31 +173,49 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         Resource::Memory.check(bytes.len(), config.memory_len(S, Q, MIN_BLOCK_LEN).saturating_add(spare_len))?;
         let spare = take(&mut bytes, spare_len);
         core.bytes = take(&mut bytes, config.memory_len(S, Q, 0));
-        let block_len = bytes.len().checked_div(config.blocks(S, Q)).unwrap_or(0);
-        let mut batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
-        let scratch = match (self.heap.get_mut(), config.compression) {
-            (_, None) => &mut [][..],
+        let block_len = bytes.len().checked_div(config.block_count(S, Q)).unwrap_or(0);
+
+        let mut ready_queues = None;
+        let mut partial_responses = None;
+        #[cfg(feature = "alloc")]
+        let mut heap_scratch = None;
+        if let Some(host) = self.host.get_mut() {
+            ready_queues = Some(ReadyQueues::new(&mut host.ready_queues, invalid_slot)?);
+            partial_responses = Some(host.partial_responses.table(invalid_slot)?);
             #[cfg(feature = "alloc")]
-            (Some(heap), Some(_)) => {
-                batch_len = batch_len.min(MAX_SCRATCH_LEN);
-                let len = batch_len * S;
-                heap.scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
-                &mut heap.scratch[..]
+            {
+                heap_scratch = host.heap_scratch.as_mut();
             }
-            (_, Some(_)) => {
-                batch_len = block_len;
-                take(&mut bytes, S * block_len)
-            }
+        }
+
+        let mut max_batch_len = block_len.max(bytes.len() / BATCH_DIVISOR);
+        let mut scratch: &mut [u8] = &mut [];
+        #[cfg(feature = "alloc")]
+        if let Some(heap_scratch) = heap_scratch.filter(|_| config.compression.is_some()) {
+            max_batch_len = max_batch_len.min(MAX_SCRATCH_LEN);
+            let len = max_batch_len * S;
+            *heap_scratch = zerocopy::FromZeros::new_vec_zeroed(len).map_err(|_| Resource::Memory.needs(len))?;
+            scratch = heap_scratch;
+        }
+        if config.compression.is_some() && scratch.is_empty() {
+            max_batch_len = block_len;
+            scratch = take(&mut bytes, S * block_len);
+        }
+
+        let pool = BatchPool::new(self.batches.table(invalid_slot)?, bytes, max_batch_len);
+        let responses = ProduceResponseReader::new(partial_responses);
+        let ready = ReadyPartitions::new(ready_queues);
+        let parts = ProducerParts {
+            cluster: core.into_cluster(&config.client, entropy)?,
+            partitioner: Partitioner::new(self.topics.table(invalid_slot)?),
+            accumulator: RecordAccumulator::new(config, pool, self.sequencers.table(invalid_slot)?, ready),
+            dispatcher: ProduceDispatcher::new(
+                self.payloads.table(invalid_slot)?,
+                scratch,
+                responses.preferred_version(config),
+            ),
+            responses,
         };
-        let pool = Pool::new(self.blocks.table(invalid_slot)?, bytes, batch_len);
-        let queues = self.ready.get_mut().map(|storage| ReadyQueues::new(storage, invalid_slot)).transpose()?;
-        let parts = (
-            core.into_cluster(&config.client, entropy)?,
-            Partitioner::new(self.topics.table(invalid_slot)?),
-            Partitions::new(config, pool, self.sequencers.table(invalid_slot)?, ReadyPartitions::new(queues)),
-            Dispatcher::new(self.requests.table(invalid_slot)?, scratch),
-            Responses::new(self.readings.table(invalid_slot)?),
-        );
         Ok((parts, spare))
     }
 }

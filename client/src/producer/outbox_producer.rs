@@ -1,21 +1,23 @@
-//! The producer as an outbox uses it. The outbox chooses each record's partition, and the numbers of all batches.
+//! The producer as an outbox uses it. The outbox chooses each record's partition, and stores the producer ID and epoch.
 //!
-//! It fills at most one batch per partition, and seals them together. A sealed batch is never split, renumbered or given up
-//! for its age: it is repeated until it is stored, or until it has a [`Failure`] that only other batches can get around.
+//! The outbox fills at most one batch per partition, and seals those batches together as a *round*. A sealed batch is never
+//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`Failure`] that the outbox
+//! can only overcome by building other batches.
 
-use super::batch::{Batch, Head, ID_LEN, Numbers, OVERHEAD};
-use super::block::Block;
+use super::accumulator::{NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
-use super::dispatch::Dispatcher;
-use super::identity::Identity;
-use super::memory::Memory;
-use super::numbering::{Numbering, Renewal};
+use super::dispatch::ProduceDispatcher;
+use super::encoded_batch::{EncodedBatch, Numbers, RecordInfo, SINGLE_RECORD_OVERHEAD};
+use super::expiry_clock::{ExpiryClock, MIN_UNIX_MS};
+use super::memory::{Memory, ProducerParts};
 use super::outcome::Outcome;
 use super::partitioner::{NO_SUCH_PARTITION, Partitioner};
-use super::partitions::{NO_LEADER, Partitions};
-use super::pool::Terms;
-use super::response::Responses;
-use super::sequencer::{Clock, MIN_UNIX_MS, Sequencer};
+use super::pool::AllocationPolicy;
+use super::producer_batch::ProducerBatch;
+use super::producer_id::ProducerIdManager;
+use super::response::ProduceResponseReader;
+use super::sequence_state::{SequenceReset, SequenceState};
+use super::sequencer::Sequencer;
 use super::window::MIN_LEN;
 use crate::cluster::{Cluster, Coverage};
 use crate::error::{Error, Invalid};
@@ -30,31 +32,32 @@ const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
 /// The most send windows that one round may fill.
 const MAX_WINDOWS: usize = 4;
 
+/// Builds and sends the batches of an outbox's current round.
 pub(crate) struct OutboxProducer<'m> {
-    partitions: Partitions<'m>,
+    accumulator: RecordAccumulator<'m>,
     partitioner: Partitioner<'m>,
-    dispatcher: Dispatcher<'m>,
-    identity: Identity,
+    dispatcher: ProduceDispatcher<'m>,
+    producer_ids: ProducerIdManager,
     pub cluster: Cluster<'m>,
-    responses: Responses<'m>,
-    /// The latest epoch that was taken.
-    numbering: Numbering,
-    /// What the batches are sealed with.
-    numbers: Numbers,
+    responses: ProduceResponseReader<'m>,
+    /// The latest epoch that a round has used.
+    sequence_state: SequenceState,
+    /// The producer ID and epoch of the sealed batches.
+    sealed_with: Numbers,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
-    lacks_leaders: bool,
-    /// The bytes of the records that have been added since the courier was last empty.
+    has_unknown_leaders: bool,
+    /// The bytes of the records that have been added since there were last no batches.
     added_len: usize,
 }
 
-/// What limits the batches.
+/// Which limits apply when a record is added to a batch.
 #[derive(Clone, Copy)]
 pub(crate) enum Fit {
-    /// The memory, the sizes that the settings, the brokers and the link allow, and this number of batches.
+    /// The batches are new. The memory, the settings, the brokers and the link limit their size, and the value their number.
     New(usize),
-    /// Only the memory, because they have been sent before.
+    /// The batches have been sent before and must be built alike, so only the memory limits them.
     AsBefore,
-    /// The size of a probe, which any link carries.
+    /// The batch is limited to the size of a probe, which any link carries.
     Probe,
 }
 
@@ -63,6 +66,7 @@ pub(crate) enum Fit {
 pub(crate) struct Failure {
     pub topic: TopicSlot,
     pub partition: i32,
+    /// The number of its records.
     pub count: usize,
     /// Whether an earlier attempt may have stored it.
     pub is_in_doubt: bool,
@@ -74,13 +78,13 @@ pub(crate) struct Failure {
 pub(crate) enum Reason {
     /// The broker has refused its records, or their size.
     Records(Error),
-    /// It is in doubt, and exceeds the send window.
+    /// The batch is in doubt, and exceeds the send window.
     ExceedsWindow,
-    /// The broker may have stored another batch with its numbers.
+    /// The broker may have stored another batch with the same sequence numbers.
     OutOfOrder,
     /// The broker no longer accepts its producer ID or epoch.
     Producer,
-    /// The outbox has taken it back.
+    /// The outbox has withdrawn the batch.
     Withdrawn,
 }
 
@@ -95,43 +99,42 @@ impl Failure {
 }
 
 impl<'m> OutboxProducer<'m> {
-    /// Also returns `spare_len` bytes of the memory.
+    /// Creates the producer, and returns it with `spare_len` bytes of the memory for the outbox's own use.
     pub fn new<const S: usize, const P: usize, const T: usize, const N: usize, const Q: usize>(
         config: &'m ProducerConfig<'m>,
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         spare_len: usize,
         entropy: [u8; 32],
     ) -> Result<(Self, &'m mut [u8]), Error> {
-        let ((mut cluster, partitioner, mut partitions, dispatcher, responses), spare) =
-            memory.divide(config, spare_len, entropy)?;
+        let (parts, spare) = memory.divide(config, spare_len, entropy)?;
+        let ProducerParts { mut cluster, partitioner, mut accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_sparse();
-        partitions.keep_batches_whole();
-        let (identity, numbering, numbers) = (Identity::new(true), Numbering::NEW, Numbers::NONE);
-        let courier = OutboxProducer {
-            partitions,
+        accumulator.keep_batches_whole();
+        let producer = OutboxProducer {
+            accumulator,
             partitioner,
             dispatcher,
-            identity,
+            producer_ids: ProducerIdManager::new(true),
             cluster,
             responses,
-            numbering,
-            numbers,
-            lacks_leaders: false,
+            sequence_state: SequenceState::NEW,
+            sealed_with: Numbers::NONE,
+            has_unknown_leaders: false,
             added_len: 0,
         };
-        Ok((courier, spare))
+        Ok((producer, spare))
     }
 
     pub fn config(&self) -> &'m ProducerConfig<'m> {
-        self.partitions.config()
+        self.accumulator.config()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.partitions.pool.is_empty()
+        self.accumulator.pool.is_empty()
     }
 
     pub fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.dispatcher.socket(&mut self.cluster, &mut self.partitions.pool, index)
+        self.dispatcher.socket(&mut self.cluster, &mut self.accumulator.pool, index)
     }
 
     pub fn error_message(&self) -> Option<kafka_view::Str<'_>> {
@@ -141,14 +144,14 @@ impl<'m> OutboxProducer<'m> {
 
 /// Filling the batches.
 impl OutboxProducer<'_> {
-    /// Checks that a record can be sent one day, as far as that depends on the client.
+    /// Checks that the client's own limits will ever allow sending a record.
     pub fn check(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
             return Err(Invalid::TopicName.into());
         }
-        self.partitions.pool.check(content_len.saturating_add(OVERHEAD))?;
-        self.config().check_size(content_len.saturating_add(OVERHEAD))?;
-        // The topic gets a place when its record is next. Taking one here could displace the topic that a round waits for.
+        self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        // The topic gets a slot when its record is next. Evicting for it here could displace the topic that a round waits for.
         match self.cluster.brokers.topics.add(topic, Coverage::Whole) {
             Ok(slot) => self.cluster.brokers.topics.touch(slot, self.cluster.brokers.context.now()),
             Err(Error::TooSmall { .. }) => {}
@@ -157,9 +160,10 @@ impl OutboxProducer<'_> {
         Ok(())
     }
 
+    /// The slot of a topic. If need be, an idle topic is evicted for it.
     pub fn topic(&mut self, name: &str) -> Result<TopicSlot, Error> {
         let brokers = &mut self.cluster.brokers;
-        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.partitions))?;
+        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
         brokers.topics.touch(topic, brokers.context.now());
         Ok(topic)
     }
@@ -168,17 +172,20 @@ impl OutboxProducer<'_> {
     ///
     /// # Errors
     ///
-    /// The metadata speaks against the topic, or has not arrived ([`Error::Full`]).
+    /// The metadata has an error for the topic, or has not arrived ([`Error::Full`]).
     pub fn layout(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
         let brokers = &mut self.cluster.brokers;
-        if brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.partitions)) {
+        let has_made_room =
+            brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.accumulator));
+        if has_made_room {
             return Err(Error::Full);
         }
         if let Some(error) = brokers.topics.error(topic) {
             return Err(error);
         }
         let count = i32::try_from(brokers.topics.partition_count(topic)).unwrap_or(i32::MAX);
-        Ok((count, self.partitioner.next_keyless(brokers, &self.partitions, topic).ok_or(Error::Full)?))
+        let keyless = self.partitioner.switch_sticky_partition(brokers, &self.accumulator, topic).ok_or(Error::Full)?;
+        Ok((count, keyless))
     }
 
     /// The error for a partition beyond its topic's count.
@@ -188,251 +195,313 @@ impl OutboxProducer<'_> {
     ///
     /// # Errors
     ///
-    /// It does not fit. That is [`Error::Full`] if it would without the other records.
+    /// The record does not fit. The error is [`Error::Full`] if it would fit without the other records.
     #[inline(never)]
     pub fn add(&mut self, topic: TopicSlot, index: i32, timestamp: i64, content: &[u8], fit: Fit) -> Result<(), Error> {
-        let (slot, head) = (self.slot(topic, index)?, Head { id: 0, timestamp, content_len: content.len() });
+        let slot = self.partition_slot(topic, index)?;
+        let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
         if self.is_empty() {
             self.added_len = 0;
         } else if matches!(fit, Fit::New(_)) && self.added_len.saturating_add(content.len()) > self.max_added_len() {
             return Err(Error::Full);
         }
-        let (config, partitions) = (self.config(), &mut self.partitions);
-        let window_len = partitions.window.len();
-        let (sequencer, pool) = (&partitions.sequencers[slot], &mut partitions.pool);
-        // No other batch of the partition needs memory, but a compressed copy has to fit into the scratch.
-        let new_len = if config.compression.is_some() { pool.batch_len() } else { pool.max_len() };
-        let (max_batches, limit, max_len) = match fit {
-            Fit::New(batches) => (batches, sequencer.max_len().min(config.batch_limit()).min(window_len), new_len),
-            // If its copy does not fit, it is sent uncompressed.
-            Fit::AsBefore => (usize::MAX, usize::MAX, pool.max_len()),
-            Fit::Probe => (usize::MAX, MIN_LEN, pool.max_len()),
-        };
-        let block = match sequencer.queue.first() {
-            Some(block) => {
-                let (batch, len) = (&pool[block].batch, pool[block].batch.memory_len_with(&head));
-                if !pool[block].is_open() || len > max_len || len - (batch.front.count + 1) * ID_LEN > limit {
-                    return Err(Error::Full);
-                }
-                // With more slack than it had when it was new, a batch would leave too little for the others.
-                let slack_end = if len <= new_len { new_len } else { max_len };
-                pool.grow(block, &head, len, slack_end, Terms::ANY).map(|()| block)?
+        let batch = match self.accumulator.sequencers[slot].queue.first() {
+            Some(batch) => {
+                self.grow_batch(slot, batch, &record, fit)?;
+                batch
             }
-            None if pool.len() >= max_batches => return Err(Error::Full),
-            None => {
-                let mut block = Block::new(Batch::new(timestamp), 0);
-                let len = partitions.prepare(&mut block, content.len().saturating_add(OVERHEAD));
-                let block = partitions.pool.allocate(&block, len, Terms::ANY)?;
-                partitions.push(slot, block);
-                block
-            }
+            None => self.start_batch(slot, &record, fit)?,
         };
-        let (block, memory) = partitions.pool.with_memory(block);
-        let place = block.batch.push(memory, usize::MAX, &head);
+        let (batch, memory) = self.accumulator.pool.with_memory(batch);
+        let place = batch.encoded.push(memory, usize::MAX, &record);
         debug_assert!(place.is_some(), "the room was made for this record");
         crate::bytes::copy(place.unwrap_or_default(), content);
         self.added_len += content.len();
         Ok(())
     }
 
+    /// Makes room for one more record in a partition's batch.
+    fn grow_batch(
+        &mut self,
+        slot: PartitionSlot,
+        batch: BlockSlot,
+        record: &RecordInfo,
+        fit: Fit,
+    ) -> Result<(), Error> {
+        let wire_limit = match fit {
+            Fit::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
+            Fit::AsBefore => usize::MAX,
+            Fit::Probe => MIN_LEN,
+        };
+        let is_compressed = self.config().compression.is_some();
+        let pool = &mut self.accumulator.pool;
+        // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
+        // A batch that is built again may be larger, and is then sent uncompressed.
+        let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
+        let max_len = if matches!(fit, Fit::New(_)) { max_new_len } else { pool.max_allocation_len() };
+        let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
+        if !pool[batch].is_open() {
+            return Err(Error::Full);
+        }
+        // With more slack than it had when it was new, a batch would leave too little memory for the others.
+        let slack_end = if len <= max_new_len { max_new_len } else { max_len };
+        pool.grow(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
+    }
+
+    /// Queues a new batch with room for one record.
+    fn start_batch(&mut self, slot: PartitionSlot, record: &RecordInfo, fit: Fit) -> Result<BlockSlot, Error> {
+        let accumulator = &mut self.accumulator;
+        if matches!(fit, Fit::New(max_batches) if accumulator.pool.len() >= max_batches) {
+            return Err(Error::Full);
+        }
+        let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
+        let len = accumulator.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
+        let batch = accumulator.pool.allocate(&batch, len, AllocationPolicy::UNRESTRICTED)?;
+        accumulator.enqueue(slot, batch);
+        Ok(batch)
+    }
+
+    /// The most bytes of records in a new round.
     fn max_added_len(&self) -> usize {
-        let window_len = self.partitions.window.len();
-        let worthwhile_len = self.partitions.pool.len() * WORTHWHILE_BATCH_LEN;
+        let window_len = self.accumulator.window.len();
+        let worthwhile_len = self.accumulator.pool.len() * WORTHWHILE_BATCH_LEN;
         worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
     }
 
-    /// A partition needs its slot only while it has a batch, so a full table gives it that of another.
-    fn slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
-        let (topics, sequencers) = (&mut self.cluster.brokers.topics, &mut self.partitions.sequencers);
+    /// The slot of a partition. A partition needs its slot only while it has a batch, so a full table reuses an idle slot.
+    fn partition_slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
+        let topics = &mut self.cluster.brokers.topics;
+        let sequencers = &mut self.accumulator.sequencers;
         if let Some(slot) = topics.find_partition(topic, index) {
             return Ok(slot);
         }
-        self.lacks_leaders = true;
-        topics.add_partition(topic, index).or_else(|error| {
-            let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
-            topics.replace_partition(idle, topic, index);
-            sequencers[idle] = Sequencer::NEW;
-            // The slot may still be in its former leader's queue.
-            self.partitions.ready.request_full_scan();
-            Ok(idle)
-        })
+        self.has_unknown_leaders = true;
+        let error = match topics.add_partition(topic, index) {
+            Ok(slot) => return Ok(slot),
+            Err(error) => error,
+        };
+        let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
+        topics.replace_partition(idle, topic, index);
+        sequencers[idle] = Sequencer::NEW;
+        // The slot may still be in its former leader's queue.
+        self.accumulator.ready.request_full_scan();
+        Ok(idle)
     }
+}
 
+/// Sealing and freeing the batches.
+impl OutboxProducer<'_> {
     pub fn has_id(&self) -> bool {
-        self.identity.current().is_some()
+        self.producer_ids.current().is_some()
     }
 
-    /// Seals the batches in an epoch that has never been used, unless that has to wait for another producer ID.
+    /// Seals the batches in an epoch that has never been used. Returns `None` if that has to wait for another producer ID.
     pub fn seal(&mut self, now: Time) -> Option<Numbers> {
-        let clock = Clock::new(self.config(), now);
-        self.number(&clock, Some(0), false);
-        self.numbering.require(Renewal::Epoch, "the outbox starts an attempt");
+        let clock = ExpiryClock::new(self.config(), now);
+        self.close_batches(clock.append_time());
+        self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
         // The first attempt of a repeated batch may still be on its way.
-        if self.numbering.has_repeated() && self.partitions.pool.blocks().any(|block| clock.has_expired(block)) {
-            self.numbering.require(Renewal::ProducerId, "old timestamps would make the broker forget a repeated batch");
+        if self.sequence_state.has_repeated() && self.accumulator.pool.batches().any(|batch| clock.has_expired(batch)) {
+            self.sequence_state.require_reset(
+                SequenceReset::ProducerId,
+                "old timestamps would make the broker forget a repeated batch",
+            );
         }
-        let numbers = self.numbering.renew(&mut self.identity).then(|| self.numbering.numbers(0))?;
-        self.pin(numbers);
+        let has_reset = self.sequence_state.try_reset(&mut self.producer_ids);
+        if !has_reset {
+            return None;
+        }
+        let numbers = self.sequence_state.producer_fields(0);
+        self.use_fields(numbers);
         Some(numbers)
     }
 
-    /// Seals batches whose numbers have been in use since the date `started_at`. `started_uptime` is `None` after a restart.
+    /// Seals batches that may have been sent before, with the same `numbers`. Those have been in use since the Unix time
+    /// `started_at`, and since `started_uptime`, which is `None` after a restart.
     pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, started_uptime: Option<u64>, now: Time) {
-        let by_date = now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
-        let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(by_date);
-        self.number(&Clock::new(self.config(), now), age_ms, true);
-        self.pin(numbers);
+        let age_by_date_ms =
+            now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
+        let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(age_by_date_ms);
+        let clock = ExpiryClock::new(self.config(), now);
+        self.close_batches(clock.earlier_append_time(age_ms));
+        self.accumulator.pool.for_each(&ProducerBatch::mark_in_doubt);
+        self.use_fields(numbers);
     }
 
     /// Lets each sealed batch have one attempt, even if it exceeds the send window.
     pub fn rule_out_probes(&mut self) {
-        self.partitions.pool.for_each(&Block::rule_out_probe);
+        self.accumulator.pool.for_each(&ProducerBatch::rule_out_probe);
     }
 
-    fn number(&mut self, clock: &Clock, age_ms: Option<i64>, is_in_doubt: bool) {
-        let Partitions { sequencers, pool, .. } = &mut self.partitions;
+    /// Closes all batches, and makes each start at sequence number 0.
+    fn close_batches(&mut self, append_time: Option<i64>) {
+        let RecordAccumulator { sequencers, pool, .. } = &mut self.accumulator;
         for slot in self.cluster.brokers.topics.partition_slots() {
-            let Some(block) = sequencers[slot].queue.first() else { continue };
-            pool.close(block);
-            let block = &mut pool[block];
-            block.number(0, clock.earlier_append_time(age_ms));
-            if is_in_doubt {
-                block.doubt();
-            }
+            let Some(batch) = sequencers[slot].queue.first() else { continue };
+            pool.close(batch);
+            pool[batch].set_sequence(0, append_time);
         }
     }
 
-    fn pin(&mut self, numbers: Numbers) {
-        self.numbers = numbers;
-        if self.lacks_leaders {
+    /// Makes all partitions send their batches with this producer ID and epoch.
+    fn use_fields(&mut self, fields: Numbers) {
+        self.sealed_with = fields;
+        if self.has_unknown_leaders {
             self.cluster.brokers.ask_for_leaders();
         }
-        self.cluster
-            .brokers
-            .topics
-            .partition_slots()
-            .for_each(|slot| self.partitions.sequencers[slot].pin(numbers, true));
+        for slot in self.cluster.brokers.topics.partition_slots() {
+            let sequencer = &mut self.accumulator.sequencers[slot];
+            sequencer.use_fields(fields);
+            // A backoff and its cause carry over only to another attempt at the same batch.
+            sequencer.clear_failure();
+        }
     }
 
-    /// Drops all batches, and passes them to `failed`.
+    /// Drops all batches, and reports each to `failed`.
     pub fn clear(&mut self, failed: &mut dyn FnMut(&Failure)) {
         self.clear_unless(None, failed);
     }
 
-    /// The same, except for the batches that an error keeps back.
-    pub fn clear_unless(&mut self, spared: Option<Error>, failed: &mut dyn FnMut(&Failure)) {
+    /// Like `clear`, but keeps the batches that are held up by the error `except_cause`.
+    pub fn clear_unless(&mut self, except_cause: Option<Error>, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
-            let Some(block) = self.partitions.sequencers[slot].queue.first() else { continue };
-            if spared.is_some() && self.cause(slot) == spared {
+            let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
+            if except_cause.is_some() && self.blocking_error(slot) == except_cause {
                 continue;
             }
             // The request may still need the batch's memory.
-            if let Some(ticket) = self.partitions.pool[block].ticket() {
+            if let Some(ticket) = self.accumulator.pool[batch].ticket() {
                 self.cluster.brokers.links[ticket.socket()].connection.close();
             }
-            failed(&self.fail(slot, block, Reason::Withdrawn));
+            let failure = self.fail(slot, batch, Reason::Withdrawn);
+            failed(&failure);
         }
-        self.partitions.ready.request_full_scan();
+        self.accumulator.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
-    fn fail(&mut self, slot: PartitionSlot, block: BlockSlot, reason: Reason) -> Failure {
-        let found = self.cluster.brokers.topics[slot];
-        let count = self.partitions.pool[block].batch.record_count();
-        let is_in_doubt = is_in_doubt(&self.partitions.pool[block]);
-        self.free(slot, block);
-        Failure { topic: found.topic, partition: found.index, count, is_in_doubt, reason }
+    fn fail(&mut self, slot: PartitionSlot, batch: BlockSlot, reason: Reason) -> Failure {
+        let partition = self.cluster.brokers.topics[slot];
+        let count = self.accumulator.pool[batch].encoded.record_count();
+        let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
+        self.free(slot, batch);
+        Failure { topic: partition.topic, partition: partition.index, count, is_in_doubt, reason }
     }
 
-    fn free(&mut self, slot: PartitionSlot, block: BlockSlot) {
-        let pool = &mut self.partitions.pool;
-        if is_in_doubt(&pool[block]) {
-            self.numbering.repeat();
+    fn free(&mut self, slot: PartitionSlot, batch: BlockSlot) {
+        let pool = &mut self.accumulator.pool;
+        if pool[batch].may_be_stored() {
+            self.sequence_state.on_batch_repeated();
         }
-        pool.pop(&mut self.partitions.sequencers[slot].queue);
-        pool.free(block);
+        pool.pop(&mut self.accumulator.sequencers[slot].queue);
+        pool.free(batch);
     }
 }
 
-/// The steps of each `advance`, in their order.
+/// The parts of each step, in their order.
 impl OutboxProducer<'_> {
-    /// Reads the responses. Returns whether a refresh of the metadata has ended, or a new producer ID has come.
+    /// Reads the responses. Returns whether a metadata refresh has ended, or a new producer ID has arrived.
     pub fn begin(&mut self, now: Time) -> bool {
-        // No numbers are lost with a topic, because all partitions share the courier's epochs.
-        self.partitioner.forget_idle(&mut self.cluster.brokers, &mut self.partitions, now.uptime());
+        // No sequence state is lost with a topic, because all partitions share each round's epoch.
+        self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
         self.cluster.begin(now);
-        let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
+        let brokers = &mut self.cluster.brokers;
+        let accumulator = &mut self.accumulator;
         if brokers.is_replaced() {
-            self.identity.discard();
-            self.numbering.forget();
+            self.producer_ids.discard();
+            self.sequence_state.on_cluster_replaced();
         }
-        let has_id = self.identity.receive(brokers);
+        let has_id = self.producer_ids.receive(brokers);
         if has_id || brokers.has_new_metadata() {
-            partitions.ready.request_full_scan_by(now.uptime());
+            accumulator.ready.request_full_scan_by(now.uptime());
         }
-        brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
+        for socket in brokers.links.slots() {
+            self.responses.receive(brokers, accumulator, socket);
+        }
         let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing();
-        self.lacks_leaders &= !has_refreshed;
+        self.has_unknown_leaders &= !has_refreshed;
         has_id || has_refreshed
     }
 
-    /// Frees the sealed batches that have ended, and queues the others again. Returns what keeps one of those back.
+    /// Frees the batches that are stored or have failed, and queues the others again. Returns an error that holds one of the
+    /// remaining batches up. A corrupt client frees no batch.
     pub fn review(&mut self, failed: &mut dyn FnMut(&Failure)) -> Option<Error> {
-        let mut cause = None;
+        let mut cause: Option<Error> = None;
         for slot in self.cluster.brokers.topics.partition_slots() {
-            let sequencer = &mut self.partitions.sequencers[slot];
-            let Some(block) = sequencer.queue.first() else { continue };
-            let error = match self.partitions.pool[block].outcome() {
-                Some(Outcome::Stored { .. }) => {
-                    self.free(slot, block);
-                    self.cluster.brokers.context.clear_last_error();
-                    continue;
-                }
-                Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
-                // A producer would now send the batch's first part, or renumber the batch.
-                None if self.partitions.pool[block].batch.held_back > 0 => sequencer.error(),
-                None => sequencer.error().filter(|_| sequencer.needs_renewal()),
-            };
-            if let Some(error) = error {
-                if let Some(reason) = reason(error) {
-                    if matches!(reason, Reason::OutOfOrder | Reason::Producer) {
-                        self.numbering.require(Renewal::ProducerId, "the broker expects other numbers");
-                    }
-                    failed(&self.fail(slot, block, reason));
-                    continue;
-                }
-                sequencer.pin(self.numbers, false);
-                self.partitions.pool[block].repeat();
-                self.partitions.ready.mark_changed(slot);
+            let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
+            let outcome = self.accumulator.pool[batch].outcome();
+            // A corrupt table may show another batch's outcome. Freeing this batch would let the outbox drop its records.
+            if self.cluster.brokers.context.is_corrupt() {
+                return Some(Error::Internal);
             }
-            // One that needs an operator matters most.
-            cause = cause.filter(|cause: &Error| !cause.is_retriable()).or(self.cause(slot)).or(cause);
+            if let Some(Outcome::Stored { .. }) = outcome {
+                self.free(slot, batch);
+                self.cluster.brokers.context.clear_last_error();
+                continue;
+            }
+            if let Some(error) = self.batch_error(slot, batch) {
+                if let Some(reason) = failure_reason(error) {
+                    if matches!(reason, Reason::OutOfOrder | Reason::Producer) {
+                        self.sequence_state
+                            .require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
+                    }
+                    let failure = self.fail(slot, batch, reason);
+                    failed(&failure);
+                    continue;
+                }
+                self.accumulator.sequencers[slot].use_fields(self.sealed_with);
+                self.accumulator.pool[batch].requeue_unchanged();
+                self.accumulator.ready.mark_changed(slot);
+            }
+            // An error that needs an operator matters most.
+            if cause.is_none_or(|cause| cause.is_retriable()) {
+                cause = self.blocking_error(slot).or(cause);
+            }
         }
-        self.partitions.review(&mut self.cluster.brokers, &mut self.identity, &Clock::TIMELESS);
+        self.accumulator.check_changed_partitions(
+            &mut self.cluster.brokers,
+            &mut self.producer_ids,
+            &ExpiryClock::NEVER_EXPIRES,
+        );
         self.fail_oversized(failed);
         cause
+    }
+
+    /// The error for which the sequencer has given up a batch, or would now split or renumber it.
+    fn batch_error(&self, slot: PartitionSlot, batch: BlockSlot) -> Option<Error> {
+        let sequencer = &self.accumulator.sequencers[slot];
+        let batch = &self.accumulator.pool[batch];
+        match batch.outcome() {
+            Some(Outcome::Refused(error) | Outcome::Unknown(error)) => Some(error),
+            None if batch.encoded.held_back > 0 || sequencer.needs_reset() => sequencer.last_error(),
+            _ => None,
+        }
     }
 
     /// Frees the batches in doubt that exceed the send window.
     fn fail_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
-            let Partitions { sequencers, pool, window, ready, .. } = &mut self.partitions;
-            let Some(block) = sequencers[slot].queue.first() else { continue };
-            if pool[block].is_queued() && pool[block].needs_probe(window.len()) {
+            let RecordAccumulator { sequencers, pool, window, ready, .. } = &mut self.accumulator;
+            let Some(batch) = sequencers[slot].queue.first() else { continue };
+            if pool[batch].is_queued() && pool[batch].needs_probe(window.len()) {
                 ready.request_full_scan();
-                failed(&self.fail(slot, block, Reason::ExceedsWindow));
+                let failure = self.fail(slot, batch, Reason::ExceedsWindow);
+                failed(&failure);
             }
         }
     }
 
-    fn cause(&self, slot: PartitionSlot) -> Option<Error> {
-        let (topics, error) = (&self.cluster.brokers.topics, self.partitions.sequencers[slot].error());
-        let (found, count) = (&topics[slot], topics.partition_count(topics[slot].topic));
-        topics.error(found.topic).or(match found.leader {
+    /// The error that keeps a partition's batch from being stored, if one is known.
+    fn blocking_error(&self, slot: PartitionSlot) -> Option<Error> {
+        let topics = &self.cluster.brokers.topics;
+        let error = self.accumulator.sequencers[slot].last_error();
+        let partition = &topics[slot];
+        let count = topics.partition_count(topics[slot].topic);
+        topics.error(partition.topic).or(match partition.leader {
             0.. => error,
             _ if count == 0 => None,
-            _ if found.index as usize >= count => Some(NO_SUCH_PARTITION),
-            _ if self.lacks_leaders => None,
+            _ if partition.index as usize >= count => Some(NO_SUCH_PARTITION),
+            _ if self.has_unknown_leaders => None,
             _ => Some(NO_LEADER),
         })
     }
@@ -440,37 +509,42 @@ impl OutboxProducer<'_> {
     /// Whether a queued batch is for a partition up to `highest` that the topic's metadata does not list.
     pub fn waits_for_missing_partition(&self, topic: TopicSlot, highest: i32) -> bool {
         let topics = &self.cluster.brokers.topics;
-        let Partitions { sequencers, pool, .. } = &self.partitions;
+        let RecordAccumulator { sequencers, pool, .. } = &self.accumulator;
         let count = i32::try_from(topics.partition_count(topic)).unwrap_or(i32::MAX);
         if count == 0 || topics.error(topic).is_some() {
             return false;
         }
-        let mut missing = topics.partitions_of(topic).filter(|(_, found)| (count..=highest).contains(&found.index));
-        missing.any(|(slot, _)| sequencers[slot].resting_head(pool).is_some())
+        let mut missing =
+            topics.partitions_of(topic).filter(|(_, partition)| (count..=highest).contains(&partition.index));
+        missing.any(|(slot, _)| sequencers[slot].idle_head(pool).is_some())
     }
 
-    /// Whether a batch is next that may be stored already, in a broker that may have forgotten it.
+    /// Whether a queued batch may be stored already, in a broker that may have forgotten its producer.
     pub fn may_duplicate(&self, now: Time) -> bool {
-        let clock = Clock::new(self.config(), now);
-        self.partitions.pool.blocks().any(|block| block.is_queued() && block.is_in_doubt() && clock.has_expired(block))
+        let clock = ExpiryClock::new(self.config(), now);
+        self.accumulator
+            .pool
+            .batches()
+            .any(|batch| batch.is_queued() && batch.is_in_doubt() && clock.has_expired(batch))
     }
 
     pub fn send_batches(&mut self) {
-        self.dispatcher.send(&mut self.cluster.brokers, &mut self.partitions, &mut self.identity, &Clock::TIMELESS);
+        self.dispatcher.send(
+            &mut self.cluster.brokers,
+            &mut self.accumulator,
+            &mut self.producer_ids,
+            &ExpiryClock::NEVER_EXPIRES,
+        );
     }
 
-    /// Asks for a producer ID, unless it has one.
+    /// Asks for a producer ID, unless there is one.
     pub fn request_id(&mut self) {
-        self.identity.send(&mut self.cluster.brokers);
+        self.producer_ids.send(&mut self.cluster.brokers);
     }
-}
-
-fn is_in_doubt(block: &Block) -> bool {
-    block.is_in_doubt() || block.ticket().is_some()
 }
 
 /// Why an error ends a batch, or `None` if the same batch may succeed later.
-fn reason(error: Error) -> Option<Reason> {
+fn failure_reason(error: Error) -> Option<Reason> {
     use ErrorCode as E;
     match error {
         Error::Broker(
@@ -487,5 +561,36 @@ fn reason(error: Error) -> Option<Reason> {
             E::UNKNOWN_PRODUCER_ID | E::INVALID_PRODUCER_EPOCH | E::INVALID_PRODUCER_ID_MAPPING | E::PRODUCER_FENCED,
         ) => Some(Reason::Producer),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::Ticket;
+    use crate::slot::SocketSlot;
+
+    #[test]
+    fn a_corrupt_client_frees_no_stored_batch() {
+        for is_corrupt in [false, true] {
+            let config = ProducerConfig::new("broker");
+            let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 6, 500)]);
+            let (mut producer, _) = OutboxProducer::new(&config, &mut memory, 0, [0; 32]).unwrap();
+            let topic = producer.topic("t").unwrap();
+            producer.add(topic, 0, 0, &[1, 1, 0], Fit::AsBefore).unwrap();
+            producer.close_batches(None);
+            let snapshot = producer.accumulator.window.snapshot(0);
+            producer.accumulator.pool.for_each(&|batch| {
+                batch.on_sent(Ticket::new(SocketSlot::FIRST, 0), snapshot);
+                batch.on_stored(Some(0));
+            });
+
+            if is_corrupt {
+                producer.cluster.brokers.context.corrupt();
+            }
+            let cause = producer.review(&mut |_| panic!("no batch has failed"));
+            assert_eq!(cause, is_corrupt.then_some(Error::Internal));
+            assert_eq!(producer.is_empty(), !is_corrupt);
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! What becomes of records.
+//! The outcome of a record, and the error that reports failed records to the callers of async and blocking producers.
 
 use crate::error::Error;
 use core::fmt;

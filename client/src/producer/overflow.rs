@@ -1,43 +1,44 @@
-//! Batches for which the pool has bytes, but no row.
+//! Batches for which the pool has bytes, but no slot.
 //!
-//! In an outage, a few small batches in flight can use up `BATCHES`. A partition's later batches are then *parked* in its
-//! *overflow*: the bytes after the memory of its last block. Whenever the partition is done with a block, that block's row
-//! passes to the oldest parked batch.
+//! In an outage, a few small batches in flight can use up `BATCHES`. A partition's later batches then go into its *overflow*:
+//! the bytes after the memory of its last regular batch. Whenever one of the partition's batches is freed, its slot passes to
+//! the oldest overflow batch.
 
-use super::batch::Batch;
+use super::encoded_batch::EncodedBatch;
 use core::ops::Range;
 use kafka_view::records::HEADER_LEN;
 
-const WORDS: usize = 6;
+const DESCRIPTION_WORDS: usize = 6;
 
-// A parked batch is described in the room for its header, which is unused until the batch is sealed.
-const _: () = assert!(WORDS * size_of::<u64>() <= HEADER_LEN);
+// An overflow batch is described in the room for its header, which is unused until the batch is sealed.
+const _: () = assert!(DESCRIPTION_WORDS * size_of::<u64>() <= HEADER_LEN);
 
+/// A copy of the description that is stored at the start of an overflow batch's memory.
 #[derive(Clone, Copy)]
-pub(super) struct Parked {
-    pub batch: Batch,
+pub(super) struct OverflowBatch {
+    pub encoded: EncodedBatch,
     /// The uptime from which its delivery timeout counts.
-    pub since: u64,
+    pub queued_at: u64,
     /// Where its memory starts in the overflow.
     pub start: usize,
-    /// The bytes of its memory.
+    /// The length of its memory.
     pub len: usize,
 }
 
-impl Parked {
+impl OverflowBatch {
     /// The batch whose memory starts at `start`, unless the overflow ends there.
     pub fn read(overflow: &[u8], start: usize) -> Option<Self> {
         let header = overflow.get(start..)?.get(..HEADER_LEN)?;
-        let mut words = [0; WORDS];
+        let mut words = [0; DESCRIPTION_WORDS];
         for (word, bytes) in words.iter_mut().zip(header.chunks_exact(size_of::<u64>())) {
             *word = u64::from_ne_bytes(bytes.try_into().ok()?);
         }
-        let [len, since, base_timestamp, max_timestamp, front_len, count] = words;
-        let mut batch = Batch::new(base_timestamp as i64);
-        batch.front.max_timestamp = max_timestamp as i64;
-        batch.front.len = front_len.try_into().ok()?;
-        batch.front.count = count.try_into().ok()?;
-        Some(Parked { batch, since, start, len: len.try_into().ok()? })
+        let [len, queued_at, base_timestamp, max_timestamp, front_len, count] = words;
+        let mut encoded = EncodedBatch::new(base_timestamp as i64);
+        encoded.front.max_timestamp = max_timestamp as i64;
+        encoded.front.len = front_len.try_into().ok()?;
+        encoded.front.count = count.try_into().ok()?;
+        Some(OverflowBatch { encoded, queued_at, start, len: len.try_into().ok()? })
     }
 
     /// The newest batch of an overflow.
@@ -53,12 +54,12 @@ impl Parked {
         self.start..self.start + self.len
     }
 
-    /// Writes the description, and returns the batch's memory.
+    /// Stores the description in the overflow, and returns the batch's memory.
     pub fn write<'o>(&self, overflow: &'o mut [u8]) -> &'o mut [u8] {
-        let Batch { front, base_timestamp, .. } = self.batch;
-        let words: [u64; WORDS] = [
+        let EncodedBatch { front, base_timestamp, .. } = self.encoded;
+        let words: [u64; DESCRIPTION_WORDS] = [
             self.len as u64,
-            self.since,
+            self.queued_at,
             base_timestamp as u64,
             front.max_timestamp as u64,
             front.len as u64,

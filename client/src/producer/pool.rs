@@ -1,57 +1,58 @@
-//! The memory for batches. Each takes the bytes that its records need, and is linked into a queue.
+//! The memory for batches. Each batch occupies only the bytes that its records need, and is linked into a queue.
 //!
-//! An open batch grows with some slack, so that it seldom has to move. It gives that back when it closes, or when the memory
+//! An open batch grows with some *slack*, so that it seldom has to move. It gives the slack back when it closes, or when memory
 //! runs out.
 
-use super::arena::{self, Arena, Effort};
-use super::batch::{Batch, Head};
-use super::block::Block;
-use super::overflow::Parked;
+use super::arena::{AVOIDS_MOVES, Arena, Compaction, RegionRow};
+use super::encoded_batch::{EncodedBatch, RecordInfo};
+use super::overflow::OverflowBatch;
+use super::producer_batch::ProducerBatch;
 use crate::error::{Error, Resource};
-use crate::platform::IS_HOST;
 use crate::slot::{BlockSlot, Table};
 use core::ops::{Index, IndexMut, Range};
 
 /// An open batch may always keep this fraction of its length as slack.
 const SLACK_DIVISOR: usize = 8;
 
-pub(super) struct Pool<'m> {
-    arena: Arena<'m, Block>,
-    /// The most bytes that a batch of several records takes.
-    batch_len: usize,
+/// All batches of a producer, with their bytes.
+pub(super) struct BatchPool<'m> {
+    arena: Arena<'m, ProducerBatch>,
+    /// The most memory for a batch of several records.
+    max_batch_len: usize,
     /// Counts the batches that have left a queue.
-    dequeued: usize,
-    /// Whether `trim` and `flush` may find work. A full pool would otherwise search for it with each record.
+    dequeued_count: usize,
+    /// Whether `reclaim_slack` may find work. A full pool would otherwise search for slack with each record.
     has_slack: bool,
+    /// Whether `flush` may find work.
     has_lingering: bool,
 }
 
-pub(super) type Row = arena::Row<Block>;
+pub(super) type BatchRow = RegionRow<ProducerBatch>;
 
-pub(super) const VACANT: Row = Row::vacant(Block::new(Batch::new(0), 0));
+pub(super) const VACANT_BATCH_ROW: BatchRow = BatchRow::vacant(ProducerBatch::new(EncodedBatch::new(0), 0));
 
-/// The terms on which a batch gets memory.
+/// The conditions under which a batch gets memory.
 #[derive(Clone, Copy)]
-pub(super) struct Terms {
+pub(super) struct AllocationPolicy {
     /// The number of other batches for which memory has to stay free.
-    pub spare: usize,
-    pub effort: Effort,
+    pub reserved_batches: usize,
+    pub compaction: Compaction,
 }
 
-impl Terms {
+impl AllocationPolicy {
     /// Any free memory will do.
-    pub const ANY: Self = Terms { spare: 0, effort: Effort::Compact };
+    pub const UNRESTRICTED: Self = AllocationPolicy { reserved_batches: 0, compaction: Compaction::Allow };
 }
 
-/// Batches in the order in which they were accepted.
+/// A linked list of batches, in the order in which they were accepted.
 #[derive(Clone, Copy)]
-pub(super) struct Queue {
+pub(super) struct BatchQueue {
     first: Option<BlockSlot>,
     last: Option<BlockSlot>,
 }
 
-impl Queue {
-    pub const EMPTY: Self = Queue { first: None, last: None };
+impl BatchQueue {
+    pub const EMPTY: Self = BatchQueue { first: None, last: None };
 
     pub fn is_empty(&self) -> bool {
         self.first.is_none()
@@ -66,9 +67,15 @@ impl Queue {
     }
 }
 
-impl<'m> Pool<'m> {
-    pub fn new(rows: Table<'m, BlockSlot, Row>, bytes: &'m mut [u8], batch_len: usize) -> Self {
-        Pool { arena: Arena::new(rows, bytes), batch_len, dequeued: 0, has_slack: false, has_lingering: false }
+impl<'m> BatchPool<'m> {
+    pub fn new(rows: Table<'m, BlockSlot, BatchRow>, bytes: &'m mut [u8], max_batch_len: usize) -> Self {
+        BatchPool {
+            arena: Arena::new(rows, bytes),
+            max_batch_len,
+            dequeued_count: 0,
+            has_slack: false,
+            has_lingering: false,
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -80,42 +87,46 @@ impl<'m> Pool<'m> {
         self.arena.count()
     }
 
-    /// The most batches.
+    /// The maximum number of batches.
     pub fn capacity(&self) -> usize {
         self.arena.capacity()
     }
 
-    /// The most bytes that a batch of several records takes.
-    pub fn batch_len(&self) -> usize {
-        self.batch_len
+    /// The most memory for a batch of several records.
+    pub fn max_batch_len(&self) -> usize {
+        self.max_batch_len
     }
 
-    /// The most bytes that any batch takes. Some stay free, so that it does not depend on whether metadata has arrived.
-    pub fn max_len(&self) -> usize {
-        self.bytes().len() - self.share()
+    /// The most memory for any batch. Some bytes stay free, so that the limit does not depend on whether metadata has arrived.
+    pub fn max_allocation_len(&self) -> usize {
+        self.bytes().len() - self.fair_share()
     }
 
-    /// The bytes per batch when all batches are in use.
-    fn share(&self) -> usize {
+    /// The bytes per batch when all slots are in use.
+    fn fair_share(&self) -> usize {
         self.bytes().len().checked_div(self.capacity()).unwrap_or(0)
     }
 
-    /// The bytes that stay free for `spare` batches: a share for each, up to a quarter of the pool. The reserve is never less
-    /// than one share, or than an eighth of the pool.
-    pub fn reserve(&self, spare: usize) -> usize {
-        let (len, share) = (self.bytes().len(), self.share());
-        if spare == 0 || self.is_empty() { 0 } else { spare.saturating_mul(share).min(len / 4).max(share).max(len / 8) }
+    /// The bytes that stay free for `reserved_batches`: a fair share for each, up to a quarter of the pool. The reserve is
+    /// never less than one share, or than an eighth of the pool.
+    pub fn reserved_len(&self, reserved_batches: usize) -> usize {
+        if reserved_batches == 0 || self.is_empty() {
+            return 0;
+        }
+        let len = self.bytes().len();
+        let share = self.fair_share();
+        reserved_batches.saturating_mul(share).min(len / 4).max(share).max(len / 8)
     }
 
-    /// The bytes up to which a partition's only batch may grow into the reserve. A full reserve has that much for half of
-    /// the batches.
-    pub fn ration(&self) -> usize {
-        (self.share() / 2).max(self.bytes().len() / 64)
+    /// The size up to which a partition's only batch may grow into the reserve. A full reserve has that much room for half
+    /// of the batches.
+    pub fn guaranteed_batch_len(&self) -> usize {
+        (self.fair_share() / 2).max(self.bytes().len() / 64)
     }
 
     /// A number that changes whenever a batch leaves a queue.
-    pub fn dequeued(&self) -> usize {
-        self.dequeued
+    pub fn dequeued_count(&self) -> usize {
+        self.dequeued_count
     }
 
     // Bytes
@@ -128,92 +139,105 @@ impl<'m> Pool<'m> {
         self.arena.bytes_mut()
     }
 
-    /// Where a batch lies in the [bytes](Self::bytes), until the next call that takes memory.
+    /// Where a batch lies in the [bytes](Self::bytes), until the next allocation.
     pub fn range(&self, slot: BlockSlot) -> Range<usize> {
         self.arena.range(slot)
     }
 
     /// Returns whether closed batches have moved since the last call.
-    pub fn take_moved(&mut self) -> bool {
-        self.arena.take_compacted()
+    pub fn take_has_moved(&mut self) -> bool {
+        self.arena.take_has_moved()
     }
 
     pub fn memory(&self, slot: BlockSlot) -> &[u8] {
         self.bytes().get(self.range(slot)).unwrap_or_default()
     }
 
-    pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut Block, &mut [u8]) {
+    pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut ProducerBatch, &mut [u8]) {
         self.arena.with_bytes(slot)
     }
 
-    // Taking memory and giving it back
+    // Allocating and freeing
 
     /// Checks that a batch of `len` bytes can ever fit.
-    pub fn check(&self, len: usize) -> Result<(), Error> {
-        if len > self.max_len() {
+    pub fn check_can_ever_fit(&self, len: usize) -> Result<(), Error> {
+        if len > self.max_allocation_len() {
             let capacity = self.capacity();
             return Err(Resource::Batches.needs(len.div_ceil((capacity - 1).max(1)).saturating_mul(capacity)));
         }
         Ok(())
     }
 
-    /// Takes `len` bytes for a new batch.
-    pub fn allocate(&mut self, block: &Block, len: usize, terms: Terms) -> Result<BlockSlot, Error> {
-        self.check(len)?;
-        if self.len() + terms.spare >= self.capacity() {
+    /// Allocates `len` bytes for a new batch.
+    pub fn allocate(
+        &mut self,
+        batch: &ProducerBatch,
+        len: usize,
+        policy: AllocationPolicy,
+    ) -> Result<BlockSlot, Error> {
+        self.check_can_ever_fit(len)?;
+        if self.len() + policy.reserved_batches >= self.capacity() {
             return Err(Error::Full);
         }
-        self.available(len, terms)?;
-        let slot = self.arena.insert(len, terms.effort).ok_or(Error::Full)?;
-        (self[slot], self.has_lingering) = (*block, true);
+        self.check_available(len, policy)?;
+        let slot = self.arena.insert(len, policy.compaction).ok_or(Error::Full)?;
+        self[slot] = *batch;
+        self.has_lingering = true;
         Ok(slot)
     }
 
-    /// Makes sure that an open batch has room for a record, after which it takes `len` bytes. Its slack ends at `max_len`.
+    /// Grows an open batch to the `len` bytes that it needs with one more record, and adds slack up to `max_len`.
     pub fn grow(
         &mut self,
         slot: BlockSlot,
-        head: &Head,
+        record: &RecordInfo,
         len: usize,
         max_len: usize,
-        terms: Terms,
+        policy: AllocationPolicy,
     ) -> Result<(), Error> {
         if len <= self.range(slot).len() {
             return Ok(());
         }
-        if IS_HOST {
-            self.shrink(slot, 0); // otherwise `available` might shrink it after `old_len` is read
+        if AVOIDS_MOVES {
+            // Otherwise `check_available` might shrink the batch after `old_len` is read.
+            self.shrink(slot, 0);
         }
         let old_len = self.range(slot).len();
-        let left = self.available(len - old_len, terms)?;
-        // A device takes only the slack that it may keep. Moving its batches costs little.
-        let share = if IS_HOST { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
-        let slack = share.min(len).max(len / SLACK_DIVISOR).min(left).min(max_len.saturating_sub(len));
-        let slack = if slack < head.content_len { 0 } else { slack };
-        if !self.arena.grow(slot, len, len + slack, terms.effort) {
+        let left = self.check_available(len - old_len, policy)?;
+        // A generous slack avoids moves. Without it, a batch takes only the slack that it may always keep.
+        let generous_slack = if AVOIDS_MOVES { left.checked_div(self.len()).unwrap_or(0) } else { 0 };
+        let wanted_slack = generous_slack.min(len).max(len / SLACK_DIVISOR);
+        let possible_slack = wanted_slack.min(left).min(max_len.saturating_sub(len));
+        // Slack is useless unless another record like this one fits into it.
+        let slack = if possible_slack < record.content_len { 0 } else { possible_slack };
+        if !self.arena.grow(slot, len, len + slack, policy.compaction) {
             return Err(Error::Full);
         }
-        self.has_slack |= IS_HOST && slack > len / SLACK_DIVISOR;
-        let (block, memory) = self.with_memory(slot);
-        block.batch.move_ids(memory, old_len, memory.len());
+        self.has_slack |= AVOIDS_MOVES && slack > len / SLACK_DIVISOR;
+        let (batch, memory) = self.with_memory(slot);
+        batch.encoded.move_ids(memory, old_len, memory.len());
         Ok(())
     }
 
-    /// Checks that the terms allow `len` bytes, and returns how many more.
-    fn available(&mut self, len: usize, terms: Terms) -> Result<usize, Error> {
-        let needed = len + self.reserve(terms.spare);
-        if IS_HOST && self.arena.free_len() < needed && terms.effort == Effort::Compact {
-            self.trim();
+    /// Checks that the policy allows allocating `len` bytes, and returns how many more it would allow.
+    fn check_available(&mut self, len: usize, policy: AllocationPolicy) -> Result<usize, Error> {
+        let needed = len + self.reserved_len(policy.reserved_batches);
+        if AVOIDS_MOVES && self.arena.free_len() < needed && policy.compaction == Compaction::Allow {
+            self.reclaim_slack();
         }
         self.arena.free_len().checked_sub(needed).ok_or(Error::Full)
     }
 
-    /// Takes back the slack that open batches got while memory was plentiful.
-    fn trim(&mut self) {
-        let mut next = core::mem::take(&mut self.has_slack).then(|| self.arena.after(None)).flatten();
+    /// Frees the slack that open batches got while memory was plentiful.
+    fn reclaim_slack(&mut self) {
+        if !self.has_slack {
+            return;
+        }
+        self.has_slack = false;
+        let mut next = self.arena.after(None);
         while let Some(slot) = next {
             if self[slot].is_open() {
-                let front = self[slot].batch.front;
+                let front = self[slot].encoded.front;
                 self.shrink(slot, if front.count < SLACK_DIVISOR { 0 } else { front.len / SLACK_DIVISOR });
             }
             next = self.arena.after(next);
@@ -222,13 +246,13 @@ impl<'m> Pool<'m> {
 
     /// Gives back the bytes of an unsent batch beyond its records and some `slack`.
     pub fn shrink(&mut self, slot: BlockSlot, slack: usize) {
-        let (block, memory) = self.with_memory(slot);
-        let len = memory.len().min(block.batch.memory_len() + slack);
-        block.batch.move_ids(memory, memory.len(), len);
+        let (batch, memory) = self.with_memory(slot);
+        let len = memory.len().min(batch.encoded.memory_len() + slack);
+        batch.encoded.move_ids(memory, memory.len(), len);
         self.arena.shrink(slot, len);
     }
 
-    /// Makes a queued batch take no more records.
+    /// Makes a queued batch accept no more records, and frees its slack.
     pub fn close(&mut self, slot: BlockSlot) {
         if self[slot].is_open() {
             self.shrink(slot, 0);
@@ -237,14 +261,14 @@ impl<'m> Pool<'m> {
     }
 
     /// Whether moving batches costs too little to avoid it.
-    pub fn is_small(&self) -> bool {
-        self.arena.is_small()
+    pub fn is_cheap_to_compact(&self) -> bool {
+        self.arena.is_cheap_to_compact()
     }
 
     pub fn free(&mut self, slot: BlockSlot) {
         debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
         self.arena.remove(slot);
-        // An outbox relies on an empty pool taking the same records as a new one.
+        // An outbox relies on an empty pool accepting the same records as a new one.
         self.has_slack &= !self.is_empty();
     }
 
@@ -254,17 +278,21 @@ impl<'m> Pool<'m> {
         core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot)))
     }
 
-    pub fn blocks(&self) -> impl Iterator<Item = &Block> {
+    pub fn batches(&self) -> impl Iterator<Item = &ProducerBatch> {
         self.slots().map(|slot| &self[slot])
     }
 
-    /// The latest uptime from which the delivery timeout of a batch counts, parked or not.
-    pub fn latest_since(&self) -> Option<u64> {
-        let since = |slot| self.last_parked(slot).map_or(0, |parked| parked.since).max(self[slot].since());
-        self.slots().map(since).max()
+    /// The latest uptime at which the delivery timeout of any batch has started, including overflow batches.
+    pub fn latest_queued_at(&self) -> Option<u64> {
+        let queued_at = |slot| {
+            self.last_overflow_batch(slot)
+                .map_or(0, |overflow_batch| overflow_batch.queued_at)
+                .max(self[slot].queued_at())
+        };
+        self.slots().map(queued_at).max()
     }
 
-    pub fn for_each(&mut self, change: &dyn Fn(&mut Block)) {
+    pub fn for_each(&mut self, change: &dyn Fn(&mut ProducerBatch)) {
         let mut at = None;
         while let Some(slot) = self.arena.after(at) {
             change(&mut self[slot]);
@@ -274,14 +302,15 @@ impl<'m> Pool<'m> {
 
     /// Ends all lingering.
     pub fn flush(&mut self) {
-        if core::mem::take(&mut self.has_lingering) {
-            self.for_each(&Block::flush);
+        if self.has_lingering {
+            self.has_lingering = false;
+            self.for_each(&ProducerBatch::flush);
         }
     }
 
     pub fn give_up(&mut self, slot: BlockSlot, error: Error) {
-        let (block, memory) = self.with_memory(slot);
-        block.give_up(memory, error);
+        let (batch, memory) = self.with_memory(slot);
+        batch.give_up(memory, error);
     }
 
     // Queues
@@ -292,51 +321,60 @@ impl<'m> Pool<'m> {
     }
 
     /// A batch and those after it in its queue.
-    pub fn iter(&self, mut next: Option<BlockSlot>) -> impl Iterator<Item = (BlockSlot, &Block)> {
+    pub fn iter(&self, mut next: Option<BlockSlot>) -> impl Iterator<Item = (BlockSlot, &ProducerBatch)> {
         core::iter::from_fn(move || {
-            let (slot, block) = next.map(|slot| (slot, &self[slot]))?;
-            next = block.next;
-            Some((slot, block))
+            let slot = next?;
+            let batch = &self[slot];
+            next = batch.next;
+            Some((slot, batch))
         })
     }
 
-    pub fn push(&mut self, queue: &mut Queue, slot: BlockSlot) {
-        debug_assert!(!self.has_overflow(queue), "the batch would overtake parked ones");
-        *queue.last.map_or(&mut queue.first, |last| &mut self.arena[last].next) = Some(slot);
+    pub fn push(&mut self, queue: &mut BatchQueue, slot: BlockSlot) {
+        debug_assert!(!self.has_overflow(queue), "the batch would overtake the overflow");
+        match queue.last {
+            Some(last) => self.arena[last].next = Some(slot),
+            None => queue.first = Some(slot),
+        }
         queue.last = Some(slot);
     }
 
-    /// Takes the first batch out of a queue. Its memory stays in use.
-    pub fn pop(&mut self, queue: &mut Queue) {
+    /// Removes the first batch from a queue. Its memory stays allocated.
+    pub fn pop(&mut self, queue: &mut BatchQueue) {
         debug_assert!(!queue.is_empty());
-        self.dequeued = self.dequeued.wrapping_add(1);
-        queue.first = queue.first.and_then(|first| self.arena[first].next.take());
-        queue.last = queue.first.and(queue.last);
+        self.dequeued_count = self.dequeued_count.wrapping_add(1);
+        if let Some(first) = queue.first {
+            queue.first = self.arena[first].next.take();
+        }
+        if queue.first.is_none() {
+            queue.last = None;
+        }
     }
 
-    /// Frees the first batch of a queue. Its row passes to the queue's oldest parked batch, if there is one.
-    pub fn release_first(&mut self, queue: &mut Queue) {
-        let Queue { first: Some(first), last: Some(last) } = *queue else { return };
+    /// Frees the first batch of a queue. Its slot passes to the queue's oldest overflow batch, if there is one.
+    pub fn release_first(&mut self, queue: &mut BatchQueue) {
+        let BatchQueue { first: Some(first), last: Some(last) } = *queue else { return };
         self.pop(queue);
-        let Some(parked) = Parked::read(self.overflow(last), 0) else { return self.free(first) };
-        let mut block = Block::new(parked.batch, parked.since);
-        block.set_partition(self[last].partition());
-        block.flush();
-        if self[last].since() > parked.since {
+        let Some(overflow_batch) = OverflowBatch::read(self.overflow(last), 0) else { return self.free(first) };
+        let mut batch = ProducerBatch::new(overflow_batch.encoded, overflow_batch.queued_at);
+        batch.set_partition(self[last].partition());
+        batch.flush();
+        if self[last].queued_at() > overflow_batch.queued_at {
             // The delivery timeout has been restarted.
-            block.inherit(&self[last]);
+            batch.continue_from(&self[last]);
         }
-        if parked.len < self.overflow(last).len() || parked.len > self.batch_len {
-            block.close();
+        let has_successor = overflow_batch.len < self.overflow(last).len();
+        if has_successor || overflow_batch.len > self.max_batch_len {
+            batch.close();
         }
-        self.arena.take_tail(first, last, parked.len);
-        self[first] = block;
+        self.arena.take_tail(first, last, overflow_batch.len);
+        self[first] = batch;
         self.push(queue, first);
     }
 }
 
-/// The [overflow](super::overflow) after the last block of a queue.
-impl Pool<'_> {
+/// The [overflow](super::overflow) after the last batch of a queue.
+impl BatchPool<'_> {
     fn overflow(&self, slot: BlockSlot) -> &[u8] {
         self.bytes().get(self.arena.tail(slot)).unwrap_or_default()
     }
@@ -346,109 +384,128 @@ impl Pool<'_> {
         self.bytes_mut().get_mut(tail).unwrap_or_default()
     }
 
-    pub fn has_overflow(&self, queue: &Queue) -> bool {
+    pub fn has_overflow(&self, queue: &BatchQueue) -> bool {
         queue.last.is_some_and(|last| !self.arena.tail(last).is_empty())
     }
 
-    pub fn last_parked(&self, slot: BlockSlot) -> Option<Parked> {
-        Parked::last(self.overflow(slot))
+    pub fn last_overflow_batch(&self, slot: BlockSlot) -> Option<OverflowBatch> {
+        OverflowBatch::last(self.overflow(slot))
     }
 
-    /// A batch without memory at the end of a block's overflow.
-    pub fn new_parked(&self, slot: BlockSlot, batch: Batch, since: u64) -> Parked {
-        Parked { batch, since, start: self.overflow(slot).len(), len: 0 }
+    /// A batch that has no memory yet, at the end of the overflow of `slot`.
+    pub fn new_overflow_batch(&self, slot: BlockSlot, encoded: EncodedBatch, queued_at: u64) -> OverflowBatch {
+        OverflowBatch { encoded, queued_at, start: self.overflow(slot).len(), len: 0 }
     }
 
-    /// Makes sure that the last or a new parked batch has `len` bytes.
-    pub fn grow_parked(&mut self, slot: BlockSlot, mut parked: Parked, len: usize, terms: Terms) -> Result<(), Error> {
+    /// Grows the last overflow batch, or a new one, to at least `len` bytes.
+    pub fn grow_overflow_batch(
+        &mut self,
+        slot: BlockSlot,
+        mut overflow_batch: OverflowBatch,
+        len: usize,
+        policy: AllocationPolicy,
+    ) -> Result<(), Error> {
         debug_assert!(!self[slot].is_open(), "only the newest batch takes records");
-        let old_len = parked.len;
+        let old_len = overflow_batch.len;
         if len <= old_len {
             return Ok(());
         }
-        self.check(len)?;
-        let left = self.available(len - old_len, terms)?;
-        let slack = (len / SLACK_DIVISOR).min(left).min(self.batch_len.saturating_sub(len));
-        let end = parked.start + len;
-        if !self.arena.grow_tail(slot, end, end + slack, terms.effort) {
+        self.check_can_ever_fit(len)?;
+        let left = self.check_available(len - old_len, policy)?;
+        let slack = (len / SLACK_DIVISOR).min(left).min(self.max_batch_len.saturating_sub(len));
+        let end = overflow_batch.start + len;
+        if !self.arena.grow_tail(slot, end, end + slack, policy.compaction) {
             return Err(Error::Full);
         }
         let overflow = self.overflow_mut(slot);
-        parked.len = overflow.len() - parked.start;
-        parked.batch.move_ids(parked.write(overflow), old_len, parked.len);
+        overflow_batch.len = overflow.len() - overflow_batch.start;
+        overflow_batch.encoded.move_ids(overflow_batch.write(overflow), old_len, overflow_batch.len);
         Ok(())
     }
 
-    /// Adds a record to a block's last parked batch, or else to the block. Returns the place for its content.
-    pub fn push_record(&mut self, slot: BlockSlot, head: &Head) -> Option<&mut [u8]> {
-        let Some(mut parked) = self.last_parked(slot) else {
-            let (block, memory) = self.with_memory(slot);
-            return block.batch.push(memory, usize::MAX, head);
+    /// Adds a record to the last overflow batch of `slot`, or else to the batch itself. Returns the place for its content.
+    pub fn push_record(&mut self, slot: BlockSlot, record: &RecordInfo) -> Option<&mut [u8]> {
+        let Some(mut overflow_batch) = self.last_overflow_batch(slot) else {
+            let (batch, memory) = self.with_memory(slot);
+            return batch.encoded.push(memory, usize::MAX, record);
         };
         let overflow = self.overflow_mut(slot);
-        parked.batch.push(overflow.get_mut(parked.range())?, usize::MAX, head)?;
-        let end = parked.batch.front.len;
-        parked.write(overflow).get_mut(end - head.content_len..end)
+        overflow_batch.encoded.push(overflow.get_mut(overflow_batch.range())?, usize::MAX, record)?;
+        let end = overflow_batch.encoded.front.len;
+        overflow_batch.write(overflow).get_mut(end - record.content_len..end)
     }
 }
 
-impl Index<BlockSlot> for Pool<'_> {
-    type Output = Block;
+impl Index<BlockSlot> for BatchPool<'_> {
+    type Output = ProducerBatch;
 
-    fn index(&self, slot: BlockSlot) -> &Block {
+    fn index(&self, slot: BlockSlot) -> &ProducerBatch {
         &self.arena[slot]
     }
 }
 
-impl IndexMut<BlockSlot> for Pool<'_> {
-    fn index_mut(&mut self, slot: BlockSlot) -> &mut Block {
+impl IndexMut<BlockSlot> for BatchPool<'_> {
+    fn index_mut(&mut self, slot: BlockSlot) -> &mut ProducerBatch {
         &mut self.arena[slot]
     }
 }
 
 /// Runs a unit test with 4,000 bytes for four batches.
 #[cfg(test)]
-pub(super) fn with_pool(test: impl FnOnce(&mut Pool<'_>)) {
-    test(&mut Pool::new(Table::new(&mut [VACANT; 4]).unwrap(), &mut [0; 4000], 2000));
+pub(super) fn with_pool(test: impl FnOnce(&mut BatchPool<'_>)) {
+    test(&mut BatchPool::new(Table::new(&mut [VACANT_BATCH_ROW; 4]).unwrap(), &mut [0; 4000], 2000));
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::batch::{OVERHEAD, id};
+    use super::super::encoded_batch::{SINGLE_RECORD_OVERHEAD, record_id};
     use super::*;
 
-    const BLOCK: Block = Block::new(Batch::new(0), 0);
+    const BATCH: ProducerBatch = ProducerBatch::new(EncodedBatch::new(0), 0);
 
     /// Adds a record of 100 bytes whose ID is its place in the batch.
-    fn add(pool: &mut Pool<'_>, slot: BlockSlot) -> Result<(), Error> {
-        let head = Head { id: pool[slot].batch.front.count as u32, timestamp: 0, content_len: 100 };
-        pool.grow(slot, &head, pool[slot].batch.memory_len_with(&head), usize::MAX, Terms::ANY)?;
-        let (block, memory) = pool.with_memory(slot);
-        block.batch.push(memory, usize::MAX, &head).unwrap().fill(head.id as u8);
+    fn add(pool: &mut BatchPool<'_>, slot: BlockSlot) -> Result<(), Error> {
+        let record = RecordInfo { id: pool[slot].encoded.front.count as u32, timestamp: 0, content_len: 100 };
+        pool.grow(
+            slot,
+            &record,
+            pool[slot].encoded.memory_len_with(&record),
+            usize::MAX,
+            AllocationPolicy::UNRESTRICTED,
+        )?;
+        let (batch, memory) = pool.with_memory(slot);
+        batch.encoded.push(memory, usize::MAX, &record).unwrap().fill(record.id as u8);
         Ok(())
     }
 
     #[test]
     fn a_batch_never_gets_all_and_leaves_the_reserve() {
         with_pool(|pool| {
-            let sparing = Terms { spare: 1, ..Terms::ANY };
-            assert_eq!(pool.allocate(&BLOCK, 3001, Terms::ANY), Err(Resource::Batches.needs(4004)));
-            pool.allocate(&BLOCK, 2900, sparing).unwrap();
-            assert_eq!(pool.allocate(&BLOCK, 101, sparing), Err(Error::Full));
-            assert!(pool.allocate(&BLOCK, 100, sparing).is_ok() && pool.allocate(&BLOCK, 1000, Terms::ANY).is_ok());
+            let with_reserve = AllocationPolicy { reserved_batches: 1, ..AllocationPolicy::UNRESTRICTED };
+            assert_eq!(pool.allocate(&BATCH, 3001, AllocationPolicy::UNRESTRICTED), Err(Resource::Batches.needs(4004)));
+            pool.allocate(&BATCH, 2900, with_reserve).unwrap();
+            assert_eq!(pool.allocate(&BATCH, 101, with_reserve), Err(Error::Full));
+            assert!(
+                pool.allocate(&BATCH, 100, with_reserve).is_ok()
+                    && pool.allocate(&BATCH, 1000, AllocationPolicy::UNRESTRICTED).is_ok()
+            );
         });
     }
 
     #[test]
     fn batches_that_grow_in_turn_fill_the_pool_and_keep_their_ids() {
         with_pool(|pool| {
-            let slots = [(); 3].map(|()| pool.allocate(&BLOCK, OVERHEAD, Terms::ANY).unwrap());
+            let slots = [(); 3]
+                .map(|()| pool.allocate(&BATCH, SINGLE_RECORD_OVERHEAD, AllocationPolicy::UNRESTRICTED).unwrap());
             let added = [0, 0, 1, 0, 2].iter().cycle().take_while(|at| add(pool, slots[**at]).is_ok()).count();
             assert!(added >= 31, "{added}");
             for slot in slots {
                 pool.close(slot);
-                assert_eq!(pool.range(slot).len(), pool[slot].batch.memory_len());
-                assert!((0..pool[slot].batch.front.count).all(|index| id(pool.memory(slot), index) == index as u32));
+                assert_eq!(pool.range(slot).len(), pool[slot].encoded.memory_len());
+                assert!(
+                    (0..pool[slot].encoded.front.count)
+                        .all(|index| record_id(pool.memory(slot), index) == index as u32)
+                );
             }
         });
     }
@@ -456,10 +513,15 @@ mod tests {
     #[test]
     fn a_queue_keeps_its_order() {
         with_pool(|pool| {
-            let (slots, mut queue) = ([(); 3].map(|()| pool.allocate(&BLOCK, 1, Terms::ANY).unwrap()), Queue::EMPTY);
-            slots.iter().for_each(|slot| pool.push(&mut queue, *slot));
+            let slots = [(); 3].map(|()| pool.allocate(&BATCH, 1, AllocationPolicy::UNRESTRICTED).unwrap());
+            let mut queue = BatchQueue::EMPTY;
+            for slot in slots.iter() {
+                pool.push(&mut queue, *slot);
+            }
             assert!(pool.iter(queue.first()).map(|(slot, _)| slot).eq(slots));
-            (0..3).for_each(|_| pool.pop(&mut queue));
+            for _ in 0..3 {
+                pool.pop(&mut queue);
+            }
             assert_eq!((queue.first(), queue.last()), (None, None));
         });
     }

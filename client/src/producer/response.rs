@@ -1,11 +1,15 @@
-//! Reads Produce responses. From version 8, they can have an error for each record, and so any size.
+//! Reads Produce responses, and passes the result for each partition to the accumulator.
+//!
+//! Up to version 7, a response fits into the connection's window and is decoded whole. From version 8, it can have an error
+//! for each record, and so any size. A host reads such a response in chunks.
 
+use super::accumulator::{ProducePartitionResult, RecordAccumulator};
+use super::config::ProducerConfig;
 use super::dispatch::BATCHES_PER_REQUEST;
-use super::partitions::{Answer, Partitions};
 use crate::cluster::{Arriving, Brokers, Ticket};
 use crate::connection::response_events;
 use crate::error::{Error, ProtocolError};
-use crate::platform::IS_HOST;
+use crate::platform::HostOnly;
 use crate::slot::{SocketSlot, Table, TopicSlot};
 use core::task::Poll;
 use kafka_view::events::Next;
@@ -14,108 +18,123 @@ use kafka_view::{ApiKey, ChunkedEvents, Str};
 
 const API: ApiKey = ApiKey::PRODUCE;
 
-/// The first version with error messages.
-const WITH_MESSAGES: i16 = 8;
+const FIRST_VERSION_WITH_MESSAGES: i16 = 8;
 
+/// Each error message has to fit into the connection's window. Kafka's longest message quotes three invalid records.
+const MIN_WINDOW_FOR_MESSAGES: usize = 4096;
+
+/// The most bytes that are kept of an error message.
 const MAX_MESSAGE_LEN: usize = 1024;
 
-/// Reading in chunks takes too much flash for a microcontroller, which so needs no room for that either.
-const READINGS_PER_SOCKET: usize = IS_HOST as usize;
+/// Reads the Produce responses of all sockets.
+pub(super) struct ProduceResponseReader<'m> {
+    /// Reading in chunks takes too much flash for a microcontroller.
+    chunked: HostOnly<ChunkedProduceReader<'m>>,
+}
 
-pub(super) struct Responses<'m>([Option<ChunkReader<'m>>; IS_HOST as usize]);
-
-struct ChunkReader<'m> {
-    readings: Table<'m, SocketSlot, Readings>,
+/// Reads responses piece by piece, and keeps the latest error message.
+struct ChunkedProduceReader<'m> {
+    responses: PartialProduceResponses<'m>,
     error_message: heapless::Vec<u8, MAX_MESSAGE_LEN>,
 }
 
-pub(super) type Readings = [Option<Reading>; READINGS_PER_SOCKET];
+type PartialProduceResponses<'m> = Table<'m, SocketSlot, Option<PartialProduceResponse>>;
 
-pub(super) const NO_READINGS: Readings = [const { None }; READINGS_PER_SOCKET];
-
-/// The latest response on a socket that was read in chunks.
-pub(super) struct Reading {
+/// How far the latest chunked response on a socket has been read.
+pub(super) struct PartialProduceResponse {
     ticket: Ticket,
     topic: Option<TopicSlot>,
-    /// The result of its current partition, until the error message has arrived too.
-    answer: Option<Answer>,
+    /// The result for the current partition, until its error message has arrived too.
+    pending_result: Option<ProducePartitionResult>,
     events: ChunkedEvents<ProduceResponseView<'static>>,
 }
 
-impl<'m> Responses<'m> {
-    pub fn new(readings: Table<'m, SocketSlot, Readings>) -> Self {
-        let mut reader = Some(ChunkReader { readings, error_message: heapless::Vec::new() });
-        Responses(core::array::from_fn(|_| reader.take()))
+impl<'m> ProduceResponseReader<'m> {
+    /// Without the table, responses are only read whole.
+    pub fn new(responses: Option<PartialProduceResponses<'m>>) -> Self {
+        let chunked = || Some(ChunkedProduceReader { responses: responses?, error_message: heapless::Vec::new() });
+        ProduceResponseReader { chunked: HostOnly::from_option(chunked) }
     }
 
+    /// The newest version of Produce whose responses can always be read.
+    pub fn preferred_version(&self, config: &ProducerConfig<'_>) -> i16 {
+        let can_read_messages =
+            self.chunked.get().is_some() && config.client.request_buffer_len >= MIN_WINDOW_FOR_MESSAGES;
+        if can_read_messages { FIRST_VERSION_WITH_MESSAGES } else { FIRST_VERSION_WITH_MESSAGES - 1 }
+    }
+
+    /// The broker's explanation for the latest batch that it refused.
     pub fn error_message(&self) -> Option<Str<'_>> {
-        let message = &self.0.first()?.as_ref()?.error_message;
+        let message = &self.chunked.get()?.error_message;
         (!message.is_empty()).then(|| message.as_slice().into())
     }
 
-    /// Reads what has arrived. A batch that a response leaves out is lost from here on.
+    /// Reads what has arrived on a socket. A batch that a response leaves out counts as lost afterwards.
     #[inline(never)]
-    pub fn receive(&mut self, brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, socket: SocketSlot) {
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, socket: SocketSlot) {
         while let Some((ticket, version)) = Ticket::oldest(&brokers.links, socket, API) {
-            let result = match (version, self.0.first_mut()) {
-                (WITH_MESSAGES.., Some(Some(reader))) if IS_HOST => {
-                    ticket.poll(brokers, |brokers, arriving| reader.read(brokers, partitions, ticket, arriving))
+            let result = match self.chunked.get_mut() {
+                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => {
+                    ticket.poll(brokers, |brokers, arriving| reader.read(brokers, accumulator, ticket, arriving))
                 }
-                _ => poll_whole(brokers, partitions, ticket),
+                _ => read_whole(brokers, accumulator, ticket),
             };
             match result {
                 Poll::Pending => return,
                 Poll::Ready(Ok(())) => {}
-                // The connection reports it in the next round, but its batches need their cause in this one.
+                // The connection reports the error in the next step, but the lost batches need their cause in this one.
                 Poll::Ready(Err(error)) => brokers.context.report(error),
             }
         }
     }
 }
 
-impl ChunkReader<'_> {
+impl ChunkedProduceReader<'_> {
+    /// Reads the part of a response that is in the window.
     fn read(
         &mut self,
         brokers: &mut Brokers<'_>,
-        partitions: &mut Partitions<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
         ticket: Ticket,
         arriving: Arriving,
     ) -> Poll<Result<(), Error>> {
-        const MALFORMED: ProtocolError = ProtocolError::Malformed(API);
-        let reading = match self.readings[ticket.socket()].first_mut().ok_or(MALFORMED)? {
-            Some(reading) if reading.ticket == ticket => reading,
-            other => {
-                let events = response_events(arriving.len, arriving.version).ok_or(MALFORMED)?;
-                other.insert(Reading { ticket, topic: None, answer: None, events })
+        let response = match &mut self.responses[ticket.socket()] {
+            Some(response) if response.ticket == ticket => response,
+            outdated => {
+                let events = response_events(arriving.len, arriving.version).ok_or(ProtocolError::Malformed(API))?;
+                outdated.insert(PartialProduceResponse { ticket, topic: None, pending_result: None, events })
             }
         };
         loop {
-            match &reading.events.next_part(brokers.links[ticket.socket()].connection.window()) {
+            match &response.events.next_part(brokers.links[ticket.socket()].connection.window()) {
                 Ok((Next::Event(Event::ProduceResponse(part)), _)) => {
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
                     ticket.throttle(brokers, throttle_time_ms);
                 }
                 Ok((Next::Event(Event::TopicProduceResponse(part)), _)) => {
-                    reading.topic = part.name().and_then(|name| brokers.topics.find(name.as_bytes()));
+                    response.topic = part.name().and_then(|name| brokers.topics.find(name.as_bytes()));
                 }
                 Ok((Next::Event(Event::PartitionProduceResponse(part)), _)) => {
                     if let (Some(index), Some(code), Some(base_offset)) =
                         (part.index(), part.error_code(), part.base_offset())
                     {
-                        let slot = reading.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
+                        let slot = response.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
                         let has_create_time = part.log_append_time_ms() == Some(-1);
-                        reading.answer = Some(Answer { slot, code, base_offset, has_create_time });
+                        response.pending_result =
+                            Some(ProducePartitionResult { slot, code, base_offset, has_create_time });
                     }
-                    if let Some(answer) = reading.answer.take_if(|_| part.is_end()) {
-                        // It is not traced, because it can quote records.
-                        if !answer.code.is_ok() {
-                            let message = part.error_message().flatten().unwrap_or_default().as_bytes();
-                            self.error_message.clear();
-                            let _ =
-                                self.error_message.extend_from_slice(message.get(..MAX_MESSAGE_LEN).unwrap_or(message));
-                        }
-                        partitions.answered(brokers, ticket, &answer);
+                    if !part.is_end() {
+                        continue;
                     }
+                    let Some(result) = response.pending_result.take() else { continue };
+                    if !result.code.is_ok() {
+                        // The message is not logged, because it can quote records.
+                        let message = part.error_message().flatten().unwrap_or_default().as_bytes();
+                        let truncated = message.get(..MAX_MESSAGE_LEN).unwrap_or(message);
+                        self.error_message.clear();
+                        let _ = self.error_message.extend_from_slice(truncated);
+                    }
+                    accumulator.on_partition_result(brokers, ticket, &result);
                 }
                 Ok((Next::End, _)) => return Poll::Ready(Ok(())),
                 Ok((Next::More, _)) => return Poll::Pending,
@@ -126,22 +145,29 @@ impl ChunkReader<'_> {
     }
 }
 
-fn poll_whole(brokers: &mut Brokers<'_>, partitions: &mut Partitions<'_>, ticket: Ticket) -> Poll<Result<(), Error>> {
-    let mut answers = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
-    let result = ticket.poll_whole::<ProduceRequest<'_>, _>(brokers, |response, known| {
+/// Decodes a response once all of it is in the window.
+fn read_whole(
+    brokers: &mut Brokers<'_>,
+    accumulator: &mut RecordAccumulator<'_>,
+    ticket: Ticket,
+) -> Poll<Result<(), Error>> {
+    let mut results = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
+    let status = ticket.poll_whole::<ProduceRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.responses {
-            let topic_slot = known.topics.find(topic.name.as_bytes());
-            for result in topic.partition_responses {
-                // There is room for all that were sent.
-                let _ = answers.push(Answer {
-                    slot: topic_slot.and_then(|topic| known.topics.find_partition(topic, result.index)),
-                    code: result.error_code,
-                    base_offset: result.base_offset,
-                    has_create_time: result.log_append_time_ms == -1,
+            let topic_slot = metadata.topics.find(topic.name.as_bytes());
+            for partition in topic.partition_responses {
+                // There is room for all partitions that were sent.
+                let _ = results.push(ProducePartitionResult {
+                    slot: topic_slot.and_then(|topic| metadata.topics.find_partition(topic, partition.index)),
+                    code: partition.error_code,
+                    base_offset: partition.base_offset,
+                    has_create_time: partition.log_append_time_ms == -1,
                 });
             }
         }
     });
-    answers.iter().for_each(|answer| partitions.answered(brokers, ticket, answer));
-    result
+    for result in &results {
+        accumulator.on_partition_result(brokers, ticket, result);
+    }
+    status
 }

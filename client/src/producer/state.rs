@@ -1,17 +1,17 @@
-//! The public face of the producer, how it accepts records, and its round.
+//! The public `Producer`: how it accepts records, hands out their outcomes, and what each step does.
 
-use super::batch::{self, Batch, Head, ID_LEN, OVERHEAD};
+use super::accumulator::{AppendContext, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::delivery::Delivery;
-use super::dispatch::Dispatcher;
-use super::identity::Identity;
-use super::memory::Memory;
+use super::dispatch::ProduceDispatcher;
+use super::encoded_batch::{self, EncodedBatch, ID_LEN, RecordInfo, SINGLE_RECORD_OVERHEAD};
+use super::expiry_clock::ExpiryClock;
+use super::memory::{Memory, ProducerParts};
 use super::partitioner::Partitioner;
-use super::partitions::{Origin, Partitions};
-use super::pool::Pool;
+use super::pool::BatchPool;
+use super::producer_id::ProducerIdManager;
 use super::record::Record;
-use super::response::Responses;
-use super::sequencer::Clock;
+use super::response::ProduceResponseReader;
 use crate::bytes::Writer;
 use crate::cluster::{Brokers, Cluster};
 use crate::connection::LoginFailure;
@@ -26,14 +26,14 @@ use kafka_view::records::RecordBatch;
 
 /// A sans-IO producer. Drive it as a [`Machine`], and take each [`delivery`](Self::delivery).
 pub struct Producer<'m> {
-    /// Whether a `flush` is waiting, so that a late call is the network's doing and not the application's.
+    /// Whether a `flush` is waiting. A late step is then caused by the network, and not by the application.
     is_awaited: bool,
-    partitions: Partitions<'m>,
+    accumulator: RecordAccumulator<'m>,
     partitioner: Partitioner<'m>,
-    dispatcher: Dispatcher<'m>,
-    identity: Identity,
+    dispatcher: ProduceDispatcher<'m>,
+    producer_ids: ProducerIdManager,
     cluster: Cluster<'m>,
-    responses: Responses<'m>,
+    responses: ProduceResponseReader<'m>,
 }
 
 impl<'m> Producer<'m> {
@@ -47,10 +47,11 @@ impl<'m> Producer<'m> {
         memory: &'m mut Memory<'m, impl AsMut<[u8]>, S, P, T, N, Q>,
         entropy: [u8; 32],
     ) -> Result<Self, Error> {
-        let ((mut cluster, partitioner, partitions, dispatcher, responses), _) = memory.divide(config, 0, entropy)?;
+        let (parts, _) = memory.divide(config, 0, entropy)?;
+        let ProducerParts { mut cluster, partitioner, accumulator, dispatcher, responses } = parts;
         cluster.brokers.topics.allow_sparse();
-        let identity = Identity::new(config.idempotent);
-        Ok(Producer { is_awaited: false, partitions, partitioner, dispatcher, identity, cluster, responses })
+        let producer_ids = ProducerIdManager::new(config.idempotent);
+        Ok(Producer { is_awaited: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
     }
 
     /// Accepts a record, with or without a connection.
@@ -64,24 +65,30 @@ impl<'m> Producer<'m> {
         if timestamp < -1 {
             return Err(Invalid::Timestamp.into());
         }
-        let (brokers, partitions, partitioner) =
-            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
-        // In an outage, the queued batches may have left no row for records that wait for metadata.
-        if partitions.pool.is_empty() || !brokers.is_refreshing() {
+        let Producer { cluster, accumulator, partitioner, .. } = self;
+        let brokers = &mut cluster.brokers;
+        // In an outage, the queued batches may have left no slot for records that wait for metadata.
+        if accumulator.pool.is_empty() || !brokers.is_refreshing() {
             brokers.expire_partition_counts(now.uptime());
         }
-        let to = partitioner.destination(brokers, partitions, record.topic, record.partition, record.key)?;
-        let head = Head { id: record.id, timestamp, content_len: record.content_len() };
+        let to = partitioner.destination(brokers, accumulator, record.topic, record.partition, record.key)?;
+        let info = RecordInfo { id: record.id, timestamp, content_len: record.content_len() };
         // The usual case skips the checks for memory.
-        if let Some((block, limit)) = partitioner.joinable(partitions, to) {
-            if append(&mut partitions.pool, block, limit, &head, record) {
+        if let Some((batch, limit)) = partitioner.open_batch(accumulator, to) {
+            let is_appended = try_append(&mut accumulator.pool, batch, limit, &info, record);
+            if is_appended {
                 return Ok(());
             }
         }
-        partitions.config().check_size(head.content_len.saturating_add(OVERHEAD))?;
-        let block =
-            partitioner.make_room(brokers, partitions, to, &head, &Origin { now: now.uptime(), source: None })?;
-        let place = partitions.pool.push_record(block, &head);
+        accumulator.config().check_size(info.content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        let batch = partitioner.make_room(
+            brokers,
+            accumulator,
+            to,
+            &info,
+            &AppendContext { now: now.uptime(), source: None },
+        )?;
+        let place = accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");
         record.write_content(&mut Writer::new(place.unwrap_or_default()));
         Ok(())
@@ -101,50 +108,49 @@ impl<'m> Producer<'m> {
         id: u32,
         now: Time,
     ) -> Result<(), Error> {
-        let is_valid = !batch.is_transactional() && !batch.is_control() && !matches!(batch.codec(), Codec::Unknown(_));
-        let count =
-            batch.records_count().filter(|count| is_valid && *count > 0 && *count - 1 == batch.last_offset_delta());
-        let count = count.filter(|_| batch.magic() == 2 && batch.verify_crc().is_ok()).ok_or(Invalid::Batch)?;
-        self.partitions.config().check_size(batch.size())?;
-        let (brokers, partitions, partitioner) =
-            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
-        let to = partitioner.destination(brokers, partitions, topic, Some(partition), None)?;
-        let (finished, origin) = (Batch::finished(&batch, count as usize), Origin { now: now.uptime(), source: None });
-        let block = partitioner.start_batch(brokers, partitions, to, finished, batch.size() + ID_LEN, &origin)?;
-        batch::copy(&batch, id, partitions.pool.with_memory(block).1);
+        let count = count_records(&batch).ok_or(Invalid::Batch)?;
+        self.accumulator.config().check_size(batch.size())?;
+        let Producer { cluster, accumulator, partitioner, .. } = self;
+        let brokers = &mut cluster.brokers;
+        let to = partitioner.destination(brokers, accumulator, topic, Some(partition), None)?;
+        let finished = EncodedBatch::from_finished(&batch, count);
+        let append = AppendContext { now: now.uptime(), source: None };
+        let slot = partitioner.start_batch(brokers, accumulator, to, finished, batch.size() + ID_LEN, &append)?;
+        encoded_batch::copy_finished(&batch, id, accumulator.pool.with_memory(slot).1);
         Ok(())
     }
 
-    /// Makes the accepted records stop waiting for more.
+    /// Ends the lingering of the accepted records, so that they are sent as soon as possible.
     pub fn flush(&mut self) {
-        self.partitions.flush();
+        self.accumulator.flush();
     }
 
     /// The next outcome. Those of a partition come in the order of its records.
     ///
     /// Records keep their memory until it is taken. After a failure or a split, their partition also waits for that.
     pub fn delivery(&mut self) -> Option<Delivery<'_, 'm>> {
-        let (brokers, partitions, partitioner) =
-            (&mut self.cluster.brokers, &mut self.partitions, &mut self.partitioner);
-        let (topic, queue) = match partitions.next_outcome(brokers) {
-            Some(slot) => (brokers.topics[slot].topic, &mut partitions.sequencers[slot].queue),
+        let Producer { cluster, accumulator, partitioner, .. } = self;
+        let brokers = &mut cluster.brokers;
+        let (topic, queue) = match accumulator.next_deliverable(brokers) {
+            Some(slot) => (brokers.topics[slot].topic, &mut accumulator.sequencers[slot].queue),
             None => {
-                let mut topics = partitioner.waiting(brokers);
-                let topic = topics
-                    .find(|topic| Delivery::waiting_in(&partitions.pool, partitioner.unassigned(*topic)).is_some())?;
+                let mut topics = partitioner.topics_with_unassigned(brokers);
+                let topic = topics.find(|topic| {
+                    Delivery::first_outcome(&accumulator.pool, partitioner.unassigned(*topic)).is_some()
+                })?;
                 (topic, partitioner.unassigned(topic))
             }
         };
-        Delivery::new(&mut partitions.pool, queue, brokers.topics.name(topic), &brokers.context)
+        Delivery::new(&mut accumulator.pool, queue, brokers.topics.name(topic), &brokers.context)
     }
 
     /// Whether the delivery of every accepted record has been taken.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.partitions.pool.is_empty()
+        self.accumulator.pool.is_empty()
     }
 
-    /// Takes an error that retrying is unlikely to fix, such as a wrong password. The records stay queued.
+    /// Removes and returns an error that retrying is unlikely to fix, such as a wrong password. The records stay queued.
     pub fn take_error(&mut self) -> Option<Error> {
         self.cluster.take_error()
     }
@@ -170,80 +176,102 @@ impl<'m> Producer<'m> {
     }
 }
 
-/// For the adapter.
+/// For the adapters.
 impl<'m> Producer<'m> {
     pub(crate) fn brokers(&mut self) -> &mut Brokers<'m> {
         &mut self.cluster.brokers
     }
 
-    /// Whether a round should come before the next record: after each full batch, and once per millisecond.
+    /// Whether a step should come before the next record: after each full batch, and once per millisecond.
     pub(crate) fn is_due(&self, now: Time) -> bool {
-        now.uptime() >= self.partitions.next_round() || now.uptime() != self.cluster.brokers.context.now()
+        now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now()
     }
 
-    /// Says whether a `flush` is waiting, so that a late round is the network's doing and not the application's.
+    /// Says whether a `flush` is waiting. A late step is then caused by the network, and not by the application.
     pub(crate) fn set_awaited(&mut self, is_awaited: bool) {
         self.is_awaited = is_awaited;
     }
 
     /// A number that changes whenever there may be room after [`Error::Full`].
     pub(crate) fn dequeued(&self) -> usize {
-        self.partitions.pool.dequeued()
+        self.accumulator.pool.dequeued_count()
     }
 
-    /// An uptime by which the last batch reaches its delivery timeout.
+    /// An uptime by which all batches reach their delivery timeout.
     pub(crate) fn expires_at(&self) -> u64 {
-        self.partitions.expires_by(self.cluster.brokers.context.now())
+        self.accumulator.last_delivery_deadline(self.cluster.brokers.context.now())
     }
 }
 
 impl Producer<'_> {
-    /// Restarts the delivery timeout, once, of batches that spent much of it while the application was away.
-    fn excuse_absence(&mut self, now: u64) {
-        let half_timeout = u64::from(self.partitions.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if !self.is_awaited && now.saturating_sub(self.partitions.next_round()) > half_timeout.max(LATE_MS) {
-            self.partitions.pool.for_each(&|block| block.excuse(now));
-            self.partitions.ready.request_full_scan_by(now);
+    /// Restarts each batch's delivery timeout, once, if the application has not driven the producer for half of that time.
+    fn restart_delivery_timeouts(&mut self, now: u64) {
+        let half_timeout = u64::from(self.accumulator.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
+        if !self.is_awaited && now.saturating_sub(self.accumulator.next_step_at()) > half_timeout.max(LATE_MS) {
+            self.accumulator.pool.for_each(&|batch| batch.restart_timeout_once(now));
+            self.accumulator.ready.request_full_scan_by(now);
         }
     }
 }
 
-/// Returns whether the batch took the record.
+/// The number of records in a batch from the application, unless a producer must not send that batch.
+fn count_records(batch: &RecordBatch<'_>) -> Option<usize> {
+    let is_plain = !batch.is_transactional() && !batch.is_control() && !matches!(batch.codec(), Codec::Unknown(_));
+    let count = batch.records_count()?;
+    let has_consecutive_offsets = count > 0 && count - 1 == batch.last_offset_delta();
+    let is_valid = is_plain && has_consecutive_offsets && batch.magic() == 2 && batch.verify_crc().is_ok();
+    is_valid.then_some(count as usize)
+}
+
+/// Appends a record to an open batch if it fits into the batch's memory and within `limit`. Returns whether it did.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn append(pool: &mut Pool<'_>, block: BlockSlot, limit: usize, head: &Head, record: &Record<'_>) -> bool {
-    let (block, memory) = pool.with_memory(block);
-    block.batch.push(memory, limit, head).map(|place| record.write_content(&mut Writer::new(place))).is_some()
+fn try_append(
+    pool: &mut BatchPool<'_>,
+    batch: BlockSlot,
+    limit: usize,
+    info: &RecordInfo,
+    record: &Record<'_>,
+) -> bool {
+    let (batch, memory) = pool.with_memory(batch);
+    let Some(place) = batch.encoded.push(memory, limit, info) else { return false };
+    record.write_content(&mut Writer::new(place));
+    true
 }
 
 impl<'m> Machine<'m> for Producer<'m> {
     #[cfg_attr(target_os = "none", inline(always))]
     fn advance(&mut self, now: Time) -> u64 {
-        self.excuse_absence(now.uptime());
-        self.partitioner.forget_idle(&mut self.cluster.brokers, &mut self.partitions, now.uptime());
+        self.restart_delivery_timeouts(now.uptime());
+        self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
         self.cluster.begin(now);
-        let (brokers, partitions) = (&mut self.cluster.brokers, &mut self.partitions);
+        let brokers = &mut self.cluster.brokers;
+        let accumulator = &mut self.accumulator;
         if brokers.is_replaced() {
-            self.identity.discard();
-            partitions.forget_numbers();
+            self.producer_ids.discard();
+            accumulator.on_cluster_replaced();
         }
-        self.partitioner.assign(brokers, partitions);
-        self.partitioner.retire_numbers(&mut self.identity);
-        if self.identity.receive(brokers) || brokers.has_new_metadata() {
-            partitions.ready.request_full_scan_by(now.uptime());
+        self.partitioner.assign_batches(brokers, accumulator);
+        self.partitioner.skip_epochs_of_evicted_partitions(&mut self.producer_ids);
+        let has_new_id = self.producer_ids.receive(brokers);
+        if has_new_id || brokers.has_new_metadata() {
+            accumulator.ready.request_full_scan_by(now.uptime());
         }
-        brokers.links.slots().for_each(|socket| self.responses.receive(brokers, partitions, socket));
-        if !partitions.pool.is_empty() {
-            let clock = Clock::new(partitions.config(), now);
-            partitions.review(brokers, &mut self.identity, &clock);
-            self.identity.send(brokers);
-            self.dispatcher.send(brokers, partitions, &mut self.identity, &clock);
+        for socket in brokers.links.slots() {
+            self.responses.receive(brokers, accumulator, socket);
         }
-        self.partitions.end_round(self.cluster.end());
-        self.partitions.next_round()
+        if !accumulator.pool.is_empty() {
+            let clock = ExpiryClock::new(accumulator.config(), now);
+            accumulator.check_changed_partitions(brokers, &mut self.producer_ids, &clock);
+            self.producer_ids.send(brokers);
+            self.dispatcher.send(brokers, accumulator, &mut self.producer_ids, &clock);
+        }
+        let next_step_at = self.cluster.end();
+        self.accumulator.set_next_step_at(next_step_at);
+        next_step_at
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.dispatcher.socket(&mut self.cluster, &mut self.partitions.pool, index)
+        self.dispatcher.socket(&mut self.cluster, &mut self.accumulator.pool, index)
     }
 }
 

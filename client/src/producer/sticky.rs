@@ -1,33 +1,50 @@
-//! Chooses the partition for records without a key. They stay with it until its batch is closed, or it becomes unhealthy.
+//! Chooses the partition for records without a key.
 //!
-//! The batches of a slow leader stay open longest, so closing alone would give that leader the most records (KIP-794).
+//! Records stick to one partition until its batch is closed, or until the partition becomes unhealthy. The batches of a slow
+//! leader stay open longest, so switching only when a batch closes would give that leader the most records (KIP-794).
 
-use super::partitions::Partitions;
-use crate::cluster::{Brokers, Lane, Partition};
+use super::accumulator::RecordAccumulator;
+use crate::cluster::{Brokers, Lane};
 use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
 
-/// In a larger topic, only this many partitions are compared, starting with the next one, unless all of them are in trouble.
-const SAMPLE: usize = 16;
+/// In a larger topic, only this many partitions are compared, starting with the next one, unless none of them is acceptable.
+const SAMPLE_LEN: usize = 16;
+
+/// The most batches of one partition that count towards its load.
+const MAX_COUNTED_BATCHES: usize = 64;
 
 /// The current partition of one topic.
 #[derive(Clone, Copy)]
-pub(super) struct Sticky {
-    /// Negative until one is chosen.
+pub(super) struct StickyPartitioner {
+    /// Negative until a partition is chosen.
     index: i32,
-    /// The low bits of the time of the round in which its health was last checked.
+    /// The low bits of the uptime at which the partition's health was last checked.
     checked_at: u16,
-    /// Whether it was chosen in place of an unhealthy one. Starting its first batch must not skip its turn.
+    /// Whether the partition was chosen in place of an unhealthy one. Starting its first batch must not skip its turn.
     is_substitute: bool,
 }
 
-/// The prospects of a partition, best first.
-#[derive(Clone, Copy, PartialEq, PartialOrd)]
-enum Health {
+/// How bad a choice a partition is. Each field outweighs those after it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PartitionCost {
+    /// Whether the partition has no batch, and the pool has no slot for one.
+    lacks_batch_slot: bool,
+    health: PartitionHealth,
+    /// Whether the only socket would have to connect to another leader.
+    needs_reconnect: bool,
+    load: PartitionLoad,
+    /// How far the partition lies after the first candidate, so that equal partitions take turns.
+    distance: usize,
+}
+
+/// How soon a partition is likely to store a record, best first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum PartitionHealth {
     Good,
-    /// Its newest batch is still unsent after the linger time, or it has parked batches.
+    /// Its newest batch is still unsent after the linger time, or it has overflow batches.
     Backlogged,
     Slow,
     /// Its leader or its latest batch has failed.
@@ -35,107 +52,209 @@ enum Health {
     Leaderless,
 }
 
-impl Sticky {
-    pub const NONE: Self = Sticky { index: -1, checked_at: 0, is_substitute: false };
+/// How much a partition has queued. Each field outweighs those after it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PartitionLoad {
+    closed_batches: u32,
+    needs_new_batch: bool,
+}
+
+/// What all candidates of one choice are judged by.
+struct PartitionRanking<'a, 'b, 'm> {
+    brokers: &'a Brokers<'b>,
+    accumulator: &'a RecordAccumulator<'m>,
+    first_candidate: usize,
+    avoids_reconnects: bool,
+    are_batch_slots_scarce: bool,
+}
+
+impl StickyPartitioner {
+    pub const NEW: Self = StickyPartitioner { index: -1, checked_at: 0, is_substitute: false };
 
     /// The partition for the next record.
-    pub fn choose(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<i32> {
-        let [low, high, ..] = brokers.context.now().to_le_bytes();
-        let now = u16::from_le_bytes([low, high]);
-        if usize::try_from(self.index).map_or(true, |index| index >= brokers.topics.partition_count(topic)) {
-            return self.advance(brokers, partitions, topic);
+    pub fn partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        topic: TopicSlot,
+    ) -> Option<i32> {
+        let exists = usize::try_from(self.index).is_ok_and(|index| index < brokers.topics.partition_count(topic));
+        if !exists {
+            return self.switch_partition(brokers, accumulator, topic);
         }
-        if core::mem::replace(&mut self.checked_at, now) != now {
-            self.leave_if_unhealthy(brokers, partitions, topic);
+        #[allow(clippy::cast_possible_truncation, reason = "the low bits show that time has passed")]
+        let now = brokers.context.now() as u16;
+        if self.checked_at != now {
+            self.checked_at = now;
+            self.switch_if_unhealthy(brokers, accumulator, topic);
         }
         Some(self.index)
     }
 
     /// Moves to the next of the topic's best partitions.
-    pub fn advance(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<i32> {
-        let (count, previous) = (brokers.topics.partition_count(topic), usize::try_from(self.index).ok());
-        let step = usize::from(!core::mem::take(&mut self.is_substitute));
-        let start =
-            previous.map_or_else(|| brokers.context.random() as usize, |index| index + step).checked_rem(count)?;
-        // Another leader costs the only socket a new connection. But the first choice is free, or a whole fleet would
-        // stay with its bootstrap broker.
-        let avoids_turns = brokers.links.len() == 1 && previous.is_some();
-        // This one gets a slot if the topic has none.
-        self.index = start.try_into().ok()?;
-        let pool = &partitions.pool;
-        let is_pool_full = pool.len() >= pool.capacity();
-        let are_rows_scarce = count >= pool.capacity() && pool.len() >= pool.capacity() / 2;
-        let (topics, mut best) = (&brokers.topics, (u32::MAX, 0));
-        let mut consider = |slot| {
-            let Partition { index, leader, .. } = topics[slot];
-            let needs_turn = avoids_turns && brokers.links.to_node(leader, Lane::Data).is_none();
-            let lacks_row = is_pool_full && partitions.sequencers[slot].queue.is_empty();
-            let health = health(brokers, partitions, slot);
-            // A silent leader must not get a scarce row for each of its partitions.
-            let load = if are_rows_scarce && health == Health::Good {
-                topics.led_by(leader).map(|(slot, _)| load(partitions, slot) / 2).sum()
-            } else {
-                load(partitions, slot)
-            };
-            // Each criterion outweighs those after it.
-            let cost = u32::from(lacks_row) << 31 | (health as u32) << 28 | u32::from(needs_turn) << 27 | load;
-            let rank = (cost, (index as usize).wrapping_sub(start));
-            if rank < best && (index as usize) < count {
-                (best, self.index) = (rank, index);
-            }
-            !lacks_row && health <= Health::Backlogged && !needs_turn
+    pub fn switch_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        topic: TopicSlot,
+    ) -> Option<i32> {
+        let count = brokers.topics.partition_count(topic);
+        let previous = usize::try_from(self.index).ok();
+        let next = match previous {
+            Some(index) if self.is_substitute => index,
+            Some(index) => index + 1,
+            None => brokers.context.random() as usize,
         };
-        let sample = (start..count).chain(0..start).take(if count > SAMPLE { SAMPLE } else { 0 });
-        let sample = sample.filter_map(|index| topics.find_partition(topic, index.try_into().ok()?));
-        let mut has_fit = false;
-        for slot in sample {
-            has_fit |= consider(slot);
-        }
-        if !has_fit {
-            topics.partitions_of(topic).for_each(|(slot, _)| _ = consider(slot));
+        self.is_substitute = false;
+        let first_candidate = next.checked_rem(count)?;
+        // If no partition of the topic has a slot, this one gets a slot.
+        self.index = first_candidate.try_into().ok()?;
+
+        let pool = &accumulator.pool;
+        let ranking = PartitionRanking {
+            brokers,
+            accumulator,
+            first_candidate,
+            // The first choice ignores the connection, or a whole fleet would stay with its bootstrap broker.
+            avoids_reconnects: brokers.links.len() == 1 && previous.is_some(),
+            are_batch_slots_scarce: count >= pool.capacity() && pool.len() >= pool.capacity() / 2,
+        };
+        if let Some(best) = ranking.best_partition(topic, count) {
+            self.index = best;
         }
         Some(self.index)
     }
 
-    /// Leaves the partition if a healthier one exists. Its batch cannot leave, and so would not close.
+    /// Leaves the partition if a healthier one exists. An unhealthy partition cannot send its batch, so it would not close.
     #[inline(never)]
-    fn leave_if_unhealthy(&mut self, brokers: &mut Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) {
-        let current = *self;
-        let Some(health) = current.health(brokers, partitions, topic).filter(|health| *health != Health::Good) else {
+    fn switch_if_unhealthy(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        topic: TopicSlot,
+    ) {
+        let old = *self;
+        let Some(old_health) = old.health(brokers, accumulator, topic) else { return };
+        if old_health == PartitionHealth::Good {
             return;
-        };
-        self.advance(brokers, partitions, topic);
+        }
+        self.switch_partition(brokers, accumulator, topic);
         self.is_substitute = true;
-        // In an outage of all partitions, moving would leave nearly empty batches behind.
-        if self.health(brokers, partitions, topic).is_some_and(|next| next >= health) {
-            *self = current;
+        // In an outage of all partitions, switching would leave nearly empty batches behind.
+        if self.health(brokers, accumulator, topic).is_some_and(|new_health| new_health >= old_health) {
+            *self = old;
         }
     }
 
-    fn health(self, brokers: &Brokers<'_>, partitions: &Partitions<'_>, topic: TopicSlot) -> Option<Health> {
-        Some(health(brokers, partitions, brokers.topics.find_partition(topic, self.index)?))
+    fn health(
+        self,
+        brokers: &Brokers<'_>,
+        accumulator: &RecordAccumulator<'_>,
+        topic: TopicSlot,
+    ) -> Option<PartitionHealth> {
+        let slot = brokers.topics.find_partition(topic, self.index)?;
+        Some(PartitionHealth::of(brokers, accumulator, slot))
     }
 }
 
-fn health(brokers: &Brokers<'_>, partitions: &Partitions<'_>, slot: PartitionSlot) -> Health {
-    let (leader, sequencer) = (brokers.topics[slot].leader, &partitions.sequencers[slot]);
-    let (pool, linger_ms) = (&partitions.pool, u64::from(partitions.config().linger_ms));
-    let age = |block: BlockSlot| brokers.context.now().saturating_sub(pool[block].since());
-    match sequencer.queue.first().zip(sequencer.queue.last()) {
-        _ if leader < 0 => Health::Leaderless,
-        _ if !brokers.is_reachable(leader) => Health::Failing,
-        Some(_) if sequencer.error().is_some() => Health::Failing,
-        // With one socket, moving would make the leaders take turns, and so all of them slow.
-        _ if brokers.links.len() == 1 => Health::Good,
-        Some((oldest, _)) if age(oldest) > linger_ms + SLOW_MS => Health::Slow,
-        Some((_, newest)) if pool[newest].is_queued() && age(newest) >= linger_ms.max(1) => Health::Backlogged,
-        Some(_) if partitions.has_overflow(slot) => Health::Backlogged,
-        _ => Health::Good,
+impl PartitionRanking<'_, '_, '_> {
+    /// The index of the cheapest partition that has a slot, among the `count` partitions of a topic.
+    fn best_partition(&self, topic: TopicSlot, count: usize) -> Option<i32> {
+        let topics = &self.brokers.topics;
+        let mut best = None;
+        let mut has_acceptable = false;
+        if count > SAMPLE_LEN {
+            for position in self.first_candidate..self.first_candidate + SAMPLE_LEN {
+                let index = position.checked_sub(count).unwrap_or(position);
+                let Some(slot) = topics.find_partition(topic, index.try_into().ok()?) else { continue };
+                has_acceptable |= self.keep_cheaper(&mut best, slot).is_acceptable();
+            }
+        }
+        if !has_acceptable {
+            for (slot, partition) in topics.partitions_of(topic) {
+                if (partition.index as usize) < count {
+                    self.keep_cheaper(&mut best, slot);
+                }
+            }
+        }
+        best.map(|(_, index)| index)
+    }
+
+    /// Replaces the cost and index in `best` if a partition is cheaper. Returns the partition's cost.
+    fn keep_cheaper(&self, best: &mut Option<(PartitionCost, i32)>, slot: PartitionSlot) -> PartitionCost {
+        let cost = self.cost(slot);
+        if best.is_none_or(|(best_cost, _)| cost < best_cost) {
+            *best = Some((cost, self.brokers.topics[slot].index));
+        }
+        cost
+    }
+
+    fn cost(&self, slot: PartitionSlot) -> PartitionCost {
+        let PartitionRanking { brokers, accumulator, .. } = *self;
+        let partition = &brokers.topics[slot];
+        let is_pool_full = accumulator.pool.len() >= accumulator.pool.capacity();
+        let health = PartitionHealth::of(brokers, accumulator, slot);
+        // A silent leader must not get a scarce batch slot for each of its partitions, so they share their load.
+        let load = if self.are_batch_slots_scarce && health == PartitionHealth::Good {
+            let siblings = brokers.topics.led_by(partition.leader);
+            let closed_batches = siblings.map(|(slot, _)| PartitionLoad::of(accumulator, slot).closed_batches).sum();
+            PartitionLoad { closed_batches, needs_new_batch: false }
+        } else {
+            PartitionLoad::of(accumulator, slot)
+        };
+        PartitionCost {
+            lacks_batch_slot: is_pool_full && accumulator.sequencers[slot].queue.is_empty(),
+            health,
+            needs_reconnect: self.avoids_reconnects && brokers.links.to_node(partition.leader, Lane::Data).is_none(),
+            load,
+            distance: (partition.index as usize).wrapping_sub(self.first_candidate),
+        }
     }
 }
 
-/// Grows with the closed batches of a partition. It is one less if a record can join an open batch.
-fn load(partitions: &Partitions<'_>, slot: PartitionSlot) -> u32 {
-    let queue = partitions.pool.iter(partitions.sequencers[slot].queue.first());
-    queue.take(64).fold(1, |load, (_, block)| if block.is_open() { load & !1 } else { (load | 1) + 2 })
+impl PartitionCost {
+    /// Whether the partition is good enough not to look beyond the sample.
+    fn is_acceptable(&self) -> bool {
+        !self.lacks_batch_slot && self.health <= PartitionHealth::Backlogged && !self.needs_reconnect
+    }
+}
+
+impl PartitionHealth {
+    fn of(brokers: &Brokers<'_>, accumulator: &RecordAccumulator<'_>, slot: PartitionSlot) -> Self {
+        let leader = brokers.topics[slot].leader;
+        if leader < 0 {
+            return Self::Leaderless;
+        }
+        if !brokers.is_reachable(leader) {
+            return Self::Failing;
+        }
+        let sequencer = &accumulator.sequencers[slot];
+        let Some((oldest, newest)) = sequencer.queue.first().zip(sequencer.queue.last()) else { return Self::Good };
+        if sequencer.last_error().is_some() {
+            return Self::Failing;
+        }
+        // With one socket, switching would make the leaders take turns, and so make all of them slow.
+        if brokers.links.len() == 1 {
+            return Self::Good;
+        }
+        let pool = &accumulator.pool;
+        let linger_ms = u64::from(accumulator.config().linger_ms);
+        let age_ms = |batch: BlockSlot| brokers.context.now().saturating_sub(pool[batch].queued_at());
+        if age_ms(oldest) > linger_ms + SLOW_MS {
+            return Self::Slow;
+        }
+        let is_newest_overdue = pool[newest].is_queued() && age_ms(newest) >= linger_ms.max(1);
+        if is_newest_overdue || accumulator.has_overflow(slot) { Self::Backlogged } else { Self::Good }
+    }
+}
+
+impl PartitionLoad {
+    fn of(accumulator: &RecordAccumulator<'_>, slot: PartitionSlot) -> Self {
+        let mut load = PartitionLoad { closed_batches: 0, needs_new_batch: true };
+        for (_, batch) in accumulator.pool.iter(accumulator.sequencers[slot].queue.first()).take(MAX_COUNTED_BATCHES) {
+            load.needs_new_batch = !batch.is_open();
+            load.closed_batches += u32::from(!batch.is_open());
+        }
+        load
+    }
 }

@@ -1,4 +1,4 @@
-//! Sizes requests by what the link has shown.
+//! Limits the size of Produce requests to what the network link has proven to carry.
 //!
 //! A modem or tunnel accepts a request at once and sends it slowly, so only a response shows what the link carries. A request
 //! that takes longer than the timeout, or than the time between two breaks, would never arrive.
@@ -9,7 +9,7 @@
 
 use crate::error::Error;
 
-/// A link of 64 kbit/s carries this in four seconds.
+/// The first window. A link of 64 kbit/s carries it in four seconds.
 const INITIAL_LEN: u32 = 32 << 10;
 
 /// The largest window after a timeout. Slow responses never shrink it below this, because the broker may be the cause.
@@ -30,45 +30,46 @@ const MIN_TARGET_MS: u32 = 1000;
 /// A response that takes this multiple of the fastest has waited behind other requests.
 const QUEUEING_FACTOR: u32 = 3;
 
-/// Sizes count the bytes of batches before compression.
+/// The adaptive limit for the size of a request. Sizes count the bytes of batches before compression.
 pub(super) struct SendWindow {
     len: u32,
     /// The bytes that have been answered since the latest loss. It wraps.
-    answered: u32,
+    answered_len: u32,
     max_target_ms: u32,
-    latest_loss: Option<Loss>,
+    latest_loss: Option<RequestLoss>,
     /// The number of losses. It wraps.
-    losses: u8,
+    loss_count: u8,
     /// Whether a request has ever been slow, so that the window may be the link's limit and not only a first guess.
     has_been_slow: bool,
     fastest_response_ms: u32,
     latest_response_ms: u32,
 }
 
+/// A timeout or a broken connection that cost a request its response.
 #[derive(Clone, Copy)]
-struct Loss {
+struct RequestLoss {
     at: u64,
     /// The time since the loss before it, or 0 if there was none.
     interval_ms: u32,
 }
 
-/// What the window knew when a batch was sent.
+/// The time and the window's counters when a batch was sent.
 #[derive(Clone, Copy)]
-pub(super) struct Departure {
+pub(super) struct SendSnapshot {
     /// The low bits of the uptime.
     at: u32,
-    answered: u32,
-    losses: u8,
+    answered_len: u32,
+    loss_count: u8,
 }
 
 impl SendWindow {
     pub fn new(request_timeout_ms: u32) -> Self {
         SendWindow {
             len: INITIAL_LEN,
-            answered: 0,
+            answered_len: 0,
             max_target_ms: request_timeout_ms / TARGETS_PER_TIMEOUT,
             latest_loss: None,
-            losses: 0,
+            loss_count: 0,
             has_been_slow: false,
             fastest_response_ms: u32::MAX,
             latest_response_ms: 0,
@@ -79,8 +80,8 @@ impl SendWindow {
         (self.len as usize).max(MIN_LEN)
     }
 
-    /// The most bytes in a request, while this many other connections have requests in flight.
-    pub fn share(&self, other_connections: usize) -> usize {
+    /// The most bytes in a request, while `other_connections` have requests in flight and share the window.
+    pub fn max_request_len(&self, other_connections: usize) -> usize {
         self.len().checked_div(other_connections + 1).unwrap_or(0).max(MIN_LEN)
     }
 
@@ -99,30 +100,30 @@ impl SendWindow {
         self.latest_response_ms >= self.fastest_response_ms.saturating_mul(QUEUEING_FACTOR)
     }
 
-    pub fn depart(&self, now: u64) -> Departure {
-        Departure { at: low_bits(now), answered: self.answered, losses: self.losses }
+    pub fn snapshot(&self, now: u64) -> SendSnapshot {
+        SendSnapshot { at: low_bits(now), answered_len: self.answered_len, loss_count: self.loss_count }
     }
 
-    /// Learns from the response to a batch of `len` bytes, unless the batch is older than the latest loss.
-    pub fn answered(&mut self, departure: Departure, len: usize, now: u64) {
-        self.answered = self.answered.wrapping_add(saturate(len as u64));
-        if departure.losses != self.losses {
+    /// Adapts the window to the response for a batch of `len` bytes, unless the batch was sent before the latest loss.
+    pub fn on_response(&mut self, snapshot: SendSnapshot, len: usize, now: u64) {
+        self.answered_len = self.answered_len.wrapping_add(saturate(len as u64));
+        if snapshot.loss_count != self.loss_count {
             return;
         }
-        let response_ms = departure.age_ms(now);
+        let response_ms = snapshot.age_ms(now);
         self.latest_response_ms = response_ms;
         self.fastest_response_ms = self.fastest_response_ms.min(response_ms);
 
         // Everything that was answered in the meantime has crossed the link too.
-        let carried = self.answered.wrapping_sub(departure.answered);
+        let carried_len = self.answered_len.wrapping_sub(snapshot.answered_len);
         let target_ms = self.target_ms(now);
         let growth = if self.latest_loss.is_some() { GROWTH_AFTER_LOSS } else { GROWTH };
-        let estimate = scale(carried, target_ms, response_ms).min(carried.saturating_mul(growth));
-        let was_alone = carried <= self.len.max(saturate(MIN_LEN as u64));
+        let estimate = scale(carried_len, target_ms, response_ms).min(carried_len.saturating_mul(growth));
+        let was_alone = carried_len <= self.len.max(saturate(MIN_LEN as u64));
         let is_near_fastest = response_ms - self.fastest_response_ms <= response_ms / 4;
         if was_alone && is_near_fastest {
-            // No smaller request has been much faster, so the time may be the broker's. A larger request will show.
-            self.len = self.len.max(carried.saturating_add(carried / 2));
+            // No smaller request has been much faster, so the time may be the broker's. A larger request will tell.
+            self.len = self.len.max(carried_len.saturating_add(carried_len / 2));
         } else if response_ms / 2 > target_ms {
             self.len = self.len.min(RESTART_LEN);
             if was_alone {
@@ -133,35 +134,37 @@ impl SendWindow {
         self.has_been_slow |= response_ms > self.max_target_ms / 2;
     }
 
-    /// Learns from a batch whose response is lost. The batches that were in flight together count as one loss.
-    pub fn lost(&mut self, departure: Departure, cause: Error, now: u64) {
+    /// Shrinks the window because a batch's response is lost. Batches that were in flight together count as one loss.
+    pub fn on_loss(&mut self, snapshot: SendSnapshot, cause: Error, now: u64) {
         let has_timed_out = cause == Error::TimedOut;
         self.has_been_slow |= has_timed_out;
-        if departure.losses != self.losses {
+        if snapshot.loss_count != self.loss_count {
             return;
         }
-        self.losses = self.losses.wrapping_add(1);
-        let proven = if has_timed_out { 0 } else { self.answered / TARGETS_PER_BREAK };
-        self.len = (self.len / 2).min(proven.max(RESTART_LEN));
-        self.answered = 0;
+        self.loss_count = self.loss_count.wrapping_add(1);
+        let proven_len = if has_timed_out { 0 } else { self.answered_len / TARGETS_PER_BREAK };
+        self.len = (self.len / 2).min(proven_len.max(RESTART_LEN));
+        self.answered_len = 0;
         self.fastest_response_ms = u32::MAX;
-        self.latest_loss = Some(Loss { at: now, interval_ms: self.latest_loss.map_or(0, |loss| loss.age_ms(now)) });
+        self.latest_loss =
+            Some(RequestLoss { at: now, interval_ms: self.latest_loss.map_or(0, |loss| loss.age_ms(now)) });
         debug!("requests shrink to {} bytes, because one is lost", self.len());
     }
 
+    /// How long a request should take to cross the link.
     fn target_ms(&self, now: u64) -> u32 {
         let between_breaks_ms = self.latest_loss.map_or(u32::MAX, |loss| loss.interval_ms.max(loss.age_ms(now)));
         (between_breaks_ms / TARGETS_PER_BREAK).max(MIN_TARGET_MS).min(self.max_target_ms)
     }
 }
 
-impl Loss {
+impl RequestLoss {
     fn age_ms(self, now: u64) -> u32 {
         saturate(now.saturating_sub(self.at))
     }
 }
 
-impl Departure {
+impl SendSnapshot {
     fn age_ms(self, now: u64) -> u32 {
         low_bits(now).wrapping_sub(self.at)
     }
@@ -191,9 +194,9 @@ mod tests {
     fn send(window: &mut SendWindow, mut now: u64, requests: usize, response_ms: impl Fn(usize) -> usize) -> u64 {
         for _ in 0..requests {
             let len = window.len().min(1_000_000);
-            let departure = window.depart(now);
+            let snapshot = window.snapshot(now);
             now += response_ms(len) as u64;
-            window.answered(departure, len, now);
+            window.on_response(snapshot, len, now);
         }
         now
     }
@@ -215,7 +218,8 @@ mod tests {
 
     #[test]
     fn a_slow_broker_gets_full_requests() {
-        let (mut window, mut now) = (SendWindow::new(30_000), 0);
+        let mut window = SendWindow::new(30_000);
+        let mut now = 0;
         for response_ms in [8000, 2000, 20_000] {
             now = send(&mut window, now, 15, |_| response_ms);
             assert!(window.len() > 1_000_000 && !window.is_queueing(), "{response_ms} ms");
@@ -227,11 +231,11 @@ mod tests {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 5, |_| 10);
         assert_eq!(window.extra_time_ms(usize::MAX), 0);
-        let departure = window.depart(now);
+        let snapshot = window.snapshot(now);
         for _ in 0..5 {
-            window.lost(departure, Error::TimedOut, now);
+            window.on_loss(snapshot, Error::TimedOut, now);
         }
-        window.answered(departure, 1000, now);
+        window.on_response(snapshot, 1000, now);
         assert_eq!(window.len(), RESTART_LEN as usize);
         assert!(window.extra_time_ms(1_000_000) > 125_000);
     }
@@ -240,7 +244,7 @@ mod tests {
     fn a_break_leaves_a_fifth_of_what_was_carried_before_it() {
         let mut window = SendWindow::new(30_000);
         let now = send(&mut window, 0, 11, |_| 10);
-        window.lost(window.depart(now), NetworkError::Closed.into(), now + 1);
+        window.on_loss(window.snapshot(now), NetworkError::Closed.into(), now + 1);
         assert_eq!(window.len(), (10_000_000 + INITIAL_LEN as usize) / 5);
     }
 }

@@ -1,0 +1,366 @@
+//! Holds the queued batches of all partitions, as the Java client's `RecordAccumulator` does.
+//!
+//! This file moves batches through each step: it handles responses, lost requests and timeouts, and decides which
+//! partitions have a batch to send. [`allocation`] finds memory for new records.
+
+mod allocation;
+
+pub(super) use allocation::AppendContext;
+
+use super::config::ProducerConfig;
+use super::expiry_clock::ExpiryClock;
+use super::pool::BatchPool;
+use super::producer_batch::ProducerBatch;
+use super::producer_id::ProducerIdManager;
+use super::ready::{DueLeader, ReadyPartitions};
+use super::sequencer::{AttemptFailure, Sequencer};
+use super::window::SendWindow;
+use crate::cluster::{Brokers, Refusal, Ticket};
+use crate::connection::MAX_IN_FLIGHT;
+use crate::error::{Error, Invalid};
+use crate::slot::{BlockSlot, PartitionSlot, Table};
+use crate::time::NEVER;
+use kafka_view::{ApiKey, ErrorCode};
+
+pub(super) const NO_LEADER: Error = Error::Broker(ApiKey::METADATA, ErrorCode::LEADER_NOT_AVAILABLE);
+
+/// Scanning this many partitions, or twice as many batches, is cheap enough to do for each new batch or step.
+const CHEAP_SCAN_LEN: usize = 32;
+
+/// The batches of all partitions, from their first record to their outcome.
+pub(super) struct RecordAccumulator<'m> {
+    config: &'m ProducerConfig<'m>,
+    /// A copy of the configuration's `batch_limit`, which is needed for each record.
+    batch_limit: usize,
+    pub pool: BatchPool<'m>,
+    pub sequencers: Table<'m, PartitionSlot, Sequencer>,
+    pub ready: ReadyPartitions<'m>,
+    pub window: SendWindow,
+    /// Whether the batches belong to an outbox. It has to store each split, so it fits its batches to the window itself.
+    keeps_batches_whole: bool,
+    /// The uptime at which the next step is due.
+    next_step_at: u64,
+}
+
+/// What a Produce response says about one partition.
+pub(super) struct ProducePartitionResult {
+    /// `None` if the producer does not use the partition.
+    pub slot: Option<PartitionSlot>,
+    pub code: ErrorCode,
+    pub base_offset: i64,
+    /// Whether the topic keeps the producer's timestamps instead of setting `LogAppendTime`.
+    pub has_create_time: bool,
+}
+
+impl<'m> RecordAccumulator<'m> {
+    pub fn new(
+        config: &'m ProducerConfig<'m>,
+        pool: BatchPool<'m>,
+        sequencers: Table<'m, PartitionSlot, Sequencer>,
+        ready: ReadyPartitions<'m>,
+    ) -> Self {
+        RecordAccumulator {
+            config,
+            batch_limit: config.batch_limit(),
+            pool,
+            sequencers,
+            ready,
+            window: SendWindow::new(config.client.request_timeout_ms),
+            keeps_batches_whole: false,
+            next_step_at: NEVER,
+        }
+    }
+
+    pub fn config(&self) -> &'m ProducerConfig<'m> {
+        self.config
+    }
+
+    /// Stops splitting batches that exceed the send window.
+    pub fn keep_batches_whole(&mut self) {
+        self.keeps_batches_whole = true;
+    }
+
+    /// The size to which a batch is split if the send window has room for `window_len` bytes.
+    pub fn split_limit(&self, window_len: usize) -> usize {
+        if self.keeps_batches_whole { usize::MAX } else { window_len }
+    }
+
+    /// The most bytes in a batch of several records. `partition` is `None` while the records wait for metadata.
+    pub fn batch_limit(&self, partition: Option<PartitionSlot>) -> usize {
+        partition.map_or(self.batch_limit, |slot| self.sequencers[slot].max_batch_len().min(self.batch_limit))
+    }
+
+    pub fn next_step_at(&self) -> u64 {
+        self.next_step_at
+    }
+
+    pub fn set_next_step_at(&mut self, time: u64) {
+        self.next_step_at = time;
+    }
+
+    /// Makes the next step due by the uptime `time`.
+    pub fn request_step_by(&mut self, time: u64) {
+        self.next_step_at = self.next_step_at.min(time);
+    }
+
+    /// Appends a batch to a partition's queue.
+    pub fn enqueue(&mut self, slot: PartitionSlot, batch: BlockSlot) {
+        let queue = &mut self.sequencers[slot].queue;
+        // An earlier batch that has not been sent is due now.
+        let follows_unsent = queue.last().is_some_and(|last| self.pool[last].is_queued());
+        self.pool.push(queue, batch);
+        let linger_ms = if self.pool[batch].is_lingering() && !follows_unsent { self.config.linger_ms } else { 0 };
+        self.request_step_by(self.pool[batch].queued_at() + u64::from(linger_ms));
+        self.ready.mark_changed(slot);
+    }
+
+    /// Ends the lingering of all batches.
+    pub fn flush(&mut self) {
+        self.pool.flush();
+        self.ready.end_lingering();
+    }
+
+    /// A partition whose oldest batch has its outcome. The caller is expected to take the outcome.
+    pub fn next_deliverable(&mut self, brokers: &Brokers<'_>) -> Option<PartitionSlot> {
+        self.ready.next_deliverable(brokers, |slot| self.sequencers[slot].has_outcome(&self.pool))
+    }
+
+    /// Drops all producer IDs and sequence numbers, because another cluster may have given the same ID to another
+    /// producer. Batches in doubt then end as unknown.
+    pub fn on_cluster_replaced(&mut self) {
+        self.sequencers.for_each(Sequencer::on_cluster_replaced);
+        self.pool.for_each(&ProducerBatch::clear_sequence);
+    }
+}
+
+/// Finding the batches to send.
+impl RecordAccumulator<'_> {
+    /// Checks the partitions that may have changed, and records what each of them waits for.
+    pub fn check_changed_partitions(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
+    ) {
+        if self.ready.take_full_scan(brokers) {
+            self.check_all_partitions(brokers, producer_ids, clock);
+        }
+        while let Some(slot) = self.ready.pop_changed() {
+            self.check_partition(brokers, slot, producer_ids, clock);
+            self.schedule(brokers, slot, clock);
+        }
+        brokers.context.wake_at(self.ready.next_full_scan_at());
+        debug_assert!(
+            brokers.topics.partition_slots().take(CHEAP_SCAN_LEN).all(|slot| self.is_scheduled(brokers, slot, clock))
+        );
+    }
+
+    fn check_all_partitions(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
+    ) {
+        for slot in brokers.topics.partition_slots() {
+            self.check_partition(brokers, slot, producer_ids, clock);
+            if !self.sequencers[slot].queue.is_empty() {
+                self.ready.mark_changed(slot);
+            }
+        }
+        self.ready.retain_for_leaders(|slot, leader| {
+            let next = self.sequencers[slot].next_sendable(&self.pool, self.config.max_in_flight, clock);
+            next.is_some() && brokers.topics[slot].leader == leader
+        });
+    }
+
+    /// Records what a partition waits for: the application, a timeout, the end of a backoff, or its leader.
+    fn schedule(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) {
+        let sequencer = &self.sequencers[slot];
+        if sequencer.has_outcome(&self.pool) {
+            self.ready.mark_deliverable(slot);
+        }
+        if let Some(head) = sequencer.pending_head(&self.pool) {
+            self.ready.request_full_scan_by(self.delivery_deadline(head));
+        }
+        let Some(due_at) = self.due_at(slot, clock) else { return };
+        if sequencer.backoff.until() > brokers.context.now() {
+            self.ready.request_full_scan_by(sequencer.backoff.until());
+        } else {
+            self.ready.enqueue_for_leader(slot, brokers.topics[slot].leader, due_at);
+        }
+    }
+
+    /// Whether `ready` knows everything about a partition that a full scan would find.
+    fn is_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) -> bool {
+        let sequencer = &self.sequencers[slot];
+        let is_lost =
+            |ticket: Ticket| ticket.is_over(&brokers.links) && brokers.links[ticket.socket()].connection.is_open();
+        let mut sent = self.pool.iter(sequencer.head(&self.pool)).take(MAX_IN_FLIGHT);
+        let has_lost_request = sent.any(|(_, batch)| batch.ticket().is_some_and(is_lost));
+        let deadline = sequencer.pending_head(&self.pool).map_or(NEVER, |head| self.delivery_deadline(head));
+        let waits_to_send = sequencer.idle_head(&self.pool).is_some() && self.due_at(slot, clock).is_some();
+        !has_lost_request
+            && self.ready.will_scan_by(deadline)
+            && (!waits_to_send || self.ready.will_visit(slot, sequencer.backoff.until()))
+    }
+
+    /// When a partition's next batch is due, if it may be sent. Until then, the batch lingers or the partition backs off.
+    pub fn due_at(&self, slot: PartitionSlot, clock: &ExpiryClock) -> Option<u64> {
+        let sequencer = &self.sequencers[slot];
+        let next = sequencer.next_sendable(&self.pool, self.config.max_in_flight, clock)?;
+        let lingers = self.pool[next].is_lingering() && self.pool.next(next).is_none();
+        let due_at = if lingers { self.pool[next].queued_at() + u64::from(self.config.linger_ms) } else { 0 };
+        Some(due_at.max(sequencer.backoff.until()))
+    }
+
+    /// The next leader after `previous` for which a request is due.
+    pub fn next_due_leader(
+        &self,
+        brokers: &mut Brokers<'_>,
+        previous: Option<DueLeader>,
+        clock: &ExpiryClock,
+    ) -> Option<DueLeader> {
+        self.ready.next_due_leader(brokers, previous, |slot| self.due_at(slot, clock))
+    }
+
+    /// Whether the next batch for a leader is known to be open and shorter than `len`.
+    pub fn is_next_batch_open_below(&self, leader: DueLeader, len: usize) -> bool {
+        let Some(slot) = self.ready.longest_waiting(leader) else { return false };
+        let mut batches = self.pool.iter(self.sequencers[slot].queue.first());
+        let next = batches.find(|(_, batch)| batch.is_queued());
+        next.is_some_and(|(_, batch)| batch.is_open() && batch.encoded.front.len < len)
+    }
+}
+
+/// Responses, lost requests and timeouts.
+impl RecordAccumulator<'_> {
+    /// Applies the result for one partition to the batch that the request `ticket` carried.
+    pub fn on_partition_result(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, result: &ProducePartitionResult) {
+        let Some(slot) = result.slot else { return };
+        let sequencer = &mut self.sequencers[slot];
+        let sent = self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.ticket() == Some(ticket));
+        let Some((sent, batch)) = sent else { return };
+        if self.pool.has_overflow(&sequencer.queue) {
+            // Taking the outcome frees a slot for an overflow batch, which then has to be sent.
+            brokers.context.wake();
+        }
+        self.ready.on_batch_answered(ticket, slot, brokers.context.now());
+        if result.code.is_ok() {
+            // A refusal is quicker than a write, so counting it would make all other responses look slow.
+            if let Some(snapshot) = batch.send_snapshot() {
+                self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
+            }
+            if self.config.log_append_time && result.has_create_time && !batch.is_in_doubt() {
+                brokers.context.report(Invalid::LogAppendTime.into());
+            }
+        }
+        if matches!(result.code, ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER) {
+            let base_offset = (result.base_offset >= 0).then_some(result.base_offset);
+            sequencer.on_stored(&mut self.pool, sent, base_offset);
+            return;
+        }
+        let refusal = Refusal::new(ApiKey::PRODUCE, result.code);
+        refusal.trace_for(brokers, ticket.socket(), slot);
+        // Even if it only reports a timeout, the broker may be a former leader that is cut off from its cluster.
+        if refusal.is_transient() {
+            brokers.doubt_leader(Some(ticket.socket()), result.code, &sequencer.backoff);
+        }
+        sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(refusal), self.config.acks);
+    }
+
+    /// Handles a partition's lost requests, and then gives up its head or prepares the head for sending.
+    pub fn check_partition(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        slot: PartitionSlot,
+        producer_ids: &mut ProducerIdManager,
+        clock: &ExpiryClock,
+    ) {
+        self.requeue_lost_batches(brokers, slot);
+        let sequencer = &mut self.sequencers[slot];
+        let Some(head) = sequencer.pending_head(&self.pool) else { return };
+        let is_idle = sequencer.idle_head(&self.pool).is_some();
+        if is_idle && self.pool[head].needs_backoff() {
+            self.pool[head].on_backoff_started();
+            brokers.context.back_off(&mut sequencer.backoff);
+        }
+        let has_timed_out = brokers.context.poll_timer(self.delivery_deadline(head)).is_ready();
+        if has_timed_out || (is_idle && !Sequencer::is_safe_to_send(&self.pool, head, clock)) {
+            self.give_up_head(brokers, slot, head);
+            return;
+        }
+        if !is_idle {
+            return;
+        }
+        let limit = self.split_limit(self.window.len());
+        let sequencer = &mut self.sequencers[slot];
+        let has_new_outcomes = sequencer.expire_predecessors(&mut self.pool, head, clock);
+        if has_new_outcomes {
+            brokers.context.wake();
+            return;
+        }
+        sequencer.probe_if_above(&mut self.pool, head, limit, clock);
+        sequencer.reset_sequence_if_needed(&mut self.pool, head, producer_ids, clock);
+    }
+
+    /// Queues a partition's batches again if their request has ended without a result for them.
+    fn requeue_lost_batches(&mut self, brokers: &Brokers<'_>, slot: PartitionSlot) {
+        let pool = &mut self.pool;
+        let sequencer = &mut self.sequencers[slot];
+        let mut next = sequencer.head(pool);
+        for _ in 0..MAX_IN_FLIGHT {
+            let Some(batch) = next else { break };
+            if pool[batch].ticket().is_some_and(|ticket| ticket.is_over(&brokers.links)) {
+                let cause = brokers.context.cause();
+                debug!("a batch for {} has no answer: {}", brokers.topics.describe(slot), cause);
+                if let Some(snapshot) = pool[batch].send_snapshot() {
+                    self.window.on_loss(snapshot, cause, brokers.context.now());
+                }
+                sequencer.on_failure(pool, batch, AttemptFailure::Lost(cause), self.config.acks);
+            }
+            next = pool.next(batch);
+        }
+    }
+
+    /// Fails a partition's head. If the head is in flight, its request stays in flight for the sake of the other batches.
+    fn give_up_head(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BlockSlot) {
+        let sequencer = &mut self.sequencers[slot];
+        let partition = brokers.topics[slot];
+        let ticket = self.pool[head].ticket();
+        let cause = match sequencer.last_error() {
+            _ if ticket.is_some() => Error::TimedOut,
+            Some(error) => error,
+            None if partition.leader >= 0 => brokers.context.cause(),
+            None => brokers.topics.error(partition.topic).unwrap_or(NO_LEADER),
+        };
+        // A request that is still being written would read the batch's memory after it is freed.
+        if let Some(ticket) = ticket.filter(|ticket| ticket.is_being_written(&brokers.links)) {
+            brokers.links[ticket.socket()].connection.fail(cause);
+        }
+        warn_if!(
+            brokers.take_topic_warning(partition.topic, cause),
+            "giving up a batch for {}: {}",
+            brokers.topics.describe(slot),
+            cause
+        );
+        sequencer.give_up(&mut self.pool, head, cause);
+        brokers.context.wake();
+    }
+
+    /// The uptime at which a batch reaches its delivery timeout.
+    fn delivery_deadline(&self, batch: BlockSlot) -> u64 {
+        self.deadline_after(self.pool[batch].queued_at(), u32::MAX)
+    }
+
+    /// An uptime by which all batches reach their delivery timeout. With few batches, it is the earliest such uptime.
+    pub fn last_delivery_deadline(&self, now: u64) -> u64 {
+        let latest = if self.pool.len() > 2 * CHEAP_SCAN_LEN { Some(now) } else { self.pool.latest_queued_at() };
+        latest.map_or(NEVER, |queued_at| self.deadline_after(queued_at, u32::MAX))
+    }
+
+    /// The end of a delivery timeout that starts at `queued_at` and lasts at most `limit_ms`. Without a configured
+    /// timeout, there is no end.
+    pub fn deadline_after(&self, queued_at: u64, limit_ms: u32) -> u64 {
+        self.config.delivery_timeout_ms.map_or(NEVER, |timeout_ms| queued_at + u64::from(timeout_ms.min(limit_ms)))
+    }
+}

@@ -1,0 +1,216 @@
+//! Finds memory for new records: in an open batch, in a new batch, or in a partition's overflow.
+//!
+//! Some memory stays reserved for partitions that have no batch, so that stuck partitions cannot starve the others.
+//! A `partition` of `None` means that the records have to wait for metadata.
+
+use super::{CHEAP_SCAN_LEN, RecordAccumulator};
+use crate::cluster::Brokers;
+use crate::error::Error;
+use crate::producer::arena::Compaction;
+use crate::producer::encoded_batch::{EncodedBatch, RecordInfo, SINGLE_RECORD_OVERHEAD};
+use crate::producer::overflow::OverflowBatch;
+use crate::producer::pool::AllocationPolicy;
+use crate::producer::producer_batch::ProducerBatch;
+use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
+use crate::slot::{BlockSlot, PartitionSlot};
+use kafka_view::compression::Codec;
+
+/// When a record is appended, and where it comes from.
+pub(in crate::producer) struct AppendContext {
+    pub now: u64,
+    /// The batch in which the record has waited for metadata. Such a record may use the reserved memory.
+    pub source: Option<BlockSlot>,
+}
+
+/// The number of other partitions that have no batch, and how many of those have a reachable leader.
+struct EmptyPartitionCounts {
+    all: usize,
+    reachable: usize,
+}
+
+impl RecordAccumulator<'_> {
+    /// Makes room for a record in an open batch. If the batch would exceed `limit`, closes it and returns `false`.
+    pub fn grow_or_close(
+        &mut self,
+        brokers: &Brokers<'_>,
+        partition: Option<PartitionSlot>,
+        batch: BlockSlot,
+        limit: usize,
+        record: &RecordInfo,
+        append: &AppendContext,
+    ) -> Result<bool, Error> {
+        // The records of a batch without a partition will be copied to other batches, so they have to fit into the reserve.
+        let needs_distributing = partition.is_none() && self.pool[batch].partition().is_none();
+        let reserve_limit = if needs_distributing { self.pool.reserved_len(1) } else { usize::MAX };
+        let max_len = self.pool.max_batch_len().min(reserve_limit);
+        let Some(len) = self.pool[batch].encoded.memory_len_within(record, max_len, limit) else {
+            self.pool.close(batch);
+            if let Some(slot) = partition {
+                self.ready.mark_changed(slot);
+            }
+            return Ok(false);
+        };
+        let small_batch = (len <= self.pool.guaranteed_batch_len()).then_some(batch);
+        let policy = self.allocation_policy(brokers, partition, small_batch, append);
+        let result = self.pool.grow(batch, record, len, max_len, policy);
+        self.flush_if_full(result)?;
+        Ok(true)
+    }
+
+    /// Returns the memory that a new batch of `len` bytes needs. Closes the batch if it can accept no more records.
+    pub fn size_new_batch(&self, batch: &mut ProducerBatch, len: usize) -> usize {
+        let is_oversized = len > self.pool.max_batch_len();
+        let finished_codec = batch.encoded.finished_codec;
+        if is_oversized || finished_codec.is_some() {
+            batch.close();
+        }
+        let will_be_compressed =
+            self.config.compression.is_some() && matches!(finished_codec, None | Some(Codec::None));
+        // The compressed copy may not fit into the scratch, and later there may be no free memory.
+        if will_be_compressed && is_oversized {
+            return len.saturating_mul(2).min(self.pool.max_allocation_len()).max(len);
+        }
+        len
+    }
+
+    /// Allocates `len` bytes for a new batch.
+    pub fn allocate(
+        &mut self,
+        brokers: &Brokers<'_>,
+        partition: Option<PartitionSlot>,
+        batch: &ProducerBatch,
+        len: usize,
+        append: &AppendContext,
+    ) -> Result<BlockSlot, Error> {
+        // The batch must not overtake the partition's overflow.
+        if partition.is_some_and(|slot| self.has_overflow(slot)) {
+            self.pool.check_can_ever_fit(len)?;
+            return self.flush_if_full(Err(Error::Full));
+        }
+        let policy = self.allocation_policy(brokers, partition, None, append);
+        let result = self.pool.allocate(batch, len, policy);
+        self.flush_if_full(result)
+    }
+
+    /// Passes on a result. Lingering must not hold up a caller that waits for memory.
+    fn flush_if_full<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+        if matches!(result, Err(Error::Full)) {
+            self.flush();
+        }
+        result
+    }
+
+    /// How much memory has to stay free when a batch is created or grows. `small_batch` is the batch that grows, if it stays
+    /// within the guaranteed size.
+    ///
+    /// Memory is reserved for reachable partitions that have no batch, up to half of the pool's batches. The first batch of
+    /// a queue may use the reserve, but it gets the last of the reserve only if its leader is reachable. Unassigned records
+    /// need that remainder to be distributed to their partitions.
+    fn allocation_policy(
+        &self,
+        brokers: &Brokers<'_>,
+        partition: Option<PartitionSlot>,
+        small_batch: Option<BlockSlot>,
+        append: &AppendContext,
+    ) -> AllocationPolicy {
+        if append.source.is_some() {
+            return AllocationPolicy::UNRESTRICTED;
+        }
+        let empty = self.count_empty_partitions(brokers, partition);
+        let reserved_batches = match partition {
+            // The queue is empty, or the small batch is its first.
+            Some(slot) if self.sequencers[slot].queue.first() == small_batch => {
+                usize::from(empty.reachable > 0 && !brokers.is_reachable(brokers.topics[slot].leader))
+            }
+            Some(_) => empty.reachable.max(empty.all.min(1)),
+            None if self.pool.is_empty() => 1,
+            None => empty.reachable.max(1),
+        };
+        let compaction =
+            if self.ready.is_response_imminent(append.now) { Compaction::Avoid } else { Compaction::Allow };
+        AllocationPolicy { reserved_batches, compaction }
+    }
+
+    /// Counts the partitions without a batch, other than `except`. It stops when half of the pool would be reserved.
+    fn count_empty_partitions(&self, brokers: &Brokers<'_>, except: Option<PartitionSlot>) -> EmptyPartitionCounts {
+        let max_reserved = self.pool.capacity() / 2;
+        // While slots are plentiful, an exact count is not worth a scan of many partitions.
+        if brokers.topics.partition_len() > CHEAP_SCAN_LEN && self.pool.len() < max_reserved {
+            return EmptyPartitionCounts { all: 1, reachable: 1 };
+        }
+        let mut empty = EmptyPartitionCounts { all: 0, reachable: 0 };
+        for (slot, partition) in brokers.topics.partitions() {
+            if except != Some(slot) && self.sequencers[slot].queue.is_empty() && empty.reachable < max_reserved {
+                empty.all += 1;
+                empty.reachable += usize::from(brokers.is_reachable(partition.leader));
+            }
+        }
+        empty
+    }
+}
+
+/// Records for a partition that has a batch, and gets no slot for another. See [`overflow`](crate::producer::overflow).
+impl RecordAccumulator<'_> {
+    pub fn has_overflow(&self, slot: PartitionSlot) -> bool {
+        self.pool.has_overflow(&self.sequencers[slot].queue)
+    }
+
+    /// A partition's last batch, if overflow batches may be added after it. Adding them moves memory, so in a large pool a
+    /// record waits instead while a response is imminent.
+    fn overflow_owner(&self, slot: PartitionSlot, append: &AppendContext) -> Option<BlockSlot> {
+        let queue = &self.sequencers[slot].queue;
+        let is_stalled = self.pool[queue.first()?].queued_at() + IMMINENT_RESPONSE_MS < append.now;
+        let may_overflow = append.source.is_none() && (is_stalled || self.pool.is_cheap_to_compact());
+        queue.last().filter(|_| may_overflow)
+    }
+
+    /// The overflow batch that a record can join, and the memory that the batch then needs.
+    pub fn joinable_overflow_batch(
+        &self,
+        slot: PartitionSlot,
+        record: &RecordInfo,
+        append: &AppendContext,
+    ) -> Option<(OverflowBatch, usize)> {
+        let last = self.pool.last_overflow_batch(self.overflow_owner(slot, append)?)?;
+        let len = last.encoded.memory_len_within(record, self.pool.max_batch_len(), self.batch_limit(Some(slot)))?;
+        Some((last, len))
+    }
+
+    /// Whether a partition's next batch would get no slot, or one that another partition needs for its first batch.
+    fn should_overflow(&self, brokers: &Brokers<'_>, slot: PartitionSlot, policy: AllocationPolicy) -> bool {
+        let free_slots = self.pool.capacity() - self.pool.len();
+        if self.has_overflow(slot) || free_slots <= policy.reserved_batches {
+            return true;
+        }
+        let partition_count = brokers.topics.partition_len();
+        let has_slot_per_partition = partition_count < self.pool.capacity();
+        if !has_slot_per_partition || free_slots > partition_count {
+            return false;
+        }
+        let empty = brokers.topics.partitions().filter(|(other, _)| self.sequencers[*other].queue.is_empty());
+        free_slots <= empty.count()
+    }
+
+    /// Makes room for a record in a partition's overflow, if it belongs there. Returns the batch that owns the overflow.
+    pub fn make_room_in_overflow(
+        &mut self,
+        brokers: &Brokers<'_>,
+        slot: PartitionSlot,
+        record: &RecordInfo,
+        append: &AppendContext,
+    ) -> Result<Option<BlockSlot>, Error> {
+        let Some(owner) = self.overflow_owner(slot, append) else { return Ok(None) };
+        let policy = self.allocation_policy(brokers, Some(slot), None, append);
+        if !self.should_overflow(brokers, slot, policy) {
+            return Ok(None);
+        }
+        let (overflow_batch, len) = self.joinable_overflow_batch(slot, record, append).unwrap_or_else(|| {
+            let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), append.now);
+            let len = self.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
+            (self.pool.new_overflow_batch(owner, batch.encoded, append.now), len)
+        });
+        let result = self.pool.grow_overflow_batch(owner, overflow_batch, len, policy);
+        self.flush_if_full(result)?;
+        Ok(Some(owner))
+    }
+}

@@ -1,0 +1,237 @@
+//! Moves the records that were accepted before their topic's metadata to their partitions, or refuses them.
+//!
+//! A batch for one partition moves as a whole. The records of any other batch are *distributed*: each is copied to a batch
+//! of its own partition. A topic's batches are handled oldest first, which keeps the order within each partition.
+
+use super::{NO_SUCH_PARTITION, Partitioner};
+use crate::bytes::shift;
+use crate::cluster::Brokers;
+use crate::error::Error;
+use crate::producer::accumulator::{AppendContext, RecordAccumulator};
+use crate::producer::encoded_batch::{BatchedRecord, RecordFilter};
+use crate::producer::pool::BatchPool;
+use crate::slot::{BlockSlot, TopicSlot};
+
+/// Why a batch stays unassigned.
+#[derive(Clone, Copy)]
+enum AssignmentObstacle {
+    /// Memory or newer metadata is on its way. The error is what the old metadata says against the batch.
+    Temporary(Option<Error>),
+    /// The latest metadata gives the batch no partition, perhaps because of an error. Only a refresh can change that.
+    Metadata(Option<Error>),
+}
+
+/// Why a record stays in its unassigned batch.
+struct UndistributedRecord {
+    error: Error,
+    /// Whether all later records have to stay too, because one of them could overtake this record in its partition.
+    blocks_later_records: bool,
+}
+
+impl Partitioner<'_> {
+    /// Moves unassigned batches to their partitions, or refuses them.
+    #[inline(never)]
+    pub fn assign_batches(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>) {
+        let is_metadata_current = !brokers.is_refreshing();
+        let mut has_unassigned = false;
+        for topic in self.topics_with_unassigned(brokers) {
+            self.assign_topic(brokers, accumulator, topic, is_metadata_current);
+            if self.topics[topic].unassigned.is_empty() {
+                brokers.topics.retire_if_unknown(topic);
+            } else {
+                has_unassigned = true;
+            }
+        }
+        self.may_have_unassigned = has_unassigned;
+    }
+
+    /// Assigns a topic's batches until one has to wait or is refused. Metadata is current if no refresh is running.
+    fn assign_topic(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        topic: TopicSlot,
+        is_metadata_current: bool,
+    ) {
+        while let Some(first) = self.topics[topic].unassigned.first() {
+            let batch = &mut accumulator.pool[first];
+            if !batch.is_queued() {
+                return;
+            }
+            if batch.needs_backoff() {
+                // The application sends the batch again, and the same metadata would refuse it again.
+                batch.on_backoff_started();
+                brokers.refresh();
+                brokers.context.wake();
+                return;
+            }
+            if let Err(obstacle) = self.assign_batch(brokers, accumulator, topic, first, is_metadata_current) {
+                wait_or_refuse(brokers, accumulator, topic, first, obstacle);
+                return;
+            }
+        }
+    }
+
+    /// Moves the records of a topic's oldest unassigned batch.
+    fn assign_batch(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        topic: TopicSlot,
+        batch: BlockSlot,
+        is_metadata_current: bool,
+    ) -> Result<(), AssignmentObstacle> {
+        let obstacle_for = |error| match error {
+            Error::Full => AssignmentObstacle::Temporary(None),
+            _ if is_metadata_current => AssignmentObstacle::Metadata(Some(error)),
+            _ => AssignmentObstacle::Temporary(None),
+        };
+        let has_partitions = brokers.topics.partition_count(topic) > 0;
+        let partition = accumulator.pool[batch].partition();
+        if has_partitions && partition.is_none() && accumulator.pool[batch].encoded.can_split() {
+            return self.distribute_records(brokers, accumulator, topic, batch).map_err(obstacle_for);
+        }
+
+        let key = accumulator.pool[batch].encoded.first_key(accumulator.pool.memory(batch));
+        let to = self.choose_partition(brokers, accumulator, topic, partition, key);
+        let to = self.resolve_slot(brokers, accumulator, to).map_err(obstacle_for)?;
+        if let Some(slot) = to.slot {
+            if accumulator.has_overflow(slot) {
+                return Err(AssignmentObstacle::Temporary(None));
+            }
+            accumulator.pool.pop(self.unassigned(topic));
+            accumulator.pool[batch].set_partition(to.partition);
+            accumulator.enqueue(slot, batch);
+            return Ok(());
+        }
+
+        if is_metadata_current {
+            let has_made_room = brokers.topics.make_room_for_partitions(topic, &mut self.queues(accumulator));
+            if has_made_room {
+                return Err(AssignmentObstacle::Metadata(None));
+            }
+        }
+        let error = brokers.topics.error(topic).or(has_partitions.then_some(NO_SUCH_PARTITION));
+        Err(if is_metadata_current {
+            AssignmentObstacle::Metadata(error)
+        } else {
+            AssignmentObstacle::Temporary(error)
+        })
+    }
+
+    /// Copies each record of an unassigned batch to its partition, and frees the batch.
+    ///
+    /// # Errors
+    ///
+    /// Some records are left in the batch. They wait for memory ([`Error::Full`]), or else their partitions all lack a slot.
+    fn distribute_records(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        topic: TopicSlot,
+        source: BlockSlot,
+    ) -> Result<(), Error> {
+        accumulator.pool.close(source);
+        let mut filter = RecordFilter::new(&accumulator.pool[source].encoded);
+        let mut result = Ok(());
+        let mut is_blocked = false;
+        while let Some(record) = filter.next(accumulator.pool.memory(source)) {
+            let mut error = Error::Full;
+            if !is_blocked {
+                let Err(failure) = self.distribute_record(brokers, accumulator, topic, source, &record) else {
+                    continue;
+                };
+                is_blocked = failure.blocks_later_records;
+                error = failure.error;
+            }
+            if is_blocked && filter.is_at_first() {
+                return Err(error);
+            }
+            filter.keep(accumulator.pool.with_memory(source).1, &record);
+            if result != Err(Error::Full) {
+                result = Err(error);
+            }
+        }
+        let pool = &mut accumulator.pool;
+        pool[source].encoded = filter.finish();
+        if result.is_ok() {
+            pool.pop(self.unassigned(topic));
+            pool.free(source);
+        } else {
+            pool.shrink(source, 0);
+        }
+        result
+    }
+
+    /// Copies one record of the batch `source` to a batch of its partition.
+    fn distribute_record(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        accumulator: &mut RecordAccumulator<'_>,
+        topic: TopicSlot,
+        source: BlockSlot,
+        record: &BatchedRecord,
+    ) -> Result<(), UndistributedRecord> {
+        let key = record.key(accumulator.pool.memory(source));
+        let to = self.choose_partition(brokers, accumulator, topic, None, key);
+        let to = self
+            .resolve_slot(brokers, accumulator, to)
+            .map_err(|error| UndistributedRecord { error, blocks_later_records: false })?;
+        let append = AppendContext { now: brokers.context.now(), source: Some(source) };
+        match self.make_room(brokers, accumulator, to, &record.info, &append) {
+            Ok(target) => {
+                copy_record(&mut accumulator.pool, record, source, target);
+                Ok(())
+            }
+            Err(error) => {
+                // Later records may pass this one only if all records for its partition are sure to stay too.
+                let has_free_slot = accumulator.pool.len() < accumulator.pool.capacity();
+                let blocks_later_records = to.is_sticky || has_free_slot || self.open_batch(accumulator, to).is_some();
+                Err(UndistributedRecord { error, blocks_later_records })
+            }
+        }
+    }
+}
+
+/// Appends a record of the batch `source` to the batch `target`, which has room for it.
+fn copy_record(pool: &mut BatchPool<'_>, record: &BatchedRecord, source: BlockSlot, target: BlockSlot) {
+    let source_start = pool.range(source).start;
+    let (batch, memory) = pool.with_memory(target);
+    batch.encoded.push(memory, usize::MAX, &record.info);
+    let target_end = batch.encoded.front.len + pool.range(target).start;
+    let content = source_start + record.content.start..source_start + record.content.end;
+    shift(pool.bytes_mut(), content, target_end - record.info.content_len);
+}
+
+/// Refuses an unassigned batch if its obstacle is final or its time is up. Otherwise the batch keeps waiting.
+fn wait_or_refuse(
+    brokers: &mut Brokers<'_>,
+    accumulator: &mut RecordAccumulator<'_>,
+    topic: TopicSlot,
+    batch: BlockSlot,
+    obstacle: AssignmentObstacle,
+) {
+    let mut is_final = false;
+    let mut max_wait_ms = u32::MAX;
+    if let AssignmentObstacle::Metadata(Some(error)) = obstacle {
+        let topic_exists = brokers.topics.partition_count(topic) > 0;
+        is_final = topic_exists || !error.is_retriable();
+        // A missing topic may be about to be created, but it is more likely a typo than an outage.
+        max_wait_ms = accumulator.config().client.request_timeout_ms;
+    }
+    let deadline = accumulator.deadline_after(accumulator.pool[batch].queued_at(), max_wait_ms);
+    if is_final || brokers.context.poll_timer(deadline).is_ready() {
+        let (AssignmentObstacle::Temporary(error) | AssignmentObstacle::Metadata(error)) = obstacle;
+        let error = error.unwrap_or(brokers.context.cause());
+        warn_if!(
+            brokers.take_topic_warning(topic, error),
+            "giving up a batch for {}: {}",
+            brokers.topics.name(topic),
+            error
+        );
+        accumulator.pool.give_up(batch, error);
+        brokers.context.wake();
+    } else if matches!(obstacle, AssignmentObstacle::Metadata(_)) {
+        brokers.refresh();
+    }
+}

@@ -1,0 +1,448 @@
+//! The state of one batch on its way from the application to its outcome.
+//!
+//! A batch is *open* while it accepts records, *queued* until it is sent, then in flight, and finally done. It is *in doubt*
+//! if an attempt may have stored it. The sequencer decides on the transitions, and states the rules for them.
+
+use super::encoded_batch::{EncodedBatch, Numbers, sequence_after};
+use super::outcome::Outcome;
+use super::window::{MIN_LEN, SendSnapshot};
+use crate::cluster::Ticket;
+use crate::error::Error;
+use crate::slot::BlockSlot;
+use core::num::NonZeroU32;
+
+/// A batch with its delivery state. Its bytes are in the pool.
+#[derive(Clone, Copy)]
+pub(super) struct ProducerBatch {
+    state: ProducerBatchState,
+    pub encoded: EncodedBatch,
+    /// The batch after this one in its queue. Only the pool changes it.
+    pub next: Option<BlockSlot>,
+    partition: Option<NonNegativeI32>,
+    /// The first sequence number in the partition's current epoch. Held-back records continue after the front.
+    sequence: Option<NonNegativeI32>,
+    doubt: DoubtScope,
+    probe: ProbeState,
+    /// How often the broker has refused a probe.
+    refused_probes: u8,
+    /// Whether the batch has just been queued again, so that a backoff has to come first.
+    needs_backoff: bool,
+    /// Whether the delivery timeout has been restarted because the application did not drive the producer.
+    has_restarted_timeout: bool,
+    /// The uptime from which lingering and the delivery timeout count.
+    queued_at: u64,
+    /// The uptime of the first attempt if brokers set the timestamps, and otherwise `CREATE_TIME`.
+    append_time: i64,
+}
+
+/// The `append_time` of a batch whose topic keeps the producer's timestamps.
+const CREATE_TIME: i64 = i64::MIN;
+
+/// After this many refused probes, a batch ends as unknown, because the link cannot carry it for the broker to confirm.
+pub(crate) const MAX_REFUSED_PROBES: u8 = 8;
+
+/// A *probe* consists of the first records of a batch in doubt that may be too large for the link. See rule 7 of the sequencer.
+#[derive(Clone, Copy, PartialEq)]
+enum ProbeState {
+    /// The front may be replaced by a probe.
+    Allowed,
+    /// The front is a probe. The value is the length of the original front, in bytes.
+    For(u32),
+    /// The next attempt sends the whole front, because the broker has answered the front or has refused its probe.
+    RuledOut,
+}
+
+/// Which records of a batch an earlier attempt may have stored.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum DoubtScope {
+    None,
+    Front,
+    /// The batch was split while it was in doubt, so held-back records may be stored too.
+    All,
+    /// No records, even if a response is lost, because the batch's sequence numbers follow a gap.
+    Impossible,
+}
+
+/// An `i32` that is not negative. An `Option` of it is half as large, which saves a microcontroller eight bytes per batch.
+#[derive(Clone, Copy)]
+struct NonNegativeI32(NonZeroU32);
+
+impl NonNegativeI32 {
+    const fn new(value: i32) -> Self {
+        debug_assert!(value >= 0);
+        NonNegativeI32(NonZeroU32::MIN.saturating_add(value as u32))
+    }
+
+    fn get(self) -> i32 {
+        (self.0.get() - 1) as i32
+    }
+}
+
+/// How far a batch has come.
+#[derive(Clone, Copy)]
+enum ProducerBatchState {
+    /// The batch accepts more records, and waits for them until `linger_ms` has passed.
+    Lingering,
+    /// The batch is due, but accepts more records until it is sent.
+    Flushed,
+    /// The batch accepts no more records, and waits to be sent.
+    Closed,
+    InFlight(Ticket, SendSnapshot),
+    /// The broker no longer recognizes the batch, so only the acknowledgement of a later one can confirm it.
+    AwaitingSuccessor,
+    Done(Outcome),
+}
+
+impl ProducerBatch {
+    pub const fn new(encoded: EncodedBatch, queued_at: u64) -> Self {
+        ProducerBatch {
+            state: ProducerBatchState::Lingering,
+            encoded,
+            next: None,
+            partition: None,
+            sequence: None,
+            doubt: DoubtScope::None,
+            probe: ProbeState::Allowed,
+            refused_probes: 0,
+            needs_backoff: false,
+            has_restarted_timeout: false,
+            queued_at,
+            append_time: CREATE_TIME,
+        }
+    }
+
+    /// Adopts the delivery timeout of the batch that this batch's records come from. This batch does not linger, because the
+    /// other batch may be waiting for memory.
+    pub fn continue_from(&mut self, other: &ProducerBatch) {
+        self.state = ProducerBatchState::Flushed;
+        self.queued_at = other.queued_at;
+        self.has_restarted_timeout = other.has_restarted_timeout;
+    }
+
+    /// The partition, unless it depends on metadata that has not arrived.
+    pub fn partition(&self) -> Option<i32> {
+        self.partition.map(NonNegativeI32::get)
+    }
+
+    pub fn set_partition(&mut self, partition: Option<i32>) {
+        self.partition = partition.map(NonNegativeI32::new);
+    }
+
+    // Queued
+
+    pub fn is_open(&self) -> bool {
+        matches!(self.state, ProducerBatchState::Lingering | ProducerBatchState::Flushed)
+    }
+
+    pub fn is_lingering(&self) -> bool {
+        matches!(self.state, ProducerBatchState::Lingering)
+    }
+
+    pub fn is_queued(&self) -> bool {
+        matches!(self.state, ProducerBatchState::Lingering | ProducerBatchState::Flushed | ProducerBatchState::Closed)
+    }
+
+    pub fn flush(&mut self) {
+        if self.is_lingering() {
+            self.state = ProducerBatchState::Flushed;
+        }
+    }
+
+    pub fn close(&mut self) {
+        debug_assert!(self.is_queued());
+        self.state = ProducerBatchState::Closed;
+    }
+
+    /// The uptime from which lingering and the delivery timeout count.
+    pub fn queued_at(&self) -> u64 {
+        self.queued_at
+    }
+
+    /// Restarts the delivery timeout, unless it has been restarted before.
+    pub fn restart_timeout_once(&mut self, now: u64) {
+        if !self.has_restarted_timeout {
+            self.has_restarted_timeout = true;
+            self.queued_at = now;
+            self.flush();
+        }
+    }
+
+    pub fn require_backoff(&mut self) {
+        self.needs_backoff = true;
+    }
+
+    /// Whether a backoff has to start before the next attempt.
+    pub fn needs_backoff(&self) -> bool {
+        self.needs_backoff
+    }
+
+    pub fn on_backoff_started(&mut self) {
+        self.needs_backoff = false;
+    }
+
+    // Sequence numbers
+
+    /// The first sequence number in the partition's current epoch.
+    pub fn sequence(&self) -> Option<i32> {
+        self.sequence.map(NonNegativeI32::get)
+    }
+
+    /// The timestamp from which a broker that stores the front counts the producer's expiry. It is `None` until the batch has
+    /// a sequence number. See `ExpiryClock`.
+    pub fn broker_timestamp(&self) -> Option<i64> {
+        let broker_timestamp =
+            if self.append_time == CREATE_TIME { self.encoded.front.max_timestamp } else { self.append_time };
+        self.sequence.map(|_| broker_timestamp)
+    }
+
+    pub fn set_sequence(&mut self, sequence: i32, append_time: Option<i64>) {
+        debug_assert!(self.sequence.is_none() && !self.is_in_doubt(), "renumbering could duplicate the batch");
+        self.sequence = Some(NonNegativeI32::new(sequence));
+        self.append_time = append_time.unwrap_or(CREATE_TIME);
+    }
+
+    pub fn clear_sequence(&mut self) {
+        self.sequence = None;
+        if self.doubt == DoubtScope::Impossible {
+            self.doubt = DoubtScope::None;
+        }
+    }
+
+    /// Whether an attempt may have stored the batch.
+    pub fn is_in_doubt(&self) -> bool {
+        matches!(self.doubt, DoubtScope::Front | DoubtScope::All)
+    }
+
+    /// Whether the batch is in doubt or in flight.
+    pub fn may_be_stored(&self) -> bool {
+        self.is_in_doubt() || self.ticket().is_some()
+    }
+
+    /// Notes that the numbered batch may have been stored before a restart.
+    pub fn mark_in_doubt(&mut self) {
+        debug_assert!(self.sequence.is_some());
+        self.doubt = self.doubt.max(DoubtScope::Front);
+    }
+
+    /// Whether an attempt with the batch's current sequence numbers is in doubt or in flight.
+    pub fn has_unresolved_attempt(&self) -> bool {
+        self.sequence.is_some() && self.may_be_stored()
+    }
+
+    /// Notes a gap before the batch's sequence numbers. A gap says nothing about a doubt from an earlier epoch.
+    pub fn on_gap_before(&mut self) {
+        if self.has_unresolved_attempt() {
+            self.doubt = DoubtScope::Impossible;
+        }
+    }
+
+    /// Holds back the records beyond `limit`. Every record keeps its sequence number.
+    pub fn split(&mut self, memory: &[u8], limit: usize) {
+        debug_assert!(matches!(self.state, ProducerBatchState::Closed));
+        self.encoded.shorten(memory, limit);
+        if self.is_in_doubt() {
+            self.doubt = DoubtScope::All;
+        }
+    }
+
+    /// Whether the batch is in doubt, exceeds `limit`, and could be replaced by a probe.
+    pub fn needs_probe(&self, limit: usize) -> bool {
+        self.is_in_doubt()
+            && self.encoded.front.len > limit
+            && self.encoded.can_split()
+            && self.probe == ProbeState::Allowed
+    }
+
+    /// Shortens the front to a probe.
+    pub fn start_probe(&mut self, memory: &[u8]) {
+        self.probe = ProbeState::For(u32::try_from(self.encoded.front.len).unwrap_or(u32::MAX));
+        self.encoded.shorten(memory, MIN_LEN);
+    }
+
+    /// Makes the next attempt send the whole front, unless the front is a probe already.
+    pub fn rule_out_probe(&mut self) {
+        if self.probe == ProbeState::Allowed {
+            self.probe = ProbeState::RuledOut;
+        }
+    }
+
+    /// Restores the original front after the broker has refused a probe. Returns `false` if the front is no probe, or if too
+    /// many probes have been refused.
+    pub fn restore_after_probe(&mut self, memory: &[u8]) -> bool {
+        let ProbeState::For(len) = self.probe else { return false };
+        if self.refused_probes == MAX_REFUSED_PROBES {
+            return false;
+        }
+        self.refused_probes += 1;
+        self.probe = ProbeState::RuledOut;
+        self.encoded.extend_front(memory, len as usize);
+        true
+    }
+
+    // In flight
+
+    pub fn ticket(&self) -> Option<Ticket> {
+        if let ProducerBatchState::InFlight(ticket, _) = self.state { Some(ticket) } else { None }
+    }
+
+    pub fn send_snapshot(&self) -> Option<SendSnapshot> {
+        if let ProducerBatchState::InFlight(_, snapshot) = self.state { Some(snapshot) } else { None }
+    }
+
+    pub fn on_sent(&mut self, ticket: Ticket, snapshot: SendSnapshot) {
+        debug_assert!(
+            matches!(self.state, ProducerBatchState::Closed) && self.sequence.is_some(),
+            "the batch should be sealed"
+        );
+        self.state = ProducerBatchState::InFlight(ticket, snapshot);
+        if self.probe == ProbeState::RuledOut {
+            self.probe = ProbeState::Allowed;
+        }
+    }
+
+    pub fn on_stored(&mut self, base_offset: Option<i64>) {
+        debug_assert!(self.ticket().is_some());
+        self.state = ProducerBatchState::Done(Outcome::Stored { base_offset });
+    }
+
+    /// Queues the batch again after an attempt that has certainly not stored it.
+    pub fn on_attempt_refused(&mut self) {
+        debug_assert!(self.ticket().is_some());
+        self.state = ProducerBatchState::Closed;
+    }
+
+    /// Queues the batch again after an attempt that may have stored it.
+    pub fn on_attempt_in_doubt(&mut self) {
+        self.on_attempt_refused();
+        self.doubt = self.doubt.max(DoubtScope::Front);
+    }
+
+    // Awaiting a successor
+
+    /// Whether `next` continues this batch's sequence numbers, and the broker may have stored both, each as a whole.
+    pub fn can_be_confirmed_by(&self, next: &ProducerBatch) -> bool {
+        let is_whole = self.doubt == DoubtScope::Front && self.encoded.held_back == 0;
+        let next_sequence = self.sequence().map(|first| sequence_after(first, self.encoded.record_count()));
+        let is_consecutive = next_sequence.is_some() && next.sequence() == next_sequence;
+        is_whole && is_consecutive && (next.is_stored() || next.is_queued() && next.is_in_doubt())
+    }
+
+    /// Stops repeating the batch. The next one is repeated in its place, within this batch's delivery timeout.
+    pub fn await_successor(&mut self) {
+        debug_assert!(self.is_queued() && self.is_in_doubt());
+        self.state = ProducerBatchState::AwaitingSuccessor;
+    }
+
+    pub fn awaits_successor(&self) -> bool {
+        matches!(self.state, ProducerBatchState::AwaitingSuccessor)
+    }
+
+    /// Makes the delivery timeout end together with the timeout of an earlier batch.
+    pub fn share_timeout(&mut self, earlier: &ProducerBatch) {
+        self.queued_at = earlier.queued_at;
+        self.has_restarted_timeout = earlier.has_restarted_timeout;
+    }
+
+    /// Marks the batch as stored, because the broker has acknowledged a later one. Its offsets stay unknown.
+    pub fn confirm(&mut self) {
+        debug_assert!(self.awaits_successor());
+        self.state = ProducerBatchState::Done(Outcome::Stored { base_offset: None });
+    }
+
+    // Done
+
+    /// Ends the batch as refused, or as unknown if it is in flight or in doubt.
+    pub fn give_up(&mut self, memory: &mut [u8], error: Error) {
+        debug_assert!(self.outcome().is_none(), "a batch has one outcome");
+        if self.ticket().is_some() {
+            self.on_attempt_in_doubt();
+        }
+        if self.doubt == DoubtScope::All {
+            self.encoded.extend_front(memory, usize::MAX);
+        } else if let ProbeState::For(len) = self.probe {
+            self.encoded.extend_front(memory, len as usize);
+        }
+        self.state = ProducerBatchState::Done(if self.is_in_doubt() {
+            Outcome::Unknown(error)
+        } else {
+            Outcome::Refused(error)
+        });
+        self.encoded.seal(memory, &Numbers::NONE);
+    }
+
+    pub fn outcome(&self) -> Option<Outcome> {
+        if let ProducerBatchState::Done(outcome) = self.state { Some(outcome) } else { None }
+    }
+
+    /// Whether all of its records are stored.
+    pub fn is_stored(&self) -> bool {
+        matches!(self.state, ProducerBatchState::Done(Outcome::Stored { .. })) && self.encoded.held_back == 0
+    }
+
+    /// Queues the batch as one that was never sent.
+    pub fn requeue_as_new(&mut self) {
+        self.state = ProducerBatchState::Closed;
+        self.sequence = None;
+        self.doubt = DoubtScope::None;
+        self.probe = ProbeState::Allowed;
+        self.refused_probes = 0;
+    }
+
+    /// Drops the front, which has its outcome, and queues the held-back records.
+    ///
+    /// After a stored front, they keep their sequence numbers and are no longer in doubt. The broker would have refused the
+    /// front if it had stored a longer attempt, and it refuses such an attempt from now on.
+    pub fn queue_held_back(&mut self, memory: &mut [u8]) {
+        let is_stored = matches!(self.outcome(), Some(Outcome::Stored { .. }));
+        let next = self.sequence().filter(|_| is_stored).map(|first| sequence_after(first, self.encoded.front.count));
+        self.requeue_as_new();
+        self.sequence = next.map(NonNegativeI32::new);
+        self.encoded.drop_front(memory);
+    }
+
+    /// Queues the batch again after its outcome. It keeps its sequence numbers, and stays in doubt if it was.
+    pub fn requeue_unchanged(&mut self) {
+        debug_assert!(self.sequence.is_some() && self.ticket().is_none());
+        self.state = ProducerBatchState::Closed;
+        self.needs_backoff = true;
+    }
+
+    /// Gives a requeued batch a new delivery timeout, which starts with a backoff.
+    pub fn restart_after_backoff(&mut self, now: u64) {
+        self.queued_at = now;
+        self.needs_backoff = true;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::window::SendWindow;
+    use super::*;
+    use crate::slot::SocketSlot;
+
+    /// The outcome of a batch that is given up after these attempts. Each says whether it may have stored the batch, or is
+    /// `None` while it is in flight.
+    fn outcome(attempts: &[Option<bool>]) -> Option<Outcome> {
+        let mut batch = ProducerBatch::new(EncodedBatch::new(0), 0);
+        batch.close();
+        batch.set_sequence(0, None);
+        for may_be_stored in attempts {
+            batch.on_sent(Ticket::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
+            match may_be_stored {
+                Some(true) => batch.on_attempt_in_doubt(),
+                Some(false) => batch.on_attempt_refused(),
+                None => {}
+            }
+        }
+        batch.give_up(&mut [0; 100], Error::TimedOut);
+        batch.outcome()
+    }
+
+    #[test]
+    fn a_batch_is_refused_only_if_no_attempt_can_have_stored_it() {
+        let refused = Some(Outcome::Refused(Error::TimedOut));
+        let unknown = Some(Outcome::Unknown(Error::TimedOut));
+        assert_eq!([outcome(&[]), outcome(&[Some(false), Some(false)])], [refused; 2]);
+        assert_eq!([outcome(&[None]), outcome(&[Some(true), Some(false)])], [unknown; 2]);
+    }
+}

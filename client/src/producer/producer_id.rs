@@ -1,0 +1,134 @@
+//! Obtains the producer ID with InitProducerId, and replaces it when a partition can no longer use it.
+//!
+//! All partitions share the ID, but each partition bumps its own epoch, without asking a broker (KIP-360).
+
+use super::encoded_batch::Numbers;
+use crate::cluster::{Brokers, Call, Channel, Refusal, Ticket};
+use crate::error::{Error, ProtocolError};
+use core::task::Poll;
+use kafka_view::messages::init_producer_id::InitProducerIdRequest;
+use kafka_view::{ApiKey, ErrorCode};
+
+const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
+
+/// The current producer ID, and the request for a new one.
+pub(super) struct ProducerIdManager {
+    state: ProducerIdState,
+    call: Call,
+    /// The first epoch that no partition has used with the current ID. `None` means that an evicted partition needs a new ID.
+    first_unused_epoch: Option<i16>,
+}
+
+/// Whether the producer has an ID.
+#[derive(Clone, Copy)]
+enum ProducerIdState {
+    /// The producer needs no ID.
+    NotIdempotent,
+    Wanted,
+    Known(ProducerIdAndEpoch),
+}
+
+/// A producer ID, and the epoch in which a partition starts to use it.
+#[derive(Clone, Copy)]
+pub(super) struct ProducerIdAndEpoch {
+    pub id: i64,
+    pub first_epoch: i16,
+}
+
+impl ProducerIdManager {
+    pub const fn new(is_idempotent: bool) -> Self {
+        ProducerIdManager {
+            state: if is_idempotent { ProducerIdState::Wanted } else { ProducerIdState::NotIdempotent },
+            call: Call::NEW,
+            first_unused_epoch: None,
+        }
+    }
+
+    #[cfg(test)]
+    pub const fn known(id: i64) -> Self {
+        ProducerIdManager {
+            state: ProducerIdState::Known(ProducerIdAndEpoch { id, first_epoch: 0 }),
+            call: Call::NEW,
+            first_unused_epoch: Some(0),
+        }
+    }
+
+    /// The ID to send batches with, unless they have to wait for one. Without idempotence, the ID and the epoch are -1.
+    pub fn current(&self) -> Option<ProducerIdAndEpoch> {
+        match self.state {
+            ProducerIdState::NotIdempotent => Some(ProducerIdAndEpoch { id: -1, first_epoch: -1 }),
+            ProducerIdState::Wanted => None,
+            ProducerIdState::Known(id) => Some(id),
+        }
+    }
+
+    /// Asks for another ID in place of the current one.
+    pub fn discard(&mut self) {
+        if let ProducerIdState::Known(_) = self.state {
+            self.state = ProducerIdState::Wanted;
+        }
+    }
+
+    /// Notes which epoch a batch has used, and whether the batch's partition has repeated a batch in doubt.
+    pub fn on_batch_sent(&mut self, fields: &Numbers, has_repeated: bool) {
+        if self.current().is_some_and(|current| current.id == fields.producer_id) {
+            // The first attempt of a repeated batch may still arrive, and only its partition's `SequenceState` guards against that.
+            let next = fields.epoch.checked_add(1).filter(|_| !has_repeated);
+            self.first_unused_epoch = self.first_unused_epoch.zip(next).map(|(unused, next)| unused.max(next));
+        }
+    }
+
+    /// Makes new partitions start in an epoch that has never been used. A new partition may be one that was evicted, and its
+    /// broker would drop records with used sequence numbers as duplicates.
+    pub fn skip_used_epochs(&mut self) {
+        match (&mut self.state, self.first_unused_epoch) {
+            (ProducerIdState::Known(id), Some(epoch)) => id.first_epoch = epoch,
+            _ => self.discard(),
+        }
+    }
+
+    /// Asks for an ID if one is wanted.
+    pub fn send(&mut self, brokers: &mut Brokers<'_>) {
+        if matches!(self.state, ProducerIdState::Wanted) && self.call.poll_due(&mut brokers.context).is_ready() {
+            self.call.start(send_init_producer_id(brokers));
+        }
+    }
+
+    /// Reads the response, if it has arrived. Returns whether it brought a new ID.
+    pub fn receive(&mut self, brokers: &mut Brokers<'_>) -> bool {
+        let answer = self.call.poll(|ticket| {
+            ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
+                (
+                    response.error_code,
+                    ProducerIdAndEpoch { id: response.producer_id, first_epoch: response.producer_epoch },
+                )
+            })
+        });
+        let Poll::Ready((socket, answer)) = answer else { return false };
+        match answer {
+            Ok((ErrorCode::NONE, id @ ProducerIdAndEpoch { id: 0.., first_epoch: 0.. })) => {
+                info!("the producer ID is {}", id.id);
+                self.state = ProducerIdState::Known(id);
+                self.first_unused_epoch = Some(id.first_epoch);
+                // A producer that uses up its IDs must not ask for them in a busy loop.
+                self.call.back_off(&mut brokers.context);
+                return true;
+            }
+            Ok((ErrorCode::NONE, _)) => {
+                let error = Error::from(ProtocolError::Malformed(API));
+                warn_if!(brokers.take_warning(socket, error), "{}: {}", brokers.describe(socket), error);
+                brokers.context.report(error);
+            }
+            Ok((code, _)) => Refusal::new(API, code).report(brokers, socket),
+            Err(_) => {}
+        }
+        self.call.retry_anywhere(brokers);
+        false
+    }
+}
+
+fn send_init_producer_id(brokers: &mut Brokers<'_>) -> Option<Ticket> {
+    let socket = brokers.any_socket()?;
+    let channel = Channel::open(&mut brokers.links, socket, API, 0..=4)?;
+    channel.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)
+}
