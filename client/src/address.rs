@@ -1,6 +1,6 @@
 //! Broker addresses, and bootstrap lists.
 
-use crate::bytes::decimal;
+use crate::bytes::parse_decimal;
 use core::fmt;
 
 const DEFAULT_PORT: u16 = 9092;
@@ -35,7 +35,7 @@ impl<'a> Address<'a> {
         };
         let port = match after_host {
             [] => DEFAULT_PORT,
-            [b':', digits @ ..] => decimal(digits)?.try_into().ok()?,
+            [b':', digits @ ..] => parse_decimal(digits)?.try_into().ok()?,
             _ => return None,
         };
         if port == 0 || host.is_empty() {

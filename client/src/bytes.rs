@@ -12,7 +12,7 @@ pub(crate) fn copy(to: &mut [u8], from: &[u8]) {
 
 /// Copies the range `from` to the position `to`. The two may overlap. This replaces `copy_within`, which can panic.
 #[inline(never)]
-pub(crate) fn shift(bytes: &mut [u8], from: Range<usize>, to: usize) {
+pub(crate) fn copy_within(bytes: &mut [u8], from: Range<usize>, to: usize) {
     let distance = from.start.abs_diff(to);
     let is_toward_end = to > from.start;
     let mut remaining = from.len();
@@ -41,7 +41,7 @@ pub(crate) fn take<'b>(bytes: &mut &'b mut [u8], len: usize) -> &'b mut [u8] {
 }
 
 /// Parses decimal digits. An empty slice is 0.
-pub(crate) fn decimal(digits: &[u8]) -> Option<u32> {
+pub(crate) fn parse_decimal(digits: &[u8]) -> Option<u32> {
     let mut value = 0u32;
     for digit in digits {
         let digit = char::from(*digit).to_digit(10)?;
@@ -58,14 +58,14 @@ pub(crate) fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
 }
 
 /// Appends to a buffer, and keeps counting when the buffer is full, so that the caller learns the needed length.
-pub(crate) struct Writer<'b> {
+pub(crate) struct SliceWriter<'b> {
     buffer: &'b mut [u8],
     len: usize,
 }
 
-impl<'b> Writer<'b> {
+impl<'b> SliceWriter<'b> {
     pub fn new(buffer: &'b mut [u8]) -> Self {
-        Writer { buffer, len: 0 }
+        SliceWriter { buffer, len: 0 }
     }
 
     /// The number of bytes appended, including those that did not fit.

@@ -30,11 +30,11 @@ mod topics;
 mod warnings;
 
 pub(crate) use backoff::Backoff;
-pub(crate) use broker_error::Refusal;
+pub(crate) use broker_error::BrokerError;
 pub(crate) use brokers::Brokers;
-pub(crate) use connect_queue::Lane;
+pub(crate) use connect_queue::ConnectionKind;
 pub(crate) use context::Context;
-pub(crate) use coordinator::Coordinator;
+pub(crate) use coordinator::CoordinatorFinder;
 pub(crate) use idle_poll::{DEFAULT_IDLE_WAIT_MS, DEFAULT_WAIT_MS};
 pub use memory::Memory;
 #[cfg(test)]
@@ -42,8 +42,8 @@ pub(crate) use memory::with_brokers;
 #[cfg(feature = "alloc")]
 pub(crate) use memory::{on_heap_limits, set_max_sockets};
 pub(crate) use metadata::hash_cluster_id;
-pub(crate) use request::{Arriving, Call, Channel, Ticket, WholeResponse};
+pub(crate) use request::{ArrivingResponse, RequestSender, RetryingRequest, SentRequest, WholeResponse};
 pub use routing::{Route, Target};
-pub(crate) use socket_pool::Links;
+pub(crate) use socket_pool::SocketPool;
 pub use state::Cluster;
-pub(crate) use topics::{Coverage, MAX_NAME_LEN, Partition, TopicState, Topics};
+pub(crate) use topics::{ClientTopicState, MAX_TOPIC_NAME_LEN, PartitionInfo, PartitionScope, TopicCache};

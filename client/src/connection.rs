@@ -15,7 +15,7 @@ mod versions;
 
 pub(crate) use in_flight::MAX_IN_FLIGHT;
 pub use login_failure::LoginFailure;
-pub(crate) use outgoing::{Payload, Splice};
+pub(crate) use outgoing::{Splice, SplicedRecords};
 pub use pipeline::Status;
-pub(crate) use pipeline::{Phase, response_events};
+pub(crate) use pipeline::{ConnectionPhase, response_events};
 pub use state::Connection;

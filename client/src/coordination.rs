@@ -9,4 +9,6 @@ mod offsets;
 pub(crate) use membership::{
     AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent,
 };
-pub(crate) use offsets::{Committed, GroupOffset, Offsets, Outsider, Sender, TOPIC_RECREATED};
+pub(crate) use offsets::{
+    CommittedOffsetLookup, GroupOffset, GroupOffsetManager, OffsetRequestSender, StandaloneConsumer, TOPIC_RECREATED,
+};

@@ -56,7 +56,7 @@ impl Error {
     }
 
     /// Converts the error of a response that is decoded in chunks.
-    pub(crate) fn reading(api: ApiKey, error: &ReadError) -> Self {
+    pub(crate) fn from_read_error(api: ApiKey, error: &ReadError) -> Self {
         match error {
             ReadError::WindowTooSmall { needed } => Resource::Window.needs(*needed),
             _ => ProtocolError::Malformed(api).into(),

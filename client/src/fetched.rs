@@ -34,16 +34,18 @@ mod unreadable;
 
 pub(crate) use aborted_transactions::AbortedTransactions;
 pub use consume_error::{ConsumeError, TopicName};
-pub(crate) use consume_error::{Problem, ResetCause};
-pub(crate) use cursor::{Cursor, CursorChange, Cursors};
-pub(crate) use fetch_request::{BY_ID, FETCH_PARTITION_LEN, FetchSessionFields, Limits, max_fetch_version};
+pub(crate) use consume_error::{PartitionError, ResetCause};
+pub(crate) use cursor::{CursorChange, FetchCursor, FetchCursors};
+pub(crate) use fetch_request::{
+    FETCH_PARTITION_LEN, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, FetchLimits, FetchSessionFields, max_fetch_version,
+};
 pub(crate) use fetch_response::FetchEvent;
-pub(crate) use fetcher::{DEFAULT_WINDOW_LEN, Fetcher, Layout, REQUEST_LEN};
-pub(crate) use heap_decompressor::HeapExtras;
-pub(crate) use link_sizer::{Allowance, INITIAL_LEN};
+pub(crate) use fetcher::{ConsumerBufferLayout, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_OVERHEAD_LEN};
+pub(crate) use heap_decompressor::HeapDecompressor;
+pub(crate) use link_sizer::{INITIAL_FETCH_LEN, LinkFetchSizer};
 pub(crate) use next_error::AssignedBy;
-pub(crate) use offset_results::Answers;
-pub(crate) use progress::Position;
-pub(crate) use selection::{Selection, signed};
+pub(crate) use offset_results::OffsetResults;
+pub(crate) use progress::FetchPosition;
+pub(crate) use selection::{PartitionSelection, saturating_i32};
 pub use streaming::BatchMode;
 pub use unreadable::Unreadable;

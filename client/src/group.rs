@@ -32,7 +32,7 @@ mod state;
 
 pub use crate::consumer::{ConsumeError, Fetched, PartitionStatus, Reset, Start, TopicName, Unreadable};
 #[cfg(feature = "alloc")]
-pub(crate) use config::DEFAULT_COMMIT_MS;
+pub(crate) use config::DEFAULT_AUTO_COMMIT_MS;
 pub use config::GroupConfig;
 pub use event::Event;
 pub use memory::Memory;

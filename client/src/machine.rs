@@ -3,7 +3,7 @@
 //! A client never touches the network. Its caller asks each [`Socket`] for an [`Action`], performs it, and reports the result.
 
 use crate::address::Address;
-use crate::connection::{Connection, Payload, Phase};
+use crate::connection::{Connection, ConnectionPhase, SplicedRecords};
 use crate::error::NetworkError;
 use crate::time::Time;
 use core::fmt;
@@ -43,33 +43,33 @@ pub struct Socket<'a, 'm> {
     /// The broker's address. It is only set while connecting.
     address: Address<'a>,
     /// The records that are spliced into the request being written.
-    payload: Payload<'a>,
+    payload: SplicedRecords<'a>,
 }
 
 impl<'a, 'm> Socket<'a, 'm> {
     /// `address` is only called while the connection has to be connected.
     pub(crate) fn new(connection: &'a mut Connection<'m>, address: impl FnOnce() -> Address<'a>) -> Self {
-        let address = if connection.phase() == Phase::Connecting { address() } else { Address::default() };
-        Socket { connection, address, payload: Payload::default() }
+        let address = if connection.phase() == ConnectionPhase::Connecting { address() } else { Address::default() };
+        Socket { connection, address, payload: SplicedRecords::default() }
     }
 
     /// Adds the records that the latest request refers to.
-    pub(crate) fn with_payload(self, payload: Payload<'a>) -> Self {
+    pub(crate) fn with_payload(self, payload: SplicedRecords<'a>) -> Self {
         Socket { payload, ..self }
     }
 
     /// Whether the connection is past its login, and has not failed.
     #[cfg(feature = "alloc")]
     pub(crate) fn is_logged_in(&self) -> bool {
-        self.connection.phase() == Phase::Ready
+        self.connection.phase() == ConnectionPhase::Ready
     }
 
     /// What to do next, besides reading.
     #[must_use]
     pub fn action(&self) -> Option<Action<'a>> {
         match self.connection.phase() {
-            Phase::Connecting => Some(Action::Connect(self.address)),
-            Phase::Closing => Some(Action::Close),
+            ConnectionPhase::Connecting => Some(Action::Connect(self.address)),
+            ConnectionPhase::Closing => Some(Action::Close),
             _ => self.connection.is_writing().then_some(Action::Write),
         }
     }
@@ -108,7 +108,7 @@ impl<'a, 'm> Socket<'a, 'm> {
     /// Lets a socket with TCP keepalive stay open for longer after the request that it writes at the uptime `now`.
     pub(crate) fn extend_idle_time(&mut self, now: u64) {
         // A re-authentication does not count as use.
-        if self.connection.phase() == Phase::Ready {
+        if self.connection.phase() == ConnectionPhase::Ready {
             let idle_ms = self.connection.config().keepalive_idle_ms();
             self.connection.keep_open_until(now.saturating_add(idle_ms.into()));
         }

@@ -32,9 +32,9 @@ mod window;
 
 pub use config::{Acks, Compression, ProducerConfig};
 pub use delivery::Delivery;
-pub(crate) use encoded_batch::Numbers;
+pub(crate) use encoded_batch::ProducerFields;
 pub use memory::Memory;
-pub(crate) use outbox_producer::{Failure, Fit, OutboxProducer, Reason};
+pub(crate) use outbox_producer::{BatchFailure, BatchFailureReason, BatchSizing, OutboxProducer};
 pub use outcome::{Outcome, ProduceError};
 pub(crate) use producer_batch::MAX_REFUSED_PROBES;
 pub use record::Record;

@@ -8,14 +8,14 @@ mod scram;
 #[cfg(test)]
 mod tests;
 
-use crate::bytes::Writer;
+use crate::bytes::SliceWriter;
 use crate::error::AuthError;
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, string::String};
 use core::fmt;
 pub use exchange::TokenSource;
-pub(crate) use exchange::{Exchange, Step};
 use exchange::{SaslCredentials, SaslRespondFn};
+pub(crate) use exchange::{SaslExchange, SaslProgress};
 
 /// A SASL mechanism with its credentials. `Debug` and `defmt` show only the mechanism.
 #[derive(Clone, Copy)]
@@ -66,10 +66,10 @@ impl<'a> Sasl<'a> {
     /// Writes the answer to the broker's challenge, which is empty for the first message.
     pub(crate) fn respond(
         &self,
-        exchange: &mut Exchange,
+        exchange: &mut SaslExchange,
         challenge: &[u8],
-        out: &mut Writer<'_>,
-    ) -> Result<Step, AuthError> {
+        out: &mut SliceWriter<'_>,
+    ) -> Result<SaslProgress, AuthError> {
         let progress = (self.respond)(&self.credentials, exchange, challenge, out);
         exchange.messages_sent = exchange.messages_sent.saturating_add(1);
         progress

@@ -67,7 +67,7 @@ slots! {
     /// A partition of any of those topics. It is not the partition's index in its topic.
     PartitionSlot;
     /// A block of the producer's pool.
-    BlockSlot;
+    BatchSlot;
 }
 
 /// The first `len` slots. The iterator borrows nothing, so a loop can change the table.

@@ -30,7 +30,7 @@ impl Time {
 pub(crate) const NEVER: u64 = u64::MAX;
 
 /// A call that comes more than this after its deadline shows that the application was away, not that a broker is slow.
-pub(crate) const LATE_MS: u64 = 1000;
+pub(crate) const LATE_CALL_THRESHOLD_MS: u64 = 1000;
 
 /// A duration in milliseconds, rounded up.
 pub(crate) fn millis(duration: Duration) -> u64 {

@@ -53,4 +53,4 @@ macro_rules! trace {
 pub(crate) const IS_TRACING: bool = cfg!(any(feature = "log", feature = "defmt"));
 
 /// How long after a warning the same error is logged only at the level `debug`.
-pub(crate) const QUIET_MS: u64 = 60_000;
+pub(crate) const WARNING_INTERVAL_MS: u64 = 60_000;

@@ -2,7 +2,7 @@
 
 use super::driver::drive;
 use super::network::Network;
-use crate::cluster::{self, Memory, Route, Target, Ticket};
+use crate::cluster::{self, Memory, Route, SentRequest, Target};
 use crate::config::Config;
 use crate::error::Error;
 use crate::slot::{Slot, SocketSlot};
@@ -15,7 +15,7 @@ pub struct Cluster<'m, N> {
     network: N,
     machine: cluster::Cluster<'m>,
     /// The previous request, whose response was lent out or never awaited.
-    previous: Option<Ticket>,
+    previous: Option<SentRequest>,
 }
 
 impl<'m, N: Network> Cluster<'m, N> {
@@ -44,25 +44,27 @@ impl<'m, N: Network> Cluster<'m, N> {
     /// request, or a message does not fit into the memory.
     pub async fn call<R: Request>(&mut self, target: Target<'_>, request: &R) -> Result<R::Response<'_>, Error> {
         let Cluster { network, machine, previous } = self;
-        if let Some(ticket) = previous.take() {
-            ticket.abandon(&mut machine.brokers.links);
+        if let Some(sent_request) = previous.take() {
+            sent_request.abandon(&mut machine.brokers.sockets);
         }
         let deadline = network.now().uptime() + u64::from(machine.brokers.context.config().request_timeout_ms);
         let found = drive(network, &mut Route::new(machine, target), deadline, |route| route.result()).await;
-        let socket = SocketSlot::at(found.ok_or(machine.brokers.context.cause())??);
-        let id = machine.brokers.links[socket].connection.start_call(request)?;
-        let ticket = Ticket::new(socket, id);
-        *previous = Some(ticket);
-        drive(network, machine, NEVER, |machine| machine.brokers.links[socket].connection.has_result(id).then_some(()))
-            .await;
+        let socket = SocketSlot::at(found.ok_or(machine.brokers.context.last_error_or_timeout())??);
+        let id = machine.brokers.sockets[socket].connection.send_in_best_version(request)?;
+        let sent_request = SentRequest::new(socket, id);
+        *previous = Some(sent_request);
+        drive(network, machine, NEVER, |machine| {
+            machine.brokers.sockets[socket].connection.has_result(id).then_some(())
+        })
+        .await;
 
-        let is_lost = ticket.is_over(&machine.brokers.links);
-        let cause = machine.brokers.context.cause();
-        let connection = &mut machine.brokers.links[socket].connection;
+        let is_lost = sent_request.has_ended(&machine.brokers.sockets);
+        let cause = machine.brokers.context.last_error_or_timeout();
+        let connection = &mut machine.brokers.sockets[socket].connection;
         if is_lost {
             return Err(connection.error().unwrap_or(cause));
         }
-        connection.end_call::<R>(id)
+        connection.decode_response_and_throttle::<R>(id)
     }
 
     /// Makes the next call look up its leader again, for example after `NOT_LEADER_OR_FOLLOWER`.

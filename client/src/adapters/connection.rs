@@ -54,7 +54,7 @@ impl<'m, N: Network> Connection<'m, N> {
         if let Some(id) = self.previous.take() {
             self.machine.finish(id);
         }
-        let mut may_reopen = self.machine.phase() != connection::Phase::Connecting;
+        let mut may_reopen = self.machine.phase() != connection::ConnectionPhase::Connecting;
         let check = |machine: &mut connection::Connection<'m>| {
             if machine.is_closed() {
                 match machine.error() {
@@ -77,10 +77,10 @@ impl<'m, N: Network> Connection<'m, N> {
     /// The connection fails, no version suits the request, or a message does not fit into the memory.
     pub async fn call<R: Request>(&mut self, request: &R) -> Result<R::Response<'_>, Error> {
         self.ready().await?;
-        let id = self.machine.start_call(request)?;
+        let id = self.machine.send_in_best_version(request)?;
         self.previous = Some(id);
         drive(&mut self.network, &mut self.machine, NEVER, |machine| machine.has_result(id).then_some(())).await;
-        self.machine.end_call::<R>(id)
+        self.machine.decode_response_and_throttle::<R>(id)
     }
 
     /// Like [`call`](Self::call), for a response of any size. Read its events from the [`window`](Self::window), and
@@ -95,7 +95,7 @@ impl<'m, N: Network> Connection<'m, N> {
         request: &R,
     ) -> Result<ChunkedEvents<R::Response<'static>>, Error> {
         self.ready().await?;
-        let id = self.machine.start_call(request)?;
+        let id = self.machine.send_in_best_version(request)?;
         self.previous = Some(id);
         let check = |machine: &mut connection::Connection<'m>| (machine.status(id) != Status::Pending).then_some(());
         drive(&mut self.network, &mut self.machine, NEVER, check).await;
@@ -116,7 +116,7 @@ impl<'m, N: Network> Connection<'m, N> {
     pub async fn fill(&mut self) -> Result<(), Error> {
         let before = self.window().unread().len();
         let check = |machine: &mut connection::Connection<'m>| {
-            let is_filled = machine.window().unread().len() > before || !machine.awaits_broker();
+            let is_filled = machine.window().unread().len() > before || !machine.is_waiting_for_broker();
             (is_filled || !machine.is_open()).then_some(())
         };
         drive(&mut self.network, &mut self.machine, NEVER, check).await;

@@ -45,7 +45,7 @@ impl<'m, N: Network> Consumer<'m, N> {
         if self.machine.poll_ready().is_pending() {
             self.wait(NEVER).await;
         }
-        self.machine.take()
+        self.machine.deliver_next()
     }
 
     /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
@@ -171,7 +171,7 @@ impl<'m, N: Network> Consumer<'m, N> {
     /// Drives the consumer until a request has its result. The time limit allows for one lost request.
     async fn await_response(&mut self, condition: ConsumerWaitCondition<'m>) -> Result<(), Error> {
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().cause()))
+        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().last_error_or_timeout()))
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the timeout.

@@ -112,7 +112,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
         if !self.has_event() {
             self.wait_for_event(NEVER).await;
         }
-        self.machine.take()
+        self.machine.take_event()
     }
 
     /// Same as [`recv_event`](Self::recv_event), but returns `None` after a time.
@@ -122,7 +122,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// The errors of `recv`.
     pub async fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.has_event() || self.wait_for_event(millis(timeout)).await.is_some() {
-            return self.machine.take().map(Some);
+            return self.machine.take_event().map(Some);
         }
         Ok(None)
     }
@@ -255,7 +255,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     /// Drives the consumer until the condition holds, for at most `timeout_factor` times `request_timeout_ms`.
     async fn await_response(&mut self, timeout_factor: u64, condition: GroupWaitCondition<'m>) -> Result<(), Error> {
         let timeout_ms = timeout_factor * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().cause()))
+        self.run(timeout_ms, condition).await.unwrap_or(Err(self.machine.context().last_error_or_timeout()))
     }
 
     /// Drives the consumer until the condition holds. The future returns `None` after the timeout.

@@ -190,7 +190,7 @@ impl HostServices {
     #[cfg(feature = "log")]
     fn admit_warning(&mut self, text: &str) -> bool {
         let now = self.clock.now().uptime_ms;
-        self.warnings.retain(|(_, at)| now < at + crate::trace::QUIET_MS);
+        self.warnings.retain(|(_, at)| now < at + crate::trace::WARNING_INTERVAL_MS);
         let is_new = self.warnings.iter().all(|(known, _)| known != text);
         if is_new {
             self.warnings.push((text.into(), now));

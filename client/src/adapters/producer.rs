@@ -91,12 +91,14 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     ///
     /// The login fails, or there is no answer within [`request_timeout_ms`](crate::Config::request_timeout_ms).
     pub async fn ready(&mut self) -> Result<(), Error> {
-        self.machine.brokers().refresh();
+        self.machine.brokers().request_metadata_refresh();
         let deadline =
             self.network.now().uptime() + u64::from(self.machine.brokers().context.config().request_timeout_ms);
         match self.run(ProducerWaitCondition::Metadata, deadline).await {
             Err(ProduceError::Client(error)) => Err(error),
-            _ if self.machine.brokers().is_refreshing() => Err(self.machine.brokers().context.cause()),
+            _ if self.machine.brokers().is_refreshing_metadata() => {
+                Err(self.machine.brokers().context.last_error_or_timeout())
+            }
             _ => Ok(()),
         }
     }
@@ -134,7 +136,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     pub async fn send_all<'r>(&mut self, records: impl IntoIterator<Item = Record<'r>>) -> Result<(), ProduceError> {
         let mut now = self.network.now();
         for record in records {
-            let is_queued = !self.machine.is_due(now) && self.machine.send(&record, now).is_ok();
+            let is_queued = !self.machine.is_step_due(now) && self.machine.send(&record, now).is_ok();
             if !is_queued {
                 self.send_record(&record).await?;
                 now = self.network.now();
@@ -206,7 +208,7 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
         mut send: impl FnMut(&mut producer::Producer<'m>, Time) -> Result<(), Error>,
     ) -> Result<(), ProduceError> {
         let mut now = self.network.now();
-        let mut wait = self.machine.is_due(now).then_some((ProducerWaitCondition::Deadline, 0));
+        let mut wait = self.machine.is_step_due(now).then_some((ProducerWaitCondition::Deadline, 0));
         loop {
             if let Some((condition, deadline)) = wait {
                 self.run(condition, deadline).await?;
@@ -222,15 +224,15 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
     /// Drives the producer until the condition holds, there is an error to return, or the deadline has passed.
     async fn run(&mut self, condition: ProducerWaitCondition, deadline: u64) -> Result<(), ProduceError> {
         let Producer { machine, network, reporter } = self;
-        let dequeued = machine.dequeued();
+        let dequeued = machine.dequeued_batch_count();
         let is_flush = matches!(condition, ProducerWaitCondition::Empty);
-        machine.set_awaited(false);
+        machine.set_flush_waiting(false);
         let check = move |machine: &mut producer::Producer<'m>| {
-            machine.set_awaited(is_flush);
+            machine.set_flush_waiting(is_flush);
             reporter.drain_deliveries(machine);
             let is_reached = match condition {
-                ProducerWaitCondition::Metadata => !machine.brokers().is_refreshing(),
-                ProducerWaitCondition::Room => machine.dequeued() != dequeued,
+                ProducerWaitCondition::Metadata => !machine.brokers().is_refreshing_metadata(),
+                ProducerWaitCondition::Room => machine.dequeued_batch_count() != dequeued,
                 ProducerWaitCondition::Empty => machine.is_empty(),
                 ProducerWaitCondition::Deadline => false,
             };
@@ -250,7 +252,8 @@ impl<'m, N: Network, H: FnMut(&mut Delivery<'_, '_>)> Producer<'m, N, H> {
             is_reached.then_some(Ok(()))
         };
         // A flush ends at the delivery timeout. Other calls let a slow connect finish, because later records need it.
-        let io_deadline = move |machine: &producer::Producer<'m>| if is_flush { machine.expires_at() } else { NEVER };
+        let io_deadline =
+            move |machine: &producer::Producer<'m>| if is_flush { machine.last_delivery_deadline() } else { NEVER };
         drive_within(network, machine, deadline, CallPhase::First, io_deadline, check).await.unwrap_or(Ok(()))
     }
 }

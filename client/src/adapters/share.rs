@@ -71,7 +71,11 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// The errors of [`poll`](share::ShareConsumer::poll), or the consumer is closed.
     pub async fn recv(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        if self.wait_for_record(NEVER).await { self.machine.take() } else { Err(Error::from(Invalid::Closed).into()) }
+        if self.wait_for_record(NEVER).await {
+            self.machine.take_record()
+        } else {
+            Err(Error::from(Invalid::Closed).into())
+        }
     }
 
     /// Same as [`recv`](Self::recv), but returns `None` after a time, also during an outage: see `last_error`.
@@ -80,7 +84,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     ///
     /// The errors of `poll`.
     pub async fn recv_timeout(&mut self, timeout: Duration) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        if self.wait_for_record(millis(timeout)).await { self.machine.take().map(Some) } else { Ok(None) }
+        if self.wait_for_record(millis(timeout)).await { self.machine.take_record().map(Some) } else { Ok(None) }
     }
 
     /// Streams a record that is [too large](share::Unreadable::TooLarge) into `sink`, as [`PieceReader`] describes.
@@ -174,7 +178,7 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     /// It ends early if the client has an error that retrying is unlikely to fix, such as a wrong password.
     pub async fn run_for(&mut self, duration: Duration) -> Result<(), Error> {
         self.machine.flush();
-        self.run(millis(duration), |machine| machine.context().has_error()).await;
+        self.run(millis(duration), |machine| machine.context().has_unreported_error()).await;
         self.machine.context().take_error().map_or(Ok(()), Err)
     }
 
@@ -186,7 +190,9 @@ impl<'m, N: Network, H: FnMut(&Acknowledged<'_>)> ShareConsumer<'m, N, H> {
     pub async fn close(&mut self) -> Result<(), Error> {
         self.machine.close();
         let timeout_ms = 2 * u64::from(self.machine.context().config().request_timeout_ms);
-        self.run(timeout_ms, |machine| machine.is_closed()).await.ok_or(self.machine.context().cause())?;
+        self.run(timeout_ms, |machine| machine.is_closed())
+            .await
+            .ok_or(self.machine.context().last_error_or_timeout())?;
         self.failures.take().map_or(Ok(()), Err)
     }
 

@@ -27,7 +27,7 @@ impl<'m, N: Network + Blocking> Consumer<'m, N> {
         if self.0.machine.poll_ready().is_pending() {
             block_on(self.0.wait(NEVER));
         }
-        self.0.machine.take()
+        self.0.machine.deliver_next()
     }
 
     /// Waits for the next record for a time. See [`adapters::Consumer::recv_timeout`].

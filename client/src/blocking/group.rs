@@ -58,13 +58,13 @@ impl<'m, N: Network + Blocking> GroupConsumer<'m, N> {
         if !self.0.has_event() {
             block_on(self.0.wait_for_event(NEVER));
         }
-        self.0.machine.take()
+        self.0.machine.take_event()
     }
 
     /// Waits for the next event for a time. See [`adapters::GroupConsumer::recv_event_timeout`].
     pub fn recv_event_timeout(&mut self, timeout: Duration) -> Result<Option<Event<'_>>, ConsumeError> {
         if self.0.has_event() || block_on(self.0.wait_for_event(millis(timeout))).is_some() {
-            return self.0.machine.take().map(Some);
+            return self.0.machine.take_event().map(Some);
         }
         Ok(None)
     }

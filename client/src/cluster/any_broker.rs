@@ -4,11 +4,11 @@
 //! or the client has to change brokers, it opens an *any-broker connection*. These connections rotate through the known
 //! brokers and the bootstrap list.
 
-use super::connect_queue::{ConnectQueue, ConnectState, Lane};
+use super::connect_queue::{ConnectQueue, ConnectState, ConnectionKind};
 use super::context::Context;
 use super::nodes::{Nodes, SocketPeer};
 use super::pooled_socket::PooledSocket;
-use super::socket_pool::Links;
+use super::socket_pool::SocketPool;
 use crate::config::Config;
 use crate::error::Error;
 use crate::slot::SocketSlot;
@@ -71,7 +71,7 @@ impl AnyBrokerSelector {
     /// The least loaded socket that accepts a request. Ask in every step until there is one.
     pub fn least_loaded_socket(
         &mut self,
-        sockets: &mut Links<'_>,
+        sockets: &mut SocketPool<'_>,
         nodes: &Nodes<'_>,
         context: &mut Context<'_>,
     ) -> Option<SocketSlot> {
@@ -92,7 +92,7 @@ impl AnyBrokerSelector {
             }
             has_eligible_socket = true;
             // A socket with an idle poll is the last resort, because the poll would have to be interrupted.
-            let load = if pooled.has_idle_poll() { usize::MAX - 1 } else { pooled.connection.in_flight() };
+            let load = if pooled.has_idle_poll() { usize::MAX - 1 } else { pooled.connection.in_flight_count() };
             if pooled.is_ready() && load < least_load {
                 least_loaded = Some(socket);
                 least_load = load;
@@ -108,12 +108,12 @@ impl AnyBrokerSelector {
     }
 
     /// Queues for a socket to the next peer, unless that peer is already connected or there is no other peer.
-    fn request_connection(&mut self, sockets: &mut Links<'_>, nodes: &Nodes<'_>, context: &mut Context<'_>) {
+    fn request_connection(&mut self, sockets: &mut SocketPool<'_>, nodes: &Nodes<'_>, context: &mut Context<'_>) {
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, context.config());
         let open_socket = peer.and_then(|peer| open_socket_to_broker(sockets, peer));
         match open_socket {
             None if peer.is_some() => {
-                self.connect_state.wait_for_socket(Lane::Data);
+                self.connect_state.wait_for_socket(ConnectionKind::Data);
                 return;
             }
             Some(socket) if !sockets[socket].is_for_any_broker() => {
@@ -123,22 +123,22 @@ impl AnyBrokerSelector {
             // There is no other broker, or the other broker is silent, so the last used broker has to do.
             _ => self.is_changing_broker = false,
         }
-        context.wake();
+        context.wake_now();
     }
 
     /// Advances the rotation when a socket is free for a new connection. Returns the peer to connect to, if any.
     pub fn start_attempt(
         &mut self,
-        sockets: &Links<'_>,
+        sockets: &SocketPool<'_>,
         nodes: &Nodes<'_>,
         context: &mut Context<'_>,
     ) -> Option<SocketPeer> {
         let config = context.config();
         let (peer, rotation) = self.peek_next_peer(sockets, nodes, config);
         self.rotation = rotation;
-        self.attempt_overdue_at = context.after(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
+        self.attempt_overdue_at = context.time_after_ms(config.connect_timeout_ms.min(config.request_timeout_ms) / 4);
         let peer = peer?;
-        context.wake();
+        context.wake_now();
         // A broker that has got a socket in this step does not need a second one.
         open_socket_to_broker(sockets, peer).is_none().then_some(peer)
     }
@@ -148,7 +148,7 @@ impl AnyBrokerSelector {
     /// The rotation alternates between known brokers and the bootstrap list, so that either can be out of date.
     fn peek_next_peer(
         &self,
-        sockets: &Links<'_>,
+        sockets: &SocketPool<'_>,
         nodes: &Nodes<'_>,
         config: &Config<'_>,
     ) -> (Option<SocketPeer>, usize) {
@@ -159,14 +159,16 @@ impl AnyBrokerSelector {
             let position = rotation / 2;
             let node = if has_known_brokers && rotation % 2 == 1 { nodes.nth_wrapping(position) } else { None };
             let peer = match node {
-                Some((id, _)) => SocketPeer::Node(id, Lane::Data),
+                Some((id, _)) => SocketPeer::Node(id, ConnectionKind::Data),
                 None => SocketPeer::Bootstrap(position.checked_rem(self.bootstrap_len).unwrap_or(0)),
             };
             let should_skip = if self.is_changing_broker {
                 nodes.address(peer, config) == nodes.address(self.last_used_peer, config)
             } else {
                 // The broker has a connection of its own, or is about to get one.
-                node.is_some_and(|(id, state)| state.is_waiting() || sockets.to_node(id, Lane::Data).is_some())
+                node.is_some_and(|(id, state)| {
+                    state.is_waiting() || sockets.find_open_to_node(id, ConnectionKind::Data).is_some()
+                })
             };
             if !should_skip {
                 return (Some(peer), rotation);
@@ -182,7 +184,7 @@ impl AnyBrokerSelector {
     }
 
     /// Sends the next request to another broker than the last used one.
-    pub fn change_broker(&mut self, sockets: &mut Links<'_>, queue: &ConnectQueue) {
+    pub fn change_broker(&mut self, sockets: &mut SocketPool<'_>, queue: &ConnectQueue) {
         if !self.is_changing_broker {
             debug!("asking another broker");
             self.is_changing_broker = true;
@@ -195,7 +197,7 @@ impl AnyBrokerSelector {
     pub fn cancel_broker_change(&mut self, context: &mut Context<'_>) {
         if self.is_changing_broker {
             self.is_changing_broker = false;
-            context.wake();
+            context.wake_now();
         }
     }
 }
@@ -206,9 +208,9 @@ fn is_any_broker_attempt(pooled: &PooledSocket<'_>) -> bool {
 }
 
 /// The open socket to a peer, if the peer is a known broker.
-fn open_socket_to_broker(sockets: &Links<'_>, peer: SocketPeer) -> Option<SocketSlot> {
+fn open_socket_to_broker(sockets: &SocketPool<'_>, peer: SocketPeer) -> Option<SocketSlot> {
     match peer {
-        SocketPeer::Node(id, kind) => sockets.to_node(id, kind),
+        SocketPeer::Node(id, kind) => sockets.find_open_to_node(id, kind),
         SocketPeer::Bootstrap(_) | SocketPeer::Retired => None,
     }
 }
@@ -231,7 +233,7 @@ mod tests {
         let mut nodes = node_storage.nodes();
         let advertised = AdvertisedNode { id: 7, host: "a".into(), port: 9092 };
         nodes.store(&advertised, &TopicCacheStorage::<0, 0>::new().topics()).unwrap();
-        let node = SocketPeer::Node(7, Lane::Data);
+        let node = SocketPeer::Node(7, ConnectionKind::Data);
 
         let mut selector = AnyBrokerSelector::new(2, 0);
         let peers = [(); 2].map(|()| selector.start_attempt(&sockets, &nodes, &mut context).unwrap());

@@ -12,11 +12,11 @@ pub(crate) struct Backoff {
     /// The number of failures since the last reset. Each one doubles the next pause.
     failures: u32,
     /// Like `failures`, but it keeps counting when the pauses start over, so that a slow loop is noticed too. It wraps.
-    rounds: u8,
+    total_failures: u8,
 }
 
 impl Backoff {
-    pub const NONE: Self = Backoff { until: 0, failures: 0, rounds: 0 };
+    pub const NONE: Self = Backoff { until: 0, failures: 0, total_failures: 0 };
 
     /// When the pause ends.
     pub fn until(&self) -> u64 {
@@ -29,7 +29,7 @@ impl Backoff {
 
     /// Whether one more failure shows that repeating the same thing does not help.
     pub fn is_stuck(&self) -> bool {
-        self.rounds % FAILURES_UNTIL_STUCK == FAILURES_UNTIL_STUCK - 1
+        self.total_failures % FAILURES_UNTIL_STUCK == FAILURES_UNTIL_STUCK - 1
     }
 
     /// Counts a failure, and starts the next pause. The pause is never 0, so that a failure cannot cause a busy loop.
@@ -39,7 +39,7 @@ impl Backoff {
         let jitter_ms = random % (pause_ms / 2 + 1);
         self.until = now + u64::from(pause_ms - jitter_ms);
         self.failures = self.failures.wrapping_add(1);
-        self.rounds = self.rounds.wrapping_add(1);
+        self.total_failures = self.total_failures.wrapping_add(1);
     }
 
     /// Lengthens or shortens the current pause.
@@ -48,14 +48,14 @@ impl Backoff {
     }
 
     /// Makes the next pause the shortest one. The current pause is unchanged.
-    pub fn start_over(&mut self) {
+    pub fn reset_failures(&mut self) {
         self.failures = 0;
     }
 
     /// Makes the next pause the shortest one if the latest pause ended more than `quiet_ms` ago.
-    pub fn start_over_after(&mut self, quiet_ms: u64, now: u64) {
+    pub fn reset_failures_after(&mut self, quiet_ms: u64, now: u64) {
         if now > self.until + quiet_ms {
-            self.start_over();
+            self.reset_failures();
         }
     }
 
@@ -88,7 +88,7 @@ mod tests {
     fn a_slow_loop_gets_stuck_too() {
         let mut backoff = Backoff::NONE;
         let stuck: [_; 5] = core::array::from_fn(|_| {
-            backoff.start_over();
+            backoff.reset_failures();
             backoff.extend(0, &Config::new(""), 0);
             backoff.is_stuck()
         });

@@ -7,13 +7,13 @@ use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
 /// An error code, with the API of its response and the action that it calls for.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Refusal {
+pub(crate) struct BrokerError {
     pub api: ApiKey,
     pub code: ErrorCode,
     pub action: ErrorAction,
 }
 
-impl Refusal {
+impl BrokerError {
     /// Classifies a code as the protocol library does, with two exceptions.
     #[inline(always)] // The API is a constant, so a program links only the rules for its own requests.
     pub fn new(api: ApiKey, code: ErrorCode) -> Self {
@@ -27,7 +27,7 @@ impl Refusal {
             (ApiKey::LIST_OFFSETS | ApiKey::SHARE_GROUP_HEARTBEAT, ErrorCode::CORRUPT_MESSAGE) => ErrorAction::GiveUp,
             _ => code.action_for(api),
         };
-        Refusal { api, code, action }
+        BrokerError { api, code, action }
     }
 
     pub fn error(self) -> Error {
@@ -41,27 +41,31 @@ impl Refusal {
     }
 
     /// Logs the error of a whole response.
-    pub fn trace(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
-        warn_if!(brokers.take_warning(socket, self.error()), "{}: {}", brokers.describe(socket), self.error());
+    pub fn log(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
+        warn_if!(brokers.admit_broker_warning(socket, self.error()), "{}: {}", brokers.peer_name(socket), self.error());
     }
 
     /// Logs the error of a partition.
-    pub fn trace_for(self, brokers: &mut Brokers<'_>, socket: SocketSlot, slot: PartitionSlot) {
+    pub fn log_for_partition(self, brokers: &mut Brokers<'_>, socket: SocketSlot, slot: PartitionSlot) {
         let error = self.error();
         warn_if!(
-            brokers.take_warning(socket, error),
+            brokers.admit_broker_warning(socket, error),
             "{}: {} for {}",
-            brokers.describe(socket),
+            brokers.peer_name(socket),
             error,
-            brokers.topics.describe(slot)
+            brokers.topics.partition_name(slot)
         );
     }
 
     /// Logs the error of a whole response, and makes it the last error. The application gets the error if retrying
     /// is unlikely to help.
     pub fn report(self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
-        self.trace(brokers, socket);
-        if self.is_transient() { brokers.context.note(self.error()) } else { brokers.context.report(self.error()) }
+        self.log(brokers, socket);
+        if self.is_transient() {
+            brokers.context.set_last_error(self.error())
+        } else {
+            brokers.context.report_error(self.error())
+        }
     }
 }
 
@@ -72,7 +76,7 @@ mod tests {
     #[test]
     fn whether_a_code_is_transient_depends_on_the_api() {
         let apis = [ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::LIST_OFFSETS, ApiKey::SHARE_GROUP_HEARTBEAT];
-        let is_transient = |code| apis.map(|api| Refusal::new(api, code).is_transient());
+        let is_transient = |code| apis.map(|api| BrokerError::new(api, code).is_transient());
         assert_eq!(is_transient(ErrorCode::UNKNOWN_SERVER_ERROR), [false, true, true, true]);
         assert_eq!(is_transient(ErrorCode::CORRUPT_MESSAGE), [true, false, false, false]);
         assert_eq!(is_transient(ErrorCode::TOPIC_AUTHORIZATION_FAILED), [false; 4]);

@@ -7,12 +7,12 @@ mod diagnostics;
 mod recovery;
 
 use super::any_broker::AnyBrokerSelector;
-use super::connect_queue::{ConnectQueue, Lane};
+use super::connect_queue::{ConnectQueue, ConnectionKind};
 use super::context::Context;
 use super::nodes::{NodeUpdate, Nodes, SocketPeer};
 use super::refresh::RefreshSchedule;
-use super::socket_pool::Links;
-use super::topics::Topics;
+use super::socket_pool::SocketPool;
+use super::topics::TopicCache;
 use super::warnings::WarningLimiter;
 use crate::error::Error;
 use crate::machine::Socket;
@@ -22,8 +22,8 @@ use crate::trace::IS_TRACING;
 /// A client's sockets and metadata, which all of its parts share. It corresponds to Java's `NetworkClient` and `Metadata`.
 pub(crate) struct Brokers<'m> {
     pub context: Context<'m>,
-    pub links: Links<'m>,
-    pub topics: Topics<'m>,
+    pub sockets: SocketPool<'m>,
+    pub topics: TopicCache<'m>,
     pub(super) nodes: Nodes<'m>,
     pub(super) refresh_schedule: RefreshSchedule,
     cluster_id: ClusterIdState,
@@ -55,15 +55,15 @@ enum ClusterIdState {
 impl<'m> Brokers<'m> {
     pub(super) fn new(
         mut context: Context<'m>,
-        sockets: Links<'m>,
-        topics: Topics<'m>,
+        sockets: SocketPool<'m>,
+        topics: TopicCache<'m>,
         nodes: Nodes<'m>,
         bootstrap_len: usize,
     ) -> Self {
         let any_broker = AnyBrokerSelector::new(bootstrap_len, context.random());
         Brokers {
             context,
-            links: sockets,
+            sockets,
             topics,
             nodes,
             refresh_schedule: RefreshSchedule::NEW,
@@ -81,51 +81,51 @@ impl<'m> Brokers<'m> {
     // Sockets. A part has to ask in every step until it gets one.
 
     /// The least loaded socket that accepts a request which any broker can answer.
-    pub fn any_socket(&mut self) -> Option<SocketSlot> {
-        self.any_broker.least_loaded_socket(&mut self.links, &self.nodes, &mut self.context)
+    pub fn least_loaded_socket(&mut self) -> Option<SocketSlot> {
+        self.any_broker.least_loaded_socket(&mut self.sockets, &self.nodes, &mut self.context)
     }
 
     /// A socket that accepts a request for a broker. Asking for a socket interrupts its idle poll.
-    pub fn socket_to(&mut self, node: i32, kind: Lane) -> Option<SocketSlot> {
+    pub fn socket_to(&mut self, node: i32, kind: ConnectionKind) -> Option<SocketSlot> {
         if self.refresh_schedule.is_due(self.context.now()) {
             self.start_refresh();
         }
         // The known brokers are not used until the bootstrap list has confirmed their cluster.
         self.cluster_id()?;
-        let Some(socket) = self.links.to_node(node, kind) else {
+        let Some(socket) = self.sockets.find_open_to_node(node, kind) else {
             self.request_connection(node, kind);
             return None;
         };
-        let was_interrupted = self.links.interrupt(socket);
+        let was_interrupted = self.sockets.interrupt_idle_poll(socket);
         if was_interrupted {
             return None;
         }
-        let pooled = &mut self.links[socket];
+        let pooled = &mut self.sockets[socket];
         pooled.mark_wanted();
         pooled.is_ready().then_some(socket)
     }
 
     /// Puts a broker into the connect queue, or asks for metadata if its address is unknown.
-    fn request_connection(&mut self, node: i32, kind: Lane) {
+    fn request_connection(&mut self, node: i32, kind: ConnectionKind) {
         match self.nodes.connect_state_mut(node) {
             Some(state) => {
                 state.wait_for_socket(kind);
                 self.has_waiting_node = true;
             }
-            None => self.refresh(),
+            None => self.request_metadata_refresh(),
         }
     }
 
     /// Like `socket_to`, for a coordinator. If the leaders leave a socket free, the coordinator gets a connection of its
     /// own, without long polls.
-    pub fn control_socket(&mut self, node: i32) -> Option<SocketSlot> {
-        let kind = if self.has_spare_socket() { Lane::Control } else { Lane::Data };
+    pub fn socket_to_coordinator(&mut self, node: i32) -> Option<SocketSlot> {
+        let kind = if self.has_spare_socket() { ConnectionKind::Control } else { ConnectionKind::Data };
         self.socket_to(node, kind)
     }
 
     /// Whether there are more sockets than leaders.
     pub(super) fn has_spare_socket(&self) -> bool {
-        let max_sockets = self.links.limit();
+        let max_sockets = self.sockets.max_sockets();
         // This saves counting the leaders.
         if self.nodes.len().max(1) < max_sockets {
             return true;
@@ -154,7 +154,7 @@ impl<'m> Brokers<'m> {
 
     /// The view of a socket for the code that performs the I/O.
     pub(super) fn io_socket(&mut self, socket: SocketSlot) -> Socket<'_, 'm> {
-        let pooled = &mut self.links[socket];
+        let pooled = &mut self.sockets[socket];
         if self.context.is_corrupt() {
             pooled.connection.fail(Error::Internal);
         }
@@ -167,8 +167,8 @@ impl<'m> Brokers<'m> {
     // Metadata
 
     /// Asks for new metadata, because the cached metadata lacks something. Many such refreshes lead to another broker.
-    pub fn refresh(&mut self) {
-        if !self.is_refreshing() {
+    pub fn request_metadata_refresh(&mut self) {
+        if !self.is_refreshing_metadata() {
             self.refresh_schedule.on_incomplete_metadata();
         }
         self.start_refresh();
@@ -177,21 +177,21 @@ impl<'m> Brokers<'m> {
     /// Asks for new metadata, without counting the refresh against the broker that supplied the old metadata.
     #[inline(never)]
     pub(super) fn start_refresh(&mut self) {
-        if !self.is_refreshing() {
+        if !self.is_refreshing_metadata() {
             self.refresh_schedule.start();
-            self.context.wake();
+            self.context.wake_now();
         }
     }
 
     /// Asks at once for the leaders of partitions that have just been given slots. The old metadata stays valid.
-    pub fn ask_for_leaders(&mut self) {
-        if !self.is_refreshing() {
+    pub fn request_leaders_of_new_partitions(&mut self) {
+        if !self.is_refreshing_metadata() {
             self.refresh_schedule.repeat_without_backoff();
-            self.context.wake();
+            self.context.wake_now();
         }
     }
 
-    pub fn is_refreshing(&self) -> bool {
+    pub fn is_refreshing_metadata(&self) -> bool {
         self.refresh_schedule.is_running(self.topics.len())
     }
 
@@ -212,7 +212,7 @@ impl<'m> Brokers<'m> {
     }
 
     /// Whether another cluster has replaced the previous one in this step. No request to the previous cluster is in flight.
-    pub fn is_replaced(&self) -> bool {
+    pub fn has_cluster_changed(&self) -> bool {
         self.has_cluster_changed
     }
 
@@ -237,8 +237,8 @@ impl<'m> Brokers<'m> {
         }
         self.cluster_id = ClusterIdState::Known(id);
         self.nodes.remove_unlisted();
-        for socket in self.links.slots() {
-            let pooled = &mut self.links[socket];
+        for socket in self.sockets.slots() {
+            let pooled = &mut self.sockets[socket];
             if matches!(pooled.peer(), SocketPeer::Node(node, _) if !self.nodes.contains(node)) {
                 pooled.retire();
             }
@@ -255,18 +255,18 @@ impl<'m> Brokers<'m> {
             Ok(NodeUpdate::AddressChanged) => true,
             Err(error) => {
                 warn!("broker {} cannot be used: {}", id, error);
-                self.context.report(error);
+                self.context.report_error(error);
                 return;
             }
         };
-        let mut is_connected = self.links.to_node(id, Lane::Data).is_some();
+        let mut is_connected = self.sockets.find_open_to_node(id, ConnectionKind::Data).is_some();
         if is_connected && !has_moved {
             return;
         }
-        let node = SocketPeer::Node(id, Lane::Data);
+        let node = SocketPeer::Node(id, ConnectionKind::Data);
         let config = self.context.config();
-        for socket in self.links.slots() {
-            let pooled = &mut self.links[socket];
+        for socket in self.sockets.slots() {
+            let pooled = &mut self.sockets[socket];
             if !pooled.connection.is_open() {
                 continue;
             }
@@ -284,7 +284,7 @@ impl<'m> Brokers<'m> {
             }
         }
         if is_connected {
-            self.links.reindex_peers();
+            self.sockets.reindex_peers();
         }
     }
 
@@ -298,16 +298,16 @@ impl<'m> Brokers<'m> {
 
     /// Puts a socket into use after its login and the check of its cluster ID.
     pub(super) fn establish(&mut self, socket: SocketSlot) {
-        debug!("connected to {}", self.describe(socket));
-        if self.links[socket].is_for_any_broker() {
-            self.links.release_any_broker_sockets(Some(socket));
+        debug!("connected to {}", self.peer_name(socket));
+        if self.sockets[socket].is_for_any_broker() {
+            self.sockets.release_any_broker_sockets(Some(socket));
         }
-        self.links[socket].establish(self.context.now());
+        self.sockets[socket].establish(self.context.now());
     }
 
     /// Extends the reconnect backoff if a socket has failed, and resets it if the socket has answered a request.
     pub(super) fn process_connection_outcome(&mut self, socket: SocketSlot) {
-        let pooled = &mut self.links[socket];
+        let pooled = &mut self.sockets[socket];
         let Some(outcome) = pooled.connection.take_outcome() else { return };
         if pooled.is_for_any_broker() {
             self.any_broker.on_connection_outcome(&outcome, &mut self.context);
@@ -322,7 +322,7 @@ impl<'m> Brokers<'m> {
         }
         if let Err(error) = outcome {
             self.refresh_schedule.on_connection_failed();
-            self.context.report(error);
+            self.context.report_error(error);
         }
     }
 
@@ -332,12 +332,12 @@ impl<'m> Brokers<'m> {
         if is_broker_waiting {
             is_broker_waiting = self.open_requested_connections();
         }
-        let are_all_sockets_pinned = self.links.end_step(is_broker_waiting, &mut self.context);
+        let are_all_sockets_pinned = self.sockets.end_step(is_broker_waiting, &mut self.context);
         if are_all_sockets_pinned {
             self.any_broker.cancel_broker_change(&mut self.context);
         }
         self.clear_connect_queue();
-        for pooled in self.links.iter() {
+        for pooled in self.sockets.iter() {
             self.context.wake_at(pooled.connection.deadline());
         }
         self.context.next_step_at()
@@ -352,20 +352,20 @@ impl<'m> Brokers<'m> {
             let Some((node, kind, state)) = self.connect_queue.longest_waiting(states, &mut self.context) else {
                 return false;
             };
-            let Some(socket) = self.links.find_closed_or_grow() else { return true };
+            let Some(socket) = self.sockets.find_closed_or_grow() else { return true };
             self.connect_queue.on_socket_granted(state);
             let peer = match node {
                 Some(id) => Some(SocketPeer::Node(id, kind)),
-                None => self.any_broker.start_attempt(&self.links, &self.nodes, &mut self.context),
+                None => self.any_broker.start_attempt(&self.sockets, &self.nodes, &mut self.context),
             };
             let Some(peer) = peer else { continue };
-            let pooled = &mut self.links[socket];
+            let pooled = &mut self.sockets[socket];
             pooled.open(peer);
             if node.is_none() {
                 pooled.use_for_any_broker();
             }
-            self.links.reindex_peers();
-            debug!("socket {:?} connects to {}", socket, self.describe(socket));
+            self.sockets.reindex_peers();
+            debug!("socket {:?} connects to {}", socket, self.peer_name(socket));
         }
     }
 

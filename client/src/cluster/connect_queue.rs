@@ -11,7 +11,7 @@ use crate::error::Error;
 ///
 /// A broker answers a connection's requests in order, so requests that must not wait for a long poll need a second connection.
 #[derive(Clone, Copy, Debug, PartialEq, Hash)]
-pub(crate) enum Lane {
+pub(crate) enum ConnectionKind {
     /// The main connection, which may carry long polls.
     Data,
     /// A connection to a coordinator, without long polls.
@@ -25,7 +25,7 @@ pub(super) struct ConnectState {
     /// The value of [`ConnectQueue::attempts`] after the broker's latest connection attempt.
     last_attempt: u32,
     /// The connection that the broker lacks in this step.
-    waiting_for: Option<Lane>,
+    waiting_for: Option<ConnectionKind>,
 }
 
 impl ConnectState {
@@ -41,7 +41,7 @@ impl ConnectState {
     }
 
     /// Joins the queue for this step. Only the first kind of connection that is asked for counts.
-    pub fn wait_for_socket(&mut self, kind: Lane) {
+    pub fn wait_for_socket(&mut self, kind: ConnectionKind) {
         self.waiting_for = self.waiting_for.or(Some(kind));
     }
 
@@ -74,7 +74,7 @@ impl ConnectQueue {
         &self,
         brokers: impl Iterator<Item = (T, &'s mut ConnectState)>,
         context: &mut Context<'_>,
-    ) -> Option<(T, Lane, &'s mut ConnectState)> {
+    ) -> Option<(T, ConnectionKind, &'s mut ConnectState)> {
         let mut chosen = None;
         let mut longest_wait = 0;
         for (broker, state) in brokers {
@@ -111,7 +111,7 @@ mod tests {
     /// Lets all brokers ask for a socket, and returns the index of the one that gets it.
     fn grant(queue: &mut ConnectQueue, brokers: &mut [ConnectState], context: &mut Context<'_>) -> Option<usize> {
         for state in brokers.iter_mut() {
-            state.wait_for_socket(Lane::Data);
+            state.wait_for_socket(ConnectionKind::Data);
         }
         let (index, _, state) = queue.longest_waiting(brokers.iter_mut().enumerate(), context)?;
         queue.on_socket_granted(state);

@@ -49,7 +49,7 @@ impl<'m> Context<'m> {
     }
 
     /// The time `ms` from now.
-    pub fn after(&self, ms: u32) -> u64 {
+    pub fn time_after_ms(&self, ms: u32) -> u64 {
         self.now + u64::from(ms)
     }
 
@@ -60,7 +60,7 @@ impl<'m> Context<'m> {
     }
 
     /// Asks for another step at once.
-    pub fn wake(&mut self) {
+    pub fn wake_now(&mut self) {
         self.wake_at = 0;
     }
 
@@ -91,13 +91,13 @@ impl<'m> Context<'m> {
     }
 
     /// Sets the last error. The caller retries, or tells the application in another way.
-    pub fn note(&mut self, error: Error) {
+    pub fn set_last_error(&mut self, error: Error) {
         self.last_error = Some(error);
     }
 
     /// Sets the last error, and also keeps the error for the application if retrying is unlikely to fix it.
-    pub fn report(&mut self, error: Error) {
-        self.note(error);
+    pub fn report_error(&mut self, error: Error) {
+        self.set_last_error(error);
         if !error.is_retriable() {
             self.unreported_error = Some(error);
         }
@@ -118,7 +118,7 @@ impl<'m> Context<'m> {
     }
 
     /// Whether [`take_error`](Self::take_error) would return an error.
-    pub fn has_error(&self) -> bool {
+    pub fn has_unreported_error(&self) -> bool {
         self.unreported_error.is_some() || self.is_corrupt()
     }
 
@@ -137,7 +137,7 @@ impl<'m> Context<'m> {
 
     /// The best explanation for a lost request or a missed deadline: the last error, or else a timeout.
     #[inline(never)]
-    pub fn cause(&self) -> Error {
+    pub fn last_error_or_timeout(&self) -> Error {
         self.last_error.unwrap_or(Error::TimedOut)
     }
 }
@@ -162,15 +162,15 @@ mod tests {
         let mut context = Context::at(10);
         assert_eq!([30, 10, 20].map(|time| context.poll_timer(time).is_ready()), [false, true, false]);
         assert_eq!(context.next_step_at(), 20);
-        context.wake();
+        context.wake_now();
         assert_eq!(context.next_step_at(), 10);
     }
 
     #[test]
     fn an_outage_does_not_hide_a_wrong_password() {
         let mut context = Context::at(0);
-        context.report(AuthError::Rejected.into());
-        context.report(Error::TimedOut);
+        context.report_error(AuthError::Rejected.into());
+        context.report_error(Error::TimedOut);
         assert_eq!(context.take_error(), Some(AuthError::Rejected.into()));
         assert_eq!(context.take_error(), None);
         assert_eq!(context.last_error(), Some(Error::TimedOut));

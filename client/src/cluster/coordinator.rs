@@ -3,11 +3,11 @@
 //! This is not a part of `Cluster`, so that a producer does not link it.
 
 use super::backoff::FAILURES_UNTIL_STUCK;
-use super::broker_error::Refusal;
+use super::broker_error::BrokerError;
 use super::brokers::Brokers;
-use super::connect_queue::Lane;
+use super::connect_queue::ConnectionKind;
 use super::nodes::AdvertisedNode;
-use super::request::{Call, Channel, Ticket};
+use super::request::{RequestSender, RetryingRequest, SentRequest};
 use core::task::Poll;
 use kafka_view::messages::find_coordinator::FindCoordinatorRequest;
 use kafka_view::{ApiKey, ErrorCode};
@@ -16,30 +16,35 @@ const API: ApiKey = ApiKey::FIND_COORDINATOR;
 
 /// The coordinator of one group, or the search for it.
 #[derive(Debug)]
-pub(crate) struct Coordinator {
-    node: Option<i32>,
+pub(crate) struct CoordinatorFinder {
+    find_node: Option<i32>,
     /// The number of `NOT_COORDINATOR` errors. It wraps.
-    denials: u8,
-    call: Call,
+    not_coordinator_errors: u8,
+    request: RetryingRequest,
     /// When the coordinator's reconnect backoff ended, at the time that the coordinator was found. A later end means that
     /// a connection has failed since.
     node_backoff_until: u64,
 }
 
-impl Coordinator {
-    pub const NEW: Self = Coordinator { node: None, denials: 0, call: Call::NEW, node_backoff_until: 0 };
+impl CoordinatorFinder {
+    pub const NEW: Self = CoordinatorFinder {
+        find_node: None,
+        not_coordinator_errors: 0,
+        request: RetryingRequest::NEW,
+        node_backoff_until: 0,
+    };
 
     /// The coordinator's node ID. Call this in every step until the ID is known.
-    pub fn node(&mut self, brokers: &mut Brokers<'_>, group: &str) -> Option<i32> {
+    pub fn find_node(&mut self, brokers: &mut Brokers<'_>, group: &str) -> Option<i32> {
         self.receive(brokers);
-        if self.node.is_some_and(|id| self.has_failed_or_left(brokers, id)) {
-            self.node = None;
+        if self.find_node.is_some_and(|id| self.has_failed_or_left(brokers, id)) {
+            self.find_node = None;
         }
-        if self.node.is_none() && self.call.poll_due(&mut brokers.context).is_ready() {
-            let ticket = send_request(brokers, group);
-            self.call.start(ticket);
+        if self.find_node.is_none() && self.request.poll_can_send(&mut brokers.context).is_ready() {
+            let sent_request = send_request(brokers, group);
+            self.request.start_attempt(sent_request);
         }
-        self.node
+        self.find_node
     }
 
     /// Whether the coordinator has had a failed connection since it was found, or has left the metadata.
@@ -48,32 +53,34 @@ impl Coordinator {
     }
 
     /// Whether a request is in flight. Its response blocks the socket until [`node`](Self::node) reads it.
-    pub fn is_asking(&self) -> bool {
-        self.call.ticket().is_some()
+    pub fn has_request_in_flight(&self) -> bool {
+        self.request.sent_request().is_some()
     }
 
     pub fn abandon(&mut self, brokers: &mut Brokers<'_>) {
-        self.call.abandon(&mut brokers.links);
+        self.request.abandon(&mut brokers.sockets);
     }
 
     /// Forgets the coordinator, because it has answered with `code`. Repeated `NOT_COORDINATOR` errors also replace the
     /// connection, which may lead to another broker.
-    pub fn forget(&mut self, brokers: &mut Brokers<'_>, code: ErrorCode) {
-        let Some(node) = self.node.take() else { return };
-        brokers.context.wake_at(self.call.backoff().until());
+    pub fn mark_unknown(&mut self, brokers: &mut Brokers<'_>, code: ErrorCode) {
+        let Some(node) = self.find_node.take() else { return };
+        brokers.context.wake_at(self.request.backoff().until());
         if code == ErrorCode::NOT_COORDINATOR {
-            self.denials = self.denials.wrapping_add(1);
-            if self.denials % FAILURES_UNTIL_STUCK == 0 {
-                let sockets = &mut brokers.links;
-                let socket = sockets.to_node(node, Lane::Control).or(sockets.to_node(node, Lane::Data));
+            self.not_coordinator_errors = self.not_coordinator_errors.wrapping_add(1);
+            if self.not_coordinator_errors % FAILURES_UNTIL_STUCK == 0 {
+                let sockets = &mut brokers.sockets;
+                let socket = sockets
+                    .find_open_to_node(node, ConnectionKind::Control)
+                    .or(sockets.find_open_to_node(node, ConnectionKind::Data));
                 sockets.reconnect(socket);
             }
         }
     }
 
     fn receive(&mut self, brokers: &mut Brokers<'_>) {
-        let result = self.call.poll(|ticket| {
-            ticket.poll_whole::<FindCoordinatorRequest<'_>, _>(brokers, |response, tables| {
+        let result = self.request.poll_attempt(|sent_request| {
+            sent_request.poll_whole_response::<FindCoordinatorRequest<'_>, _>(brokers, |response, tables| {
                 let id = response.node_id;
                 if !response.error_code.is_ok() {
                     return Err(response.error_code);
@@ -89,28 +96,28 @@ impl Coordinator {
             Ok(Ok((id, stored))) => {
                 info!("broker {} coordinates the group", id);
                 brokers.on_node_stored(id, stored);
-                self.node = Some(id);
+                self.find_node = Some(id);
                 self.node_backoff_until = brokers.reconnect_backoff_until(id).unwrap_or(0);
             }
-            Ok(Err(code)) => Refusal::new(API, code).report(brokers, socket),
+            Ok(Err(code)) => BrokerError::new(API, code).report(brokers, socket),
             // The failed connection reports its own error.
             Err(_) => {}
         }
         // Even a success backs off, because the broker that it names may deny being the coordinator.
         let context = &brokers.context;
-        self.call.backoff().start_over_after(context.config().request_timeout_ms.into(), context.now());
-        self.call.retry_anywhere(brokers);
+        self.request.backoff().reset_failures_after(context.config().request_timeout_ms.into(), context.now());
+        self.request.back_off_or_change_broker(brokers);
     }
 }
 
-fn send_request(brokers: &mut Brokers<'_>, group: &str) -> Option<Ticket> {
+fn send_request(brokers: &mut Brokers<'_>, group: &str) -> Option<SentRequest> {
     // The cluster ID has to come from the bootstrap list, not from the coordinator's address.
     if brokers.cluster_id().is_none() {
         brokers.start_refresh();
         return None;
     }
-    let socket = brokers.any_socket()?;
+    let socket = brokers.least_loaded_socket()?;
     let request = FindCoordinatorRequest { key: group.into(), ..Default::default() };
-    let sender = Channel::open(&mut brokers.links, socket, API, 0..=3)?;
-    sender.send(&mut brokers.links, &request, 0)
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, API, 0..=3)?;
+    sender.send(&mut brokers.sockets, &request, 0)
 }

@@ -4,8 +4,8 @@
 //! therefore *interrupts* the poll by closing the connection. That costs a login, so only a quiet connection gets idle polls.
 
 use super::brokers::Brokers;
-use super::request::Ticket;
-use super::socket_pool::Links;
+use super::request::SentRequest;
+use super::socket_pool::SocketPool;
 use crate::slot::SocketSlot;
 
 /// The default of the consumers' `max_wait_ms`.
@@ -21,18 +21,18 @@ const QUIET_PERIOD_AFTER_INTERRUPT_MS: u64 = 60_000;
 impl Brokers<'_> {
     /// Caps `idle_wait_ms`. An idle poll has the timeout of a normal poll, so its response has to arrive well before
     /// that timeout.
-    pub fn idle_wait_ms(&self, idle_wait_ms: u32) -> u32 {
+    pub fn capped_idle_wait_ms(&self, idle_wait_ms: u32) -> u32 {
         idle_wait_ms.min(self.context.config().request_timeout_ms / 3 * 2)
     }
 
     /// The wait of an idle poll, if the socket is ready for one.
     ///
     /// A client that `has_group` also needs a spare socket, because requests to the coordinator would interrupt the poll.
-    pub fn idle_wait_if_ready(&self, socket: SocketSlot, idle_wait_ms: u32, has_group: bool) -> Option<u32> {
-        let pooled = &self.links[socket];
-        let wait_ms = self.idle_wait_ms(idle_wait_ms);
+    pub fn idle_poll_wait_ms(&self, socket: SocketSlot, idle_wait_ms: u32, has_group: bool) -> Option<u32> {
+        let pooled = &self.sockets[socket];
+        let wait_ms = self.capped_idle_wait_ms(idle_wait_ms);
         let quiet_period_ms =
-            if self.links.has_interrupted_idle_poll() { QUIET_PERIOD_AFTER_INTERRUPT_MS } else { QUIET_PERIOD_MS };
+            if self.sockets.has_interrupted_idle_poll() { QUIET_PERIOD_AFTER_INTERRUPT_MS } else { QUIET_PERIOD_MS };
         let is_quiet = pooled.connection.was_poll_empty()
             && pooled.connection.is_idle()
             && pooled.quiet_since() + quiet_period_ms <= self.context.now();
@@ -40,14 +40,14 @@ impl Brokers<'_> {
         if !is_quiet || !is_worthwhile {
             return None;
         }
-        let would_be_interrupted = self.is_refreshing() || (has_group && !self.has_spare_socket());
+        let would_be_interrupted = self.is_refreshing_metadata() || (has_group && !self.has_spare_socket());
         (!would_be_interrupted).then_some(wait_ms)
     }
 }
 
-impl Ticket {
+impl SentRequest {
     /// Marks this request as an idle poll, which other requests may interrupt.
-    pub fn mark_idle(self, sockets: &mut Links<'_>) {
+    pub fn mark_as_idle_poll(self, sockets: &mut SocketPool<'_>) {
         sockets[self.socket()].set_idle_poll(self.correlation_id());
     }
 }

@@ -6,7 +6,7 @@
 use super::brokers::Brokers;
 use super::nodes::{AdvertisedNode, SocketPeer};
 use super::pooled_socket::PooledSocket;
-use super::request::{Call, Channel, Ticket};
+use super::request::{RequestSender, RetryingRequest, SentRequest};
 use crate::error::{Error, ProtocolError};
 use crate::platform::SIZES;
 use crate::slot::{SocketSlot, TopicSlot};
@@ -30,7 +30,7 @@ const MAX_STALE_REFRESHES: u8 = 16;
 
 /// Keeps the metadata up to date, like the Java class of the same name.
 pub(super) struct MetadataUpdater {
-    request: Call,
+    request: RetryingRequest,
     /// The number of topics that are up to date once the request in flight has succeeded.
     requested_topics: usize,
     reader: MetadataReader,
@@ -56,7 +56,7 @@ enum MetadataPurpose {
 
 impl MetadataUpdater {
     pub const NEW: Self = MetadataUpdater {
-        request: Call::NEW,
+        request: RetryingRequest::NEW,
         requested_topics: 0,
         reader: MetadataReader { current_topic: None, has_stale_epoch: false, stale_refreshes: 0 },
     };
@@ -68,7 +68,8 @@ impl MetadataUpdater {
     }
 
     fn receive_refresh(&mut self, brokers: &mut Brokers<'_>) {
-        let response = self.request.poll(|ticket| self.reader.poll(brokers, ticket, MetadataPurpose::Refresh));
+        let response =
+            self.request.poll_attempt(|sent_request| self.reader.poll(brokers, sent_request, MetadataPurpose::Refresh));
         let Poll::Ready((_, has_succeeded)) = response else { return };
         if !has_succeeded {
             brokers.refresh_schedule.on_request_failed();
@@ -85,42 +86,42 @@ impl MetadataUpdater {
     }
 
     fn send_refresh(&mut self, brokers: &mut Brokers<'_>) {
-        if self.request.ticket().is_some() || !brokers.is_refreshing() {
+        if self.request.sent_request().is_some() || !brokers.is_refreshing_metadata() {
             return;
         }
         // Only the first request of a refresh waits for the backoff. Its other requests, and those for new topics, do not.
-        if brokers.refresh_schedule.is_starting() && self.request.poll_due(&mut brokers.context).is_pending() {
+        if brokers.refresh_schedule.is_starting() && self.request.poll_can_send(&mut brokers.context).is_pending() {
             return;
         }
-        let Some(socket) = brokers.any_socket() else { return };
+        let Some(socket) = brokers.least_loaded_socket() else { return };
         self.requested_topics = brokers.refresh_schedule.refreshed_topics();
-        let ticket = send_request(brokers, socket, &mut self.requested_topics);
-        self.request.start(ticket);
+        let sent_request = send_request(brokers, socket, &mut self.requested_topics);
+        self.request.start_attempt(sent_request);
     }
 
     /// Asks a new connection for its cluster ID, because its address may have passed to another cluster since the client
     /// learned the address. Ready once the ID has matched.
     pub fn poll_cluster_id_check(&mut self, brokers: &mut Brokers<'_>, socket: SocketSlot) -> Poll<()> {
-        let ticket = match Ticket::oldest(&brokers.links, socket, API) {
-            Some((ticket, _)) => Some(ticket),
+        let sent_request = match SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
+            Some((sent_request, _)) => Some(sent_request),
             None => {
                 // The request starts after the last topic, so it lists none.
                 let mut next_topic = brokers.topics.len();
                 send_request(brokers, socket, &mut next_topic)
             }
         };
-        let Some(ticket) = ticket else { return Poll::Pending };
-        let has_matched = ready!(self.reader.poll(brokers, ticket, MetadataPurpose::ClusterIdCheck));
+        let Some(sent_request) = sent_request else { return Poll::Pending };
+        let has_matched = ready!(self.reader.poll(brokers, sent_request, MetadataPurpose::ClusterIdCheck));
         if has_matched { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
 /// Asks for as many topics as fit into one request, starting at the index `next_topic`, and advances `next_topic` past them.
-fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut usize) -> Option<Ticket> {
-    if !brokers.links[socket].connection.is_ready() {
+fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut usize) -> Option<SentRequest> {
+    if !brokers.sockets[socket].connection.is_ready() {
         return None;
     }
-    let sender = Channel::open(&mut brokers.links, socket, API, 4..=13)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, API, 4..=13)?;
     let config = brokers.context.config();
     let mut topics = [MetadataRequestTopic::default(); SIZES.topics_per_request];
     let mut count = 0;
@@ -142,17 +143,17 @@ fn send_request(brokers: &mut Brokers<'_>, socket: SocketSlot, next_topic: &mut 
         allow_auto_topic_creation: config.create_topics,
         ..MetadataRequest::new(topics.get(..count)?)
     };
-    sender.send(&mut brokers.links, &request, 0)
+    sender.send(&mut brokers.sockets, &request, 0)
 }
 
 impl MetadataReader {
     /// Reads what has arrived. The result is whether the response was complete, and came from the client's cluster.
-    fn poll(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, purpose: MetadataPurpose) -> Poll<bool> {
-        let socket = ticket.socket();
-        let result = ready!(ticket.poll(brokers, |brokers, response| {
-            brokers.links[socket].begin_metadata_response(response.version, response.len);
-            let result = ready!(self.read_parts(brokers, ticket, purpose));
-            brokers.links[socket].end_metadata_response();
+    fn poll(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest, purpose: MetadataPurpose) -> Poll<bool> {
+        let socket = sent_request.socket();
+        let result = ready!(sent_request.poll_response(brokers, |brokers, response| {
+            brokers.sockets[socket].begin_metadata_response(response.version, response.len);
+            let result = ready!(self.read_parts(brokers, sent_request, purpose));
+            brokers.sockets[socket].end_metadata_response();
             if let Err(error) = result {
                 rebootstrap_if_needed(brokers, socket, purpose, error);
             }
@@ -165,16 +166,16 @@ impl MetadataReader {
     fn read_parts(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
         purpose: MetadataPurpose,
     ) -> Poll<Result<(), Error>> {
-        let socket = ticket.socket();
+        let socket = sent_request.socket();
         let is_refresh = purpose == MetadataPurpose::Refresh;
         if is_refresh {
             brokers.on_metadata_arriving();
         }
         loop {
-            let pooled = &mut brokers.links[socket];
+            let pooled = &mut brokers.sockets[socket];
             // A broker that is starting may know no brokers, and then the rest of its response is not trusted.
             let has_brokers = pooled.has_listed_brokers();
             let (decoder, window) = pooled.metadata_decoder().ok_or(MALFORMED)?;
@@ -184,7 +185,7 @@ impl MetadataReader {
                     let code = part.error_code().unwrap_or_default();
                     let cluster_id = part.cluster_id().filter(|_| has_brokers);
                     let cluster_id = cluster_id.map(|id| hash_cluster_id(id.unwrap_or_default()));
-                    ticket.throttle(brokers, throttle_time_ms);
+                    sent_request.apply_throttle(brokers, throttle_time_ms);
                     if !code.is_ok() {
                         return Poll::Ready(Err(Error::Broker(API, code)));
                     }
@@ -204,11 +205,11 @@ impl MetadataReader {
                         let result = brokers.nodes.store(&advertised, &brokers.topics);
                         brokers.on_node_stored(id, result);
                     }
-                    brokers.links[socket].on_broker_listed();
+                    brokers.sockets[socket].on_broker_listed();
                 }
                 Ok((Next::Event(Event::MetadataResponseTopic(part)), _)) if part.is_start() => {
                     let name = part.name().flatten().filter(|_| is_refresh && has_brokers);
-                    let topic = name.and_then(|name| brokers.topics.find(name.as_bytes()));
+                    let topic = name.and_then(|name| brokers.topics.find_by_name(name.as_bytes()));
                     // The client may have stopped using the topic since its request.
                     self.current_topic = topic.filter(|topic| !brokers.topics.is_retired(*topic));
                     if let (Some(code), Some(id), Some(count)) = (part.error_code(), part.topic_id(), part.partitions())
@@ -226,7 +227,7 @@ impl MetadataReader {
                 Ok((Next::More, _)) => return Poll::Pending,
                 Ok((Next::End, _)) => return Poll::Ready(if has_brokers { Ok(()) } else { Err(MALFORMED) }),
                 Ok(_) => {}
-                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+                Err(error) => return Poll::Ready(Err(Error::from_read_error(API, error))),
             }
         }
     }
@@ -236,7 +237,7 @@ impl MetadataReader {
         let Some(topic) = self.current_topic else { return };
         brokers.topics.update_topic(topic, code, id, partition_count);
         if let Some(error) = brokers.topics.error(topic) {
-            warn_if!(brokers.take_topic_warning(topic, error), "topic {}: {}", brokers.topics.name(topic), error);
+            warn_if!(brokers.admit_topic_warning(topic, error), "topic {}: {}", brokers.topics.name(topic), error);
         }
     }
 
@@ -257,7 +258,7 @@ impl MetadataReader {
                 debug!(
                     "ignoring leader epoch {} of {}, which is older than {}",
                     epoch,
-                    brokers.topics.describe(slot),
+                    brokers.topics.partition_name(slot),
                     cached.leader_epoch
                 );
                 self.has_stale_epoch = true;
@@ -266,7 +267,11 @@ impl MetadataReader {
         }
         if leader < 0 {
             let error = Error::Broker(API, ErrorCode::LEADER_NOT_AVAILABLE);
-            warn_if!(brokers.take_topic_warning(topic, error), "{} has no leader", brokers.topics.describe(slot));
+            warn_if!(
+                brokers.admit_topic_warning(topic, error),
+                "{} has no leader",
+                brokers.topics.partition_name(slot)
+            );
         }
         brokers.topics.set_leader(slot, leader, epoch);
     }
@@ -294,16 +299,16 @@ fn rebootstrap_if_needed(brokers: &mut Brokers<'_>, socket: SocketSlot, purpose:
         Error::Broker(_, ErrorCode::REBOOTSTRAP_REQUIRED) => true,
         OTHER_CLUSTER if purpose == MetadataPurpose::Refresh => true,
         OTHER_CLUSTER => {
-            let is_bootstrap_server = matches!(brokers.links[socket].peer(), SocketPeer::Bootstrap(_));
-            is_bootstrap_server && !brokers.links.iter().any(is_connected_to_own_cluster)
+            let is_bootstrap_server = matches!(brokers.sockets[socket].peer(), SocketPeer::Bootstrap(_));
+            is_bootstrap_server && !brokers.sockets.iter().any(is_connected_to_own_cluster)
         }
         _ => false,
     };
     if is_needed {
         warn_if!(
-            brokers.take_warning(socket, error),
+            brokers.admit_broker_warning(socket, error),
             "{}: {}; starting again from the bootstrap list",
-            brokers.describe(socket),
+            brokers.peer_name(socket),
             error
         );
         brokers.rebootstrap(error);

@@ -3,9 +3,9 @@
 //! The table may be smaller than the cluster. Then the brokers that the client needs, which are its leaders and its latest
 //! coordinator or explicit target, replace the others.
 
-use super::connect_queue::{ConnectState, Lane};
+use super::connect_queue::{ConnectState, ConnectionKind};
 use super::lookup::{Lookup, LookupStorage};
-use super::topics::Topics;
+use super::topics::TopicCache;
 use crate::address::Address;
 use crate::config::Config;
 use crate::error::{Error, Resource};
@@ -46,7 +46,7 @@ pub(super) enum SocketPeer {
     /// The entry of the bootstrap list with this index.
     Bootstrap(usize),
     /// The broker with this node ID.
-    Node(i32, Lane),
+    Node(i32, ConnectionKind),
     /// The socket no longer counts as a connection to its broker. It finishes its requests, and then closes.
     Retired,
 }
@@ -156,7 +156,11 @@ impl Nodes<'_> {
     /// Stores a broker if there is room, or if the broker is needed and can replace one that is not.
     ///
     /// A response lists brokers before leaders. So in a cluster larger than the table, a new leader takes two refreshes.
-    pub(super) fn store(&mut self, advertised: &AdvertisedNode<'_>, topics: &Topics<'_>) -> Result<NodeUpdate, Error> {
+    pub(super) fn store(
+        &mut self,
+        advertised: &AdvertisedNode<'_>,
+        topics: &TopicCache<'_>,
+    ) -> Result<NodeUpdate, Error> {
         let AdvertisedNode { id, host, port } = *advertised;
         let Ok(port) = u16::try_from(port) else { return Ok(NodeUpdate::Skipped) };
         if id < 0 {
@@ -185,7 +189,7 @@ impl Nodes<'_> {
     }
 
     /// Finds a row for a new broker. In a full table, a needed broker gets the row of an unneeded one, and others get `None`.
-    fn allocate_row(&mut self, id: i32, topics: &Topics<'_>) -> Result<Option<usize>, Error> {
+    fn allocate_row(&mut self, id: i32, topics: &TopicCache<'_>) -> Result<Option<usize>, Error> {
         let old_len = self.len();
         if self.nodes.push(KnownNode::UNUSED).is_ok() {
             return Ok(Some(old_len));
@@ -299,8 +303,9 @@ mod tests {
 
     #[test]
     fn a_host_name_cannot_forge_a_line_of_the_log() {
-        let name =
-            |host| PeerName { peer: SocketPeer::Node(1, Lane::Data), address: Address { host, port: 2 } }.to_string();
+        let name = |host| {
+            PeerName { peer: SocketPeer::Node(1, ConnectionKind::Data), address: Address { host, port: 2 } }.to_string()
+        };
         assert_eq!([name("a.b"), name("a\nb")], ["broker 1 at a.b:2", r#"broker 1 at "a\nb":2"#]);
     }
 }

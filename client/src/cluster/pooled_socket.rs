@@ -1,7 +1,7 @@
 //! One socket of a cluster: its connection, the broker that it leads to, and whether another broker may have it.
 
 use super::nodes::SocketPeer;
-use crate::connection::{Connection, Phase, Status, response_events};
+use crate::connection::{Connection, ConnectionPhase, Status, response_events};
 use crate::time::NEVER;
 use kafka_view::messages::metadata::MetadataResponseView;
 use kafka_view::{ChunkedEvents, Window};
@@ -113,7 +113,7 @@ impl<'m> PooledSocket<'m> {
 
     /// Whether the login is complete, and the socket is not yet in use.
     pub(super) fn has_just_logged_in(&self) -> bool {
-        self.stage == SocketStage::Opening && self.connection.phase() == Phase::Ready
+        self.stage == SocketStage::Opening && self.connection.phase() == ConnectionPhase::Ready
     }
 
     /// Puts the socket into use, and starts its turn.
@@ -122,7 +122,7 @@ impl<'m> PooledSocket<'m> {
         self.extend_turn(now);
         self.postpone_idle_poll(now);
         // The check of the cluster ID does not show that the broker serves other requests.
-        self.connection.forget_answers();
+        self.connection.clear_answered();
     }
 
     /// Restarts the socket's turn, because the next request needs the same connection.
@@ -174,7 +174,7 @@ impl<'m> PooledSocket<'m> {
     }
 
     /// A pinned socket is not given to another broker. The pin ends when the socket closes.
-    pub fn pin(&mut self, is_pinned: bool) {
+    pub fn set_pinned(&mut self, is_pinned: bool) {
         self.is_pinned = is_pinned;
     }
 

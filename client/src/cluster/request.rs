@@ -1,19 +1,19 @@
 //! The request engine. Every request of every client goes through these stages:
 //!
-//! 1. [`Brokers`] supplies a socket, and [`Channel::open`] chooses the version.
-//! 2. [`Channel::send`] returns a [`Ticket`].
-//! 3. [`Ticket::poll`] or [`Ticket::poll_whole`] waits for the response, or finds that the request is lost.
-//! 4. A [`Refusal`](super::Refusal) says what to do about an error code.
+//! 1. [`Brokers`] supplies a socket, and [`RequestSender::for_api`] chooses the version.
+//! 2. [`RequestSender::send`] returns a [`SentRequest`].
+//! 3. [`SentRequest::poll_response`] or [`SentRequest::poll_whole_response`] waits for the response, or finds that the request is lost.
+//! 4. A [`BrokerError`](super::BrokerError) says what to do about an error code.
 //!
-//! A protocol error fails the connection, which reports the error and starts the broker's reconnect backoff. A [`Call`]
+//! A protocol error fails the connection, which reports the error and starts the broker's reconnect backoff. A [`RetryingRequest`]
 //! adds a retry backoff, for a request that is repeated as a whole.
 
 use super::backoff::Backoff;
 use super::brokers::Brokers;
 use super::context::Context;
 use super::nodes::Nodes;
-use super::socket_pool::Links;
-use super::topics::Topics;
+use super::socket_pool::SocketPool;
+use super::topics::TopicCache;
 use crate::connection::{Splice, Status};
 use crate::error::Error;
 use crate::slot::SocketSlot;
@@ -23,28 +23,28 @@ use kafka_view::{ApiKey, ErrorCode, Request};
 
 /// Sends one request on a socket that is ready, in the version that has been chosen for its broker.
 #[derive(Clone, Copy)]
-pub(crate) struct Channel {
+pub(crate) struct RequestSender {
     pub socket: SocketSlot,
     pub version: i16,
 }
 
-impl Channel {
+impl RequestSender {
     /// Chooses the highest of `versions` that the broker supports. If it supports none, the connection fails.
     ///
     /// Also returns `None` if the socket had an idle poll, which this interrupts.
-    pub fn open(
-        sockets: &mut Links<'_>,
+    pub fn for_api(
+        sockets: &mut SocketPool<'_>,
         socket: SocketSlot,
         api: ApiKey,
         versions: RangeInclusive<i16>,
     ) -> Option<Self> {
-        let was_interrupted = sockets.interrupt(socket);
+        let was_interrupted = sockets.interrupt_idle_poll(socket);
         if was_interrupted {
             return None;
         }
         let connection = &mut sockets[socket].connection;
-        match connection.version(api, versions) {
-            Ok(version) => Some(Channel { socket, version }),
+        match connection.choose_version(api, versions) {
+            Ok(version) => Some(RequestSender { socket, version }),
             Err(error) => {
                 connection.fail(error);
                 None
@@ -53,7 +53,7 @@ impl Channel {
     }
 
     /// Sends a request. `wait_ms` extends the timeout, for a long poll. If the request cannot be sent, the connection fails.
-    pub fn send<R: Request>(self, sockets: &mut Links<'_>, request: &R, wait_ms: u32) -> Option<Ticket> {
+    pub fn send<R: Request>(self, sockets: &mut SocketPool<'_>, request: &R, wait_ms: u32) -> Option<SentRequest> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
         let sent = sockets[self.socket].connection.send(request, self.version, wait_ms);
         self.on_send_result(sockets, sent)
@@ -62,20 +62,20 @@ impl Channel {
     /// Like `send`, without copying the request's records.
     pub fn send_spliced<R: Request>(
         self,
-        sockets: &mut Links<'_>,
+        sockets: &mut SocketPool<'_>,
         request: &R,
         splices: &mut [Splice],
         wait_ms: u32,
-    ) -> Option<Ticket> {
+    ) -> Option<SentRequest> {
         trace!("socket {:?} sends {} {}", self.socket, R::API_KEY, self.version);
         let sent = sockets[self.socket].connection.send_spliced(request, self.version, splices, wait_ms);
         self.on_send_result(sockets, sent)
     }
 
     /// Wraps the correlation ID of a request that was sent, or fails the connection.
-    fn on_send_result(self, sockets: &mut Links<'_>, sent: Result<i32, Error>) -> Option<Ticket> {
+    fn on_send_result(self, sockets: &mut SocketPool<'_>, sent: Result<i32, Error>) -> Option<SentRequest> {
         match sent {
-            Ok(id) => Some(Ticket::new(self.socket, id)),
+            Ok(id) => Some(SentRequest::new(self.socket, id)),
             Err(error) => {
                 sockets[self.socket].connection.fail(error);
                 None
@@ -86,21 +86,21 @@ impl Channel {
 
 /// A handle to a request in flight: its socket and its correlation ID.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Ticket {
+pub(crate) struct SentRequest {
     socket: SocketSlot,
     id: i32,
 }
 
 /// The version and length of a response whose body is next in its socket's window.
 #[derive(Clone, Copy)]
-pub(crate) struct Arriving {
+pub(crate) struct ArrivingResponse {
     pub version: i16,
     pub len: usize,
 }
 
 /// The tables that the reader of a whole response can use, while the response borrows its socket.
-pub(crate) struct Known<'a, 'm> {
-    pub topics: &'a mut Topics<'m>,
+pub(crate) struct MetadataTables<'a, 'm> {
+    pub topics: &'a mut TopicCache<'m>,
     pub nodes: &'a mut Nodes<'m>,
 }
 
@@ -131,14 +131,14 @@ whole_responses! {
     share_group_heartbeat::ShareGroupHeartbeatRequest,
 }
 
-impl Ticket {
+impl SentRequest {
     pub fn new(socket: SocketSlot, id: i32) -> Self {
-        Ticket { socket, id }
+        SentRequest { socket, id }
     }
 
     /// The oldest request on a socket and its version, if that request is for `api`.
-    pub fn oldest(sockets: &Links<'_>, socket: SocketSlot, api: ApiKey) -> Option<(Self, i16)> {
-        sockets[socket].connection.oldest_of(api).map(|(id, version)| (Ticket { socket, id }, version))
+    pub fn oldest_of_api(sockets: &SocketPool<'_>, socket: SocketSlot, api: ApiKey) -> Option<(Self, i16)> {
+        sockets[socket].connection.oldest_request_of_api(api).map(|(id, version)| (SentRequest { socket, id }, version))
     }
 
     pub fn socket(self) -> SocketSlot {
@@ -150,12 +150,12 @@ impl Ticket {
     }
 
     /// Whether the request has been finished, or its connection has closed.
-    pub fn is_over(self, sockets: &Links<'_>) -> bool {
+    pub fn has_ended(self, sockets: &SocketPool<'_>) -> bool {
         sockets[self.socket].connection.status(self.id) == Status::Lost
     }
 
     /// The length of the response's body, once the body is next in its socket's window.
-    pub fn response_len(self, sockets: &Links<'_>) -> Option<usize> {
+    pub fn response_len(self, sockets: &SocketPool<'_>) -> Option<usize> {
         match sockets[self.socket].connection.status(self.id) {
             Status::Arriving { len, .. } => Some(len),
             Status::Pending | Status::Lost => None,
@@ -163,10 +163,10 @@ impl Ticket {
     }
 
     /// Whether part of the request has yet to be written.
-    pub fn is_being_written(self, sockets: &Links<'_>) -> bool {
+    pub fn is_being_written(self, sockets: &SocketPool<'_>) -> bool {
         // Only the latest request on a socket can be partly written.
-        let next_request = Ticket { id: self.id.wrapping_add(1), ..self };
-        let is_latest = next_request.is_over(sockets);
+        let next_request = SentRequest { id: self.id.wrapping_add(1), ..self };
+        let is_latest = next_request.has_ended(sockets);
         is_latest && sockets[self.socket].connection.is_writing()
     }
 
@@ -176,40 +176,40 @@ impl Ticket {
     ///
     /// The request is lost, or `read` cannot read the response, which fails the connection. An error code in the
     /// response belongs in `T`.
-    pub fn poll<'m, T>(
+    pub fn poll_response<'m, T>(
         self,
         brokers: &mut Brokers<'m>,
-        read: impl FnOnce(&mut Brokers<'m>, Arriving) -> Poll<Result<T, Error>>,
+        read: impl FnOnce(&mut Brokers<'m>, ArrivingResponse) -> Poll<Result<T, Error>>,
     ) -> Poll<Result<T, Error>> {
-        let result = match brokers.links[self.socket].connection.status(self.id) {
+        let result = match brokers.sockets[self.socket].connection.status(self.id) {
             Status::Pending => return Poll::Pending,
-            Status::Lost => Err(brokers.context.cause()),
-            Status::Arriving { version, len } => ready!(read(brokers, Arriving { version, len })),
+            Status::Lost => Err(brokers.context.last_error_or_timeout()),
+            Status::Arriving { version, len } => ready!(read(brokers, ArrivingResponse { version, len })),
         };
-        self.end(&mut brokers.links, result.as_ref().err());
+        self.end(&mut brokers.sockets, result.as_ref().err());
         Poll::Ready(result)
     }
 
     /// Decodes a response that fits into the window once all of it has arrived, and passes it to `read`. Applies the
     /// response's throttle time.
-    pub fn poll_whole<R: WholeResponse, T>(
+    pub fn poll_whole_response<R: WholeResponse, T>(
         self,
         brokers: &mut Brokers<'_>,
-        read: impl FnOnce(&R::Response<'_>, Known<'_, '_>) -> T,
+        read: impl FnOnce(&R::Response<'_>, MetadataTables<'_, '_>) -> T,
     ) -> Poll<Result<T, Error>> {
-        self.poll(brokers, |brokers, _| {
-            let response = brokers.links[self.socket].connection.response::<R>(self.id)?;
+        self.poll_response(brokers, |brokers, _| {
+            let response = brokers.sockets[self.socket].connection.response::<R>(self.id)?;
             let Some(response) = &response else { return Poll::Pending };
-            let value = read(response, Known { topics: &mut brokers.topics, nodes: &mut brokers.nodes });
-            self.throttle(brokers, R::throttle_time_ms(response));
+            let value = read(response, MetadataTables { topics: &mut brokers.topics, nodes: &mut brokers.nodes });
+            self.apply_throttle(brokers, R::throttle_time_ms(response));
             Poll::Ready(Ok(value))
         })
     }
 
     /// Finishes the request, or fails its connection with `error`.
-    fn end(self, sockets: &mut Links<'_>, error: Option<&Error>) {
+    fn end(self, sockets: &mut SocketPool<'_>, error: Option<&Error>) {
         // The connection of a lost request may be in use again.
-        if !self.is_over(sockets) {
+        if !self.has_ended(sockets) {
             let connection = &mut sockets[self.socket].connection;
             match error {
                 Some(error) => connection.fail(*error),
@@ -219,63 +219,63 @@ impl Ticket {
     }
 
     /// Holds back the socket's next requests for the `throttle_time_ms` of the response (KIP-219).
-    pub fn throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
+    pub fn apply_throttle(self, brokers: &mut Brokers<'_>, throttle_time_ms: i32) {
         if throttle_time_ms > 0 {
             // The throttling of all APIs shares one warning.
             let key = Error::Broker(ApiKey::API_VERSIONS, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
             warn_if!(
-                brokers.take_warning(self.socket, key),
+                brokers.admit_broker_warning(self.socket, key),
                 "{}: a quota holds back requests for {} ms",
-                brokers.describe(self.socket),
+                brokers.peer_name(self.socket),
                 throttle_time_ms
             );
         }
-        brokers.links[self.socket].connection.throttle(throttle_time_ms);
+        brokers.sockets[self.socket].connection.throttle(throttle_time_ms);
     }
 
     /// Ends the request. The unread part of its response is skipped whenever it arrives.
-    pub fn abandon(self, sockets: &mut Links<'_>) {
+    pub fn abandon(self, sockets: &mut SocketPool<'_>) {
         self.end(sockets, None);
     }
 }
 
 /// A request that is retried: one attempt at a time, with a backoff between attempts.
 #[derive(Debug)]
-pub(crate) struct Call {
-    ticket: Option<Ticket>,
+pub(crate) struct RetryingRequest {
+    sent_request: Option<SentRequest>,
     backoff: Backoff,
 }
 
-impl Call {
-    pub const NEW: Self = Call { ticket: None, backoff: Backoff::NONE };
+impl RetryingRequest {
+    pub const NEW: Self = RetryingRequest { sent_request: None, backoff: Backoff::NONE };
 
     /// The attempt in flight. Its response blocks the socket until the response is polled.
-    pub fn ticket(&self) -> Option<Ticket> {
-        self.ticket
+    pub fn sent_request(&self) -> Option<SentRequest> {
+        self.sent_request
     }
 
     /// Ready when no attempt is in flight, and the backoff has ended.
-    pub fn poll_due(&self, context: &mut Context<'_>) -> Poll<()> {
-        if self.ticket.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.until()) }
+    pub fn poll_can_send(&self, context: &mut Context<'_>) -> Poll<()> {
+        if self.sent_request.is_some() { Poll::Pending } else { context.poll_timer(self.backoff.until()) }
     }
 
-    /// Stores the result of [`Channel::send`]. Returns whether an attempt has started.
-    pub fn start(&mut self, ticket: Option<Ticket>) -> bool {
-        debug_assert!(self.ticket.is_none(), "the previous attempt should have ended");
-        self.ticket = ticket;
-        ticket.is_some()
+    /// Stores the result of [`RequestSender::send`]. Returns whether an attempt has started.
+    pub fn start_attempt(&mut self, sent_request: Option<SentRequest>) -> bool {
+        debug_assert!(self.sent_request.is_none(), "the previous attempt should have ended");
+        self.sent_request = sent_request;
+        sent_request.is_some()
     }
 
     /// Polls the attempt in flight with `poll`, and forgets the attempt once it has ended. Pending if there is no attempt.
-    pub fn poll<T>(&mut self, poll: impl FnOnce(Ticket) -> Poll<T>) -> Poll<(SocketSlot, T)> {
-        let Some(ticket) = self.ticket else { return Poll::Pending };
-        let result = ready!(poll(ticket));
-        self.ticket = None;
-        Poll::Ready((ticket.socket, result))
+    pub fn poll_attempt<T>(&mut self, poll: impl FnOnce(SentRequest) -> Poll<T>) -> Poll<(SocketSlot, T)> {
+        let Some(sent_request) = self.sent_request else { return Poll::Pending };
+        let result = ready!(poll(sent_request));
+        self.sent_request = None;
+        Poll::Ready((sent_request.socket, result))
     }
 
     /// Resets the backoff, so that the next attempt can start at once.
-    pub fn succeed(&mut self) {
+    pub fn reset_backoff(&mut self) {
         self.backoff = Backoff::NONE;
     }
 
@@ -285,7 +285,7 @@ impl Call {
     }
 
     /// Like `back_off`, for a request that any broker can answer. After a few failures, another broker gets the request.
-    pub fn retry_anywhere(&mut self, brokers: &mut Brokers<'_>) {
+    pub fn back_off_or_change_broker(&mut self, brokers: &mut Brokers<'_>) {
         brokers.back_off_or_change_broker(&mut self.backoff);
     }
 
@@ -295,9 +295,9 @@ impl Call {
     }
 
     /// Abandons the attempt in flight, if there is one.
-    pub fn abandon(&mut self, sockets: &mut Links<'_>) {
-        if let Some(ticket) = self.ticket.take() {
-            ticket.abandon(sockets);
+    pub fn abandon(&mut self, sockets: &mut SocketPool<'_>) {
+        if let Some(sent_request) = self.sent_request.take() {
+            sent_request.abandon(sockets);
         }
     }
 }
@@ -320,27 +320,29 @@ mod tests {
         let frame = [&[0, 0, 0, 4 + body.len() as u8, 0, 0, 0, id], body].concat();
         socket.input()[..frame.len()].copy_from_slice(&frame);
         socket.received(frame.len());
-        brokers.links[SOCKET].connection.update(0);
+        brokers.sockets[SOCKET].connection.update(0);
     }
 
     /// Connects to a broker that has only version 0 of the API. Its ApiVersions request has the correlation ID `id`.
     fn connect(brokers: &mut Brokers<'_>, id: u8) {
-        brokers.links[SOCKET].open(SocketPeer::Bootstrap(0));
+        brokers.sockets[SOCKET].open(SocketPeer::Bootstrap(0));
         brokers.io_socket(SOCKET).connected();
-        brokers.links[SOCKET].connection.update(0);
+        brokers.sockets[SOCKET].connection.update(0);
         answer(brokers, id, &[0, 0, 0, 0, 0, 1, 0, API.0 as u8, 0, 0, 0, 0]);
     }
 
-    fn send(brokers: &mut Brokers<'_>) -> Call {
-        let mut request = Call::NEW;
-        let sender = Channel::open(&mut brokers.links, SOCKET, API, 0..=4).unwrap();
-        assert!(request.start(sender.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)));
+    fn send(brokers: &mut Brokers<'_>) -> RetryingRequest {
+        let mut request = RetryingRequest::NEW;
+        let sender = RequestSender::for_api(&mut brokers.sockets, SOCKET, API, 0..=4).unwrap();
+        assert!(request.start_attempt(sender.send(&mut brokers.sockets, &InitProducerIdRequest::idempotent(), 0)));
         request
     }
 
-    fn poll(request: &mut Call, brokers: &mut Brokers<'_>) -> Poll<Result<i64, Error>> {
-        let poll = |ticket: Ticket| ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |id, _| id.producer_id);
-        request.poll(poll).map(|(_, result)| result)
+    fn poll(request: &mut RetryingRequest, brokers: &mut Brokers<'_>) -> Poll<Result<i64, Error>> {
+        let poll = |sent_request: SentRequest| {
+            sent_request.poll_whole_response::<InitProducerIdRequest<'_>, _>(brokers, |id, _| id.producer_id)
+        };
+        request.poll_attempt(poll).map(|(_, result)| result)
     }
 
     #[test]
@@ -349,10 +351,10 @@ mod tests {
             connect(brokers, 0);
             let mut request = send(brokers);
             assert!(poll(&mut request, brokers).is_pending());
-            assert!(request.poll_due(&mut brokers.context).is_pending());
+            assert!(request.poll_can_send(&mut brokers.context).is_pending());
             answer(brokers, 1, &[0, 0, 0, 50, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0]);
             assert_eq!([(); 2].map(|()| poll(&mut request, brokers)), [Poll::Ready(Ok(7)), Poll::Pending]);
-            let connection = &mut brokers.links[SOCKET].connection;
+            let connection = &mut brokers.sockets[SOCKET].connection;
             let is_ready = [49, 50].map(|now| {
                 connection.update(now);
                 connection.is_ready()
@@ -369,12 +371,12 @@ mod tests {
             let malformed = Error::from(ProtocolError::Malformed(API));
             answer(brokers, 1, &[0]);
             assert_eq!(poll(&mut request, brokers), Poll::Ready(Err(malformed)));
-            assert_eq!(brokers.links[SOCKET].connection.error(), Some(malformed));
+            assert_eq!(brokers.sockets[SOCKET].connection.error(), Some(malformed));
         });
         with_brokers(|brokers| {
             connect(brokers, 0);
-            assert!(Channel::open(&mut brokers.links, SOCKET, API, 1..=4).is_none());
-            assert_eq!(brokers.links[SOCKET].connection.error(), Some(Error::Unsupported(API)));
+            assert!(RequestSender::for_api(&mut brokers.sockets, SOCKET, API, 1..=4).is_none());
+            assert_eq!(brokers.sockets[SOCKET].connection.error(), Some(Error::Unsupported(API)));
         });
     }
 
@@ -387,7 +389,7 @@ mod tests {
             brokers.process_connection_outcome(SOCKET);
             connect(brokers, 2);
             assert_eq!(poll(&mut request, brokers), Poll::Ready(Err(NetworkError::Closed.into())));
-            assert!(brokers.links[SOCKET].connection.is_ready());
+            assert!(brokers.sockets[SOCKET].connection.is_ready());
         });
     }
 }

@@ -2,8 +2,8 @@
 //!
 //! In each step, a [`Route`] resolves its [`Target`] to a node ID, and asks for a socket to that broker.
 
-use super::connect_queue::Lane;
-use super::coordinator::Coordinator;
+use super::connect_queue::ConnectionKind;
+use super::coordinator::CoordinatorFinder;
 use super::state::Cluster;
 use crate::error::Error;
 use crate::machine::{Machine, Socket};
@@ -31,7 +31,7 @@ pub enum Target<'a> {
 pub struct Route<'a, 'm> {
     cluster: &'a mut Cluster<'m>,
     target: Target<'a>,
-    coordinator: Coordinator,
+    coordinator: CoordinatorFinder,
     /// Whether this search has seen a refresh. Before that, a partition may be missing only because the metadata is old.
     has_refreshed: bool,
     result: Option<Result<SocketSlot, Error>>,
@@ -42,7 +42,7 @@ impl<'a, 'm> Route<'a, 'm> {
     pub fn new(cluster: &'a mut Cluster<'m>, target: Target<'a>) -> Self {
         cluster.brokers.context.clear_last_error();
         cluster.take_error();
-        Route { cluster, target, coordinator: Coordinator::NEW, has_refreshed: false, result: None }
+        Route { cluster, target, coordinator: CoordinatorFinder::NEW, has_refreshed: false, result: None }
     }
 
     /// The socket whose [connection](Cluster::connection) is ready, or an error that waiting is unlikely to fix.
@@ -57,17 +57,17 @@ impl<'a, 'm> Route<'a, 'm> {
             return Err(error);
         }
         let node = match self.target {
-            Target::Any => return Ok(self.cluster.brokers.any_socket()),
+            Target::Any => return Ok(self.cluster.brokers.least_loaded_socket()),
             Target::Node(id) => {
                 self.cluster.brokers.nodes.mark_needed(id);
                 Some(id)
             }
             Target::Leader(topic, index) => self.find_leader(topic, index)?,
-            Target::Coordinator(group) => self.coordinator.node(&mut self.cluster.brokers, group),
+            Target::Coordinator(group) => self.coordinator.find_node(&mut self.cluster.brokers, group),
         };
         let Some(node) = node else { return Ok(None) };
         self.cluster.brokers.on_routed_to(node);
-        Ok(self.cluster.brokers.socket_to(node, Lane::Data))
+        Ok(self.cluster.brokers.socket_to(node, ConnectionKind::Data))
     }
 
     /// Returns the node ID of a partition's leader, or `None` while metadata is on its way.
@@ -75,16 +75,16 @@ impl<'a, 'm> Route<'a, 'm> {
         let brokers = &mut self.cluster.brokers;
         let old_topic_count = brokers.topics.len();
         let topic = brokers.topics.add_evicting(name, &mut ())?;
-        brokers.topics.touch(topic, brokers.context.now());
+        brokers.topics.mark_used(topic, brokers.context.now());
         if brokers.topics.len() > old_topic_count {
-            brokers.context.wake();
+            brokers.context.wake_now();
         }
-        if brokers.is_refreshing() {
+        if brokers.is_refreshing_metadata() {
             self.has_refreshed = true;
             return Ok(None);
         }
         if brokers.topics.make_room_for_partitions(topic, &mut ()) {
-            brokers.refresh();
+            brokers.request_metadata_refresh();
             return Ok(None);
         }
         let topics = &brokers.topics;
@@ -92,7 +92,7 @@ impl<'a, 'm> Route<'a, 'm> {
             (None, Some(slot)) => return Ok(Some(topics[slot].leader)),
             // The topic has reused the slot of a retired topic too late for the latest refresh.
             (None, None) if topics.partition_count(topic) == 0 => {
-                brokers.refresh();
+                brokers.request_metadata_refresh();
                 return Ok(None);
             }
             (error, _) => error.unwrap_or(Error::Broker(ApiKey::METADATA, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
@@ -101,7 +101,7 @@ impl<'a, 'm> Route<'a, 'm> {
         if self.has_refreshed && !may_be_created {
             return Err(error);
         }
-        brokers.refresh();
+        brokers.request_metadata_refresh();
         Ok(None)
     }
 }
@@ -109,13 +109,13 @@ impl<'a, 'm> Route<'a, 'm> {
 impl<'m> Machine<'m> for Route<'_, 'm> {
     fn advance(&mut self, now: Time) -> u64 {
         let brokers = &mut self.cluster.brokers;
-        brokers.topics.forget_idle(now.uptime(), brokers.context.config().topic_idle_ms(), &mut ());
-        self.cluster.begin(now);
+        brokers.topics.evict_idle_topics(now.uptime(), brokers.context.config().topic_idle_ms(), &mut ());
+        self.cluster.begin_step(now);
         self.result = self.search().transpose();
-        let wake_at = self.cluster.end();
+        let wake_at = self.cluster.end_step();
         // Ending the step may have closed the socket.
         if let Some(Ok(socket)) = self.result {
-            if !self.cluster.brokers.links[socket].connection.is_ready() {
+            if !self.cluster.brokers.sockets[socket].connection.is_ready() {
                 self.result = None;
             }
         }
@@ -132,7 +132,7 @@ impl Drop for Route<'_, '_> {
         let brokers = &mut self.cluster.brokers;
         self.coordinator.abandon(brokers);
         if let Target::Leader(name, _) = self.target {
-            if let Some(topic) = brokers.topics.find(name.as_bytes()) {
+            if let Some(topic) = brokers.topics.find_by_name(name.as_bytes()) {
                 brokers.topics.retire_if_unknown(topic);
             }
         }

@@ -3,7 +3,7 @@
 //! When a broker needs a socket and none is free, a pool on the heap adds one. If the pool cannot grow, the brokers take
 //! turns: a socket stops accepting requests, closes, and is connected to the broker that has waited longest.
 
-use super::connect_queue::Lane;
+use super::connect_queue::ConnectionKind;
 use super::context::Context;
 use super::lookup::{Lookup, LookupStorage};
 use super::nodes::SocketPeer;
@@ -16,7 +16,7 @@ use crate::time::NEVER;
 use core::ops::{Deref, DerefMut};
 
 /// The table of a client's sockets.
-pub(crate) struct Links<'m> {
+pub(crate) struct SocketPool<'m> {
     table: Table<'m, SocketSlot, PooledSocket<'m>>,
     /// Finds a socket by the peer that it was last connected to.
     by_peer: Lookup<'m, SocketPeer>,
@@ -44,7 +44,7 @@ impl<'m> SocketSettings<'m> {
     }
 }
 
-/// The room of [`Links`]: for `N` sockets, or for more after [`reserve`](Self::reserve).
+/// The room of [`SocketPool`]: for `N` sockets, or for more after [`reserve`](Self::reserve).
 pub(super) struct SocketPoolStorage<'m, const N: usize> {
     table: TableStorage<PooledSocket<'m>, N>,
     by_peer: LookupStorage,
@@ -76,7 +76,7 @@ impl<'m, const N: usize> SocketPoolStorage<'m, N> {
         mut bytes: &'m mut [u8],
         max_sockets: usize,
         invalid_slot: &'m InvalidSlotFlag,
-    ) -> Result<Links<'m>, Error> {
+    ) -> Result<SocketPool<'m>, Error> {
         let mut table = self.table.table(invalid_slot)?;
         for socket in slots(N) {
             let buffer = take(&mut bytes, settings.buffer_len);
@@ -84,7 +84,7 @@ impl<'m, const N: usize> SocketPoolStorage<'m, N> {
         }
         let spare_buffers = self.spare_buffers.as_mut_slice();
         let spare_count = max_sockets.saturating_sub(N).min(spare_buffers.len());
-        Ok(Links {
+        Ok(SocketPool {
             table,
             by_peer: self.by_peer.lookup(),
             spare_buffers: spare_buffers.get_mut(..spare_count).unwrap_or_default(),
@@ -94,15 +94,15 @@ impl<'m, const N: usize> SocketPoolStorage<'m, N> {
     }
 }
 
-impl Links<'_> {
+impl SocketPool<'_> {
     /// The number of sockets that the pool can grow to.
-    pub fn limit(&self) -> usize {
+    pub fn max_sockets(&self) -> usize {
         self.len() + self.spare_buffers.len()
     }
 
     /// The open socket to a broker, whether or not it accepts requests.
     #[inline(never)]
-    pub fn to_node(&self, node: i32, kind: Lane) -> Option<SocketSlot> {
+    pub fn find_open_to_node(&self, node: i32, kind: ConnectionKind) -> Option<SocketSlot> {
         let peer = SocketPeer::Node(node, kind);
         self.by_peer.candidates(&peer, self.len()).map(Slot::at).find(|socket| self[*socket].is_open_to(peer))
     }
@@ -131,7 +131,7 @@ impl Links<'_> {
         Some(socket)
     }
 
-    /// Lets [`to_node`](Self::to_node) find the sockets whose peers have changed.
+    /// Lets [`find_open_to_node`](Self::find_open_to_node) find the sockets whose peers have changed.
     pub(super) fn reindex_peers(&mut self) {
         self.by_peer.set_all(self.table.iter().map(PooledSocket::peer));
     }
@@ -147,7 +147,7 @@ impl Links<'_> {
 
     /// Closes a socket if it has an idle poll, which would hold up the next request. Returns whether it had one.
     #[inline(never)]
-    pub fn interrupt(&mut self, socket: SocketSlot) -> bool {
+    pub fn interrupt_idle_poll(&mut self, socket: SocketSlot) -> bool {
         let has_idle_poll = self[socket].has_idle_poll();
         if has_idle_poll {
             debug!("closing socket {:?} to end its idle poll", socket);
@@ -205,13 +205,13 @@ impl Links<'_> {
         }
         if previously_draining.is_some() && previously_draining != draining {
             // A socket that refused requests in this step accepts them again.
-            context.wake();
+            context.wake_now();
         }
         needs_socket && are_all_pinned
     }
 }
 
-impl<'m> Deref for Links<'m> {
+impl<'m> Deref for SocketPool<'m> {
     type Target = Table<'m, SocketSlot, PooledSocket<'m>>;
 
     fn deref(&self) -> &Self::Target {
@@ -219,7 +219,7 @@ impl<'m> Deref for Links<'m> {
     }
 }
 
-impl DerefMut for Links<'_> {
+impl DerefMut for SocketPool<'_> {
     fn deref_mut(&mut self) -> &mut Self::Target {
         &mut self.table
     }

@@ -41,14 +41,14 @@ impl<'m> Cluster<'m> {
 
     /// The connection of a socket.
     pub fn connection(&mut self, socket: usize) -> Option<&mut Connection<'m>> {
-        let socket = self.brokers.links.slot(socket)?;
-        Some(&mut self.brokers.links[socket].connection)
+        let socket = self.brokers.sockets.slot(socket)?;
+        Some(&mut self.brokers.sockets[socket].connection)
     }
 
     /// Asks for new metadata, for example after `NOT_LEADER_OR_FOLLOWER`. Repeated refreshes back off, and after
     /// a few they go to another broker and replace the connection of the latest [`Route`](super::Route).
     pub fn refresh(&mut self) {
-        self.brokers.refresh();
+        self.brokers.request_metadata_refresh();
     }
 
     /// Returns and clears an error that retrying is unlikely to fix, such as a wrong password. The client retries all the same.
@@ -69,11 +69,11 @@ impl<'m> Cluster<'m> {
     }
 
     /// Begins a step: updates the connections and the metadata.
-    pub(crate) fn begin(&mut self, now: Time) {
+    pub(crate) fn begin_step(&mut self, now: Time) {
         let brokers = &mut self.brokers;
         brokers.begin_step(now.uptime());
-        for socket in brokers.links.slots() {
-            let pooled = &mut brokers.links[socket];
+        for socket in brokers.sockets.slots() {
+            let pooled = &mut brokers.sockets[socket];
             pooled.connection.update(now.uptime());
             if pooled.has_just_logged_in() {
                 let needs_check = brokers.cluster_id().is_some();
@@ -87,19 +87,19 @@ impl<'m> Cluster<'m> {
     }
 
     /// Ends a step: opens the connections that were asked for. Returns when to start the next step.
-    pub(crate) fn end(&mut self) -> u64 {
+    pub(crate) fn end_step(&mut self) -> u64 {
         self.brokers.end_step()
     }
 }
 
 impl<'m> Machine<'m> for Cluster<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        self.begin(now);
-        self.end()
+        self.begin_step(now);
+        self.end_step()
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
-        self.brokers.links.slot(index).map(|socket| self.brokers.io_socket(socket))
+        self.brokers.sockets.slot(index).map(|socket| self.brokers.io_socket(socket))
     }
 }
 

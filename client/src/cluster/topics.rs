@@ -9,7 +9,7 @@ mod partitions;
 mod tests;
 mod update;
 
-pub(crate) use expiry::TopicState;
+pub(crate) use expiry::ClientTopicState;
 
 use super::lookup::{Lookup, LookupStorage};
 use crate::error::{Error, Invalid, Resource};
@@ -17,16 +17,16 @@ use crate::slot::{List, ListStorage, Slot, TopicSlot, slots};
 use heapless::String;
 use kafka_view::{ApiKey, ErrorCode, Str, Uuid};
 
-pub(crate) const MAX_NAME_LEN: usize = 249;
+pub(crate) const MAX_TOPIC_NAME_LEN: usize = 249;
 
 const NO_LEADER: i32 = -1;
 const NO_LEADER_EPOCH: i32 = -1;
 
 /// The topics and partitions that a client uses.
-pub(crate) struct Topics<'m> {
+pub(crate) struct TopicCache<'m> {
     topics: List<'m, CachedTopic>,
     /// `None` is a vacant slot, whose partition has been removed.
-    partitions: List<'m, Option<Partition>>,
+    partitions: List<'m, Option<PartitionInfo>>,
     /// The number of partition slots that are not vacant.
     occupied_partition_slots: usize,
     /// Whether a topic whose partitions do not all fit gets their slots on demand, instead of an error.
@@ -58,24 +58,24 @@ struct CachedTopic {
     is_retired: bool,
     /// The uptime of the topic's latest use, in the clients that forget idle topics.
     used_at: u64,
-    scope: Coverage,
+    scope: PartitionScope,
     /// The index of partition 0's slot. The slots of the other partitions usually follow it.
     first_partition_row: usize,
-    name: String<MAX_NAME_LEN, u8>,
+    name: String<MAX_TOPIC_NAME_LEN, u8>,
 }
 
 /// Which partitions of a topic get a slot.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Coverage {
+pub(crate) enum PartitionScope {
     /// Every partition that the metadata lists.
-    Whole,
+    All,
     /// Only the partitions that the client adds.
-    Chosen,
+    Selected,
 }
 
 /// A partition and its leader.
 #[derive(Clone, Copy)]
-pub(crate) struct Partition {
+pub(crate) struct PartitionInfo {
     pub topic: TopicSlot,
     pub index: i32,
     /// The leader's node ID, or -1 while it is unknown.
@@ -84,10 +84,10 @@ pub(crate) struct Partition {
     pub leader_epoch: i32,
 }
 
-/// The room of [`Topics`]: for `TOPICS` and `PARTITIONS`, or for more after [`reserve`](Self::reserve).
+/// The room of [`TopicCache`]: for `TOPICS` and `PARTITIONS`, or for more after [`reserve`](Self::reserve).
 pub(super) struct TopicCacheStorage<const TOPICS: usize, const PARTITIONS: usize> {
     topics: ListStorage<CachedTopic, TOPICS>,
-    partitions: ListStorage<Option<Partition>, PARTITIONS>,
+    partitions: ListStorage<Option<PartitionInfo>, PARTITIONS>,
     topics_by_name: LookupStorage,
     topics_by_id: LookupStorage,
     partitions_by_index: LookupStorage,
@@ -121,8 +121,8 @@ impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PAR
         self.partitions_by_leader.reserve(partitions, leaders + 1);
     }
 
-    pub fn topics(&mut self) -> Topics<'_> {
-        Topics {
+    pub fn topics(&mut self) -> TopicCache<'_> {
+        TopicCache {
             topics: self.topics.list(),
             partitions: self.partitions.list(),
             occupied_partition_slots: 0,
@@ -139,12 +139,12 @@ impl<const TOPICS: usize, const PARTITIONS: usize> TopicCacheStorage<TOPICS, PAR
     }
 }
 
-impl Topics<'_> {
+impl TopicCache<'_> {
     /// Lets a topic whose partitions do not all fit get their slots on demand, instead of an error.
     ///
     /// This is for a device, which sends to few partitions. On the heap it has no effect, because it would only hide that a
     /// limit is reached.
-    pub fn allow_sparse(&mut self) {
+    pub fn allow_partial_topics(&mut self) {
         self.allows_partial_topics = !self.partitions.is_on_heap();
     }
 
@@ -229,21 +229,21 @@ impl Topics<'_> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    pub fn find(&self, name: &[u8]) -> Option<TopicSlot> {
+    pub fn find_by_name(&self, name: &[u8]) -> Option<TopicSlot> {
         self.topics_by_name.position(name, &self.topics, |topic| topic.name.as_bytes() == name).map(Slot::at)
     }
 
-    pub fn find_id(&self, id: Uuid) -> Option<TopicSlot> {
+    pub fn find_by_id(&self, id: Uuid) -> Option<TopicSlot> {
         self.topics_by_id.position(&id, &self.topics, |topic| topic.id == id && id != Uuid::ZERO).map(Slot::at)
     }
 
     /// Finds the topic of a response, which has either the topic's name or its ID.
-    pub fn find_either(&self, name: Str<'_>, id: Uuid) -> Option<TopicSlot> {
-        self.find(name.as_bytes()).or_else(|| self.find_id(id))
+    pub fn find_by_name_or_id(&self, name: Str<'_>, id: Uuid) -> Option<TopicSlot> {
+        self.find_by_name(name.as_bytes()).or_else(|| self.find_by_id(id))
     }
 
     /// Finds or adds a topic. The cluster asks for a new topic's metadata, unless the topic reuses a retired topic's slot.
-    pub fn add(&mut self, name: &str, scope: Coverage) -> Result<TopicSlot, Error> {
+    pub fn add(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
         match self.topics.get(self.last_found.index()) {
             Some(topic) if topic.name.as_str() == name && !topic.is_retired => Ok(self.last_found),
             _ => self.find_or_insert(name, scope),
@@ -252,8 +252,8 @@ impl Topics<'_> {
 
     /// The slow path of `add`. It also puts a retired topic back into use.
     #[cfg_attr(not(target_os = "none"), inline(never))]
-    fn find_or_insert(&mut self, name: &str, scope: Coverage) -> Result<TopicSlot, Error> {
-        let Some(slot) = self.find(name.as_bytes()) else { return self.insert(name, scope) };
+    fn find_or_insert(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
+        let Some(slot) = self.find_by_name(name.as_bytes()) else { return self.insert(name, scope) };
         self.last_found = slot;
         if let Some(topic) = self.edit_topic(slot).filter(|topic| topic.is_retired) {
             topic.is_retired = false;
@@ -265,7 +265,7 @@ impl Topics<'_> {
 
     /// Stores a new topic in a new slot, or in a retired topic's slot if the table is full.
     #[cold]
-    fn insert(&mut self, name: &str, scope: Coverage) -> Result<TopicSlot, Error> {
+    fn insert(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
         let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
         if name.is_empty() || !name.bytes().all(is_legal) {
             return Err(Invalid::TopicName.into());
@@ -309,11 +309,11 @@ impl Topics<'_> {
     }
 
     /// Retires a topic if the client wants only selected partitions and has none left. Otherwise, puts it back into use.
-    pub fn update_use(&mut self, slot: TopicSlot, wanted: Coverage) {
-        let is_unused = wanted == Coverage::Chosen && !self.has_partitions(slot);
+    pub fn retire_if_unused(&mut self, slot: TopicSlot, wanted: PartitionScope) {
+        let is_unused = wanted == PartitionScope::Selected && !self.has_partitions(slot);
         let Some(topic) = self.edit_topic(slot) else { return };
         topic.is_retired = is_unused;
-        if wanted == Coverage::Chosen {
+        if wanted == PartitionScope::Selected {
             topic.scope = wanted;
         }
         if is_unused {

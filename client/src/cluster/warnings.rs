@@ -1,13 +1,13 @@
 //! Keeps a retry loop from repeating its warning in every step.
 //!
 //! The limiter remembers the latest warnings. The same error of the same broker or topic is not warned of again for
-//! [`QUIET_MS`].
+//! [`WARNING_INTERVAL_MS`].
 
-use super::connect_queue::Lane;
+use super::connect_queue::ConnectionKind;
 use super::nodes::SocketPeer;
 use crate::error::Error;
 use crate::slot::TopicSlot;
-use crate::trace::{IS_TRACING, QUIET_MS};
+use crate::trace::{IS_TRACING, WARNING_INTERVAL_MS};
 
 /// How many warnings are remembered.
 const CAPACITY: usize = match (IS_TRACING || cfg!(test), crate::platform::IS_HOST) {
@@ -44,7 +44,7 @@ impl WarningLimiter {
     /// Returns whether to warn, and if so remembers the warning in place of the oldest one.
     pub fn admit(&mut self, subject: WarningSubject, error: Error, now: u64) -> bool {
         let subject = subject.per_broker();
-        let active = || self.recent.iter().flatten().filter(|old| now < old.logged_at + QUIET_MS);
+        let active = || self.recent.iter().flatten().filter(|old| now < old.logged_at + WARNING_INTERVAL_MS);
         // A full limiter suppresses an error for all subjects, which would otherwise displace each other in every step.
         let is_full = active().count() == CAPACITY;
         if active().any(|old| old.error == error && (old.subject == subject || is_full)) {
@@ -76,7 +76,9 @@ impl WarningSubject {
     /// Both connections to a broker have the same name in the log.
     fn per_broker(self) -> Self {
         match self {
-            WarningSubject::Peer(SocketPeer::Node(id, _)) => WarningSubject::Peer(SocketPeer::Node(id, Lane::Data)),
+            WarningSubject::Peer(SocketPeer::Node(id, _)) => {
+                WarningSubject::Peer(SocketPeer::Node(id, ConnectionKind::Data))
+            }
             other => other,
         }
     }
@@ -111,10 +113,14 @@ mod tests {
             brokers.filter(|broker| limiter.admit(*broker, Error::TimedOut, now)).count()
         };
         assert_eq!(
-            [count_warnings(Lane::Data, 0), count_warnings(Lane::Control, 1), count_warnings(Lane::Data, 2)],
+            [
+                count_warnings(ConnectionKind::Data, 0),
+                count_warnings(ConnectionKind::Control, 1),
+                count_warnings(ConnectionKind::Data, 2)
+            ],
             [CAPACITY, 0, 0]
         );
-        assert_eq!(count_warnings(Lane::Data, QUIET_MS), CAPACITY);
-        assert!(limiter.admit(SUBJECT, Error::Full, QUIET_MS), "another error still warns");
+        assert_eq!(count_warnings(ConnectionKind::Data, WARNING_INTERVAL_MS), CAPACITY);
+        assert!(limiter.admit(SUBJECT, Error::Full, WARNING_INTERVAL_MS), "another error still warns");
     }
 }

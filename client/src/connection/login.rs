@@ -1,14 +1,14 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
 //!
-//! The pipeline's [`Phase`] says which of them is in flight. A re-authentication (KIP-368) repeats the two SASL requests.
+//! The pipeline's [`ConnectionPhase`] says which of them is in flight. A re-authentication (KIP-368) repeats the two SASL requests.
 
 use super::login_failure::{LoginFailure, LoginProgress};
 use super::outgoing::encode_error;
-use super::pipeline::{Phase, RequestPipeline, decode_response};
+use super::pipeline::{ConnectionPhase, RequestPipeline, decode_response};
 use super::versions::{API_VERSIONS_ROW_LEN, NodeApiVersions};
-use crate::bytes::{Writer, copy};
+use crate::bytes::{SliceWriter, copy};
 use crate::error::{AuthError, Error, ProtocolError, Resource};
-use crate::sasl::{Exchange, Sasl, Step};
+use crate::sasl::{Sasl, SaslExchange, SaslProgress};
 use core::ops::RangeInclusive;
 use kafka_view::messages::api_versions::ApiVersionsRequest;
 use kafka_view::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -25,18 +25,18 @@ const AUTHENTICATE_VERSIONS: RangeInclusive<i16> = 0..=1;
 pub(super) struct Login {
     /// When the latest SaslHandshake was sent. The login's lifetime counts from then.
     started_at: u64,
-    exchange: Exchange,
+    exchange: SaslExchange,
     versions: NodeApiVersions,
 }
 
 impl Login {
     pub const fn new() -> Self {
-        Login { started_at: 0, exchange: Exchange::new([0; 16]), versions: NodeApiVersions::UNKNOWN }
+        Login { started_at: 0, exchange: SaslExchange::new([0; 16]), versions: NodeApiVersions::UNKNOWN }
     }
 
     /// Sets the secret from which SCRAM derives its nonces.
     pub fn set_nonce_seed(&mut self, seed: [u8; 16]) {
-        self.exchange = Exchange::new(seed);
+        self.exchange = SaslExchange::new(seed);
     }
 
     pub fn versions(&self) -> &NodeApiVersions {
@@ -57,11 +57,15 @@ impl Login {
     pub fn advance(&mut self, pipeline: &mut RequestPipeline<'_>) -> Result<(), Error> {
         match (pipeline.phase(), &pipeline.config().sasl) {
             // A resumed connection skips ApiVersions.
-            (Phase::Negotiating, Some(sasl)) if pipeline.in_flight().is_empty() && self.versions.is_complete() => {
+            (ConnectionPhase::Negotiating, Some(sasl))
+                if pipeline.in_flight().is_empty() && self.versions.is_complete() =>
+            {
                 self.send_handshake(pipeline, sasl)
             }
-            (Phase::Negotiating, _) => self.negotiate_versions(pipeline),
-            (Phase::Handshaking | Phase::Authenticating, Some(sasl)) => self.authenticate(pipeline, sasl),
+            (ConnectionPhase::Negotiating, _) => self.negotiate_versions(pipeline),
+            (ConnectionPhase::Handshaking | ConnectionPhase::Authenticating, Some(sasl)) => {
+                self.authenticate(pipeline, sasl)
+            }
             (_, Some(sasl)) if pipeline.is_idle() && pipeline.timers.should_reauthenticate() => {
                 self.send_handshake(pipeline, sasl)
             }
@@ -121,9 +125,9 @@ impl Login {
 
     fn send_handshake(&mut self, pipeline: &mut RequestPipeline<'_>, sasl: &Sasl<'_>) -> Result<(), Error> {
         debug!("logging in with {}", sasl.mechanism());
-        pipeline.set_phase(Phase::Handshaking);
+        pipeline.set_phase(ConnectionPhase::Handshaking);
         self.started_at = pipeline.timers.now();
-        self.exchange.restart();
+        self.exchange.start_login();
         let request = SaslHandshakeRequest { mechanism: sasl.mechanism().into(), ..Default::default() };
         let encoded = pipeline.encode(&request, HANDSHAKE_VERSION);
         pipeline.enqueue(ApiKey::SASL_HANDSHAKE, HANDSHAKE_VERSION, 0, &encoded).map(drop)
@@ -144,29 +148,31 @@ impl Login {
         let phase = pipeline.phase();
         let (buffer, incoming) = pipeline.buffer_and_incoming();
         let response = match (phase, incoming.body()?) {
-            (Phase::Authenticating, Some(body)) => decode_response::<SaslAuthenticateRequest<'_>>(body, version)?,
+            (ConnectionPhase::Authenticating, Some(body)) => {
+                decode_response::<SaslAuthenticateRequest<'_>>(body, version)?
+            }
             // The handshake's response has no SASL message.
             _ => Default::default(),
         };
-        let mut message = Writer::new(buffer.get_mut(message_start..).unwrap_or_default());
+        let mut message = SliceWriter::new(buffer.get_mut(message_start..).unwrap_or_default());
         let progress = sasl.respond(&mut self.exchange, response.auth_bytes, &mut message)?;
         let request_len = message_start.saturating_add(message.len());
         let lifetime_ms = response.session_lifetime_ms;
         finish_request(pipeline)?;
-        if progress == Step::Done {
+        if progress == SaslProgress::Done {
             self.complete(pipeline, lifetime_ms);
             return Ok(());
         }
         let request = pipeline.buffer().get_mut(..request_len).ok_or(Resource::RequestBuffer.needs(request_len))?;
         set_length_before(request, frame::PREFIX);
         set_length_before(request, message_start);
-        pipeline.set_phase(Phase::Authenticating);
+        pipeline.set_phase(ConnectionPhase::Authenticating);
         pipeline.enqueue(API, version, 0, &Ok(request_len)).map(drop)
     }
 
     /// Makes the connection ready. A `lifetime_ms` of 0 means that the login does not expire.
     fn complete(&self, pipeline: &mut RequestPipeline<'_>, lifetime_ms: i64) {
-        pipeline.set_phase(Phase::Ready);
+        pipeline.set_phase(ConnectionPhase::Ready);
         pipeline.timers.on_logged_in(self.started_at, lifetime_ms, pipeline.config());
     }
 }

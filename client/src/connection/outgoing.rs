@@ -11,7 +11,7 @@ use kafka_view::{ApiKey, EncodeError};
 pub(crate) struct Splice {
     /// The number of encoded bytes between the previous splice and this one.
     pub after: usize,
-    /// The position in [`Payload::bytes`], whose two parts count as one.
+    /// The position in [`SplicedRecords::bytes`], whose two parts count as one.
     pub start: usize,
     pub len: usize,
 }
@@ -22,12 +22,12 @@ impl Splice {
 
 /// The records of the latest request that had any: the memory that holds them, and their positions.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Payload<'a> {
+pub(crate) struct SplicedRecords<'a> {
     pub bytes: [&'a [u8]; 2],
     pub splices: &'a [Splice],
 }
 
-impl<'a> Payload<'a> {
+impl<'a> SplicedRecords<'a> {
     /// The bytes that a splice refers to.
     pub fn records(&self, splice: &Splice) -> Option<&'a [u8]> {
         let [first, second] = self.bytes;
@@ -66,7 +66,7 @@ impl<'m> OutgoingRequest<'m> {
         self.has_splices = false;
     }
 
-    /// Marks the frame that has just been started as one whose records come from a [`Payload`].
+    /// Marks the frame that has just been started as one whose records come from a [`SplicedRecords`].
     pub fn enable_splices(&mut self) {
         self.has_splices = true;
     }
@@ -90,7 +90,7 @@ impl<'m> OutgoingRequest<'m> {
     }
 
     /// The unwritten bytes, in pieces that are not empty.
-    pub fn pieces<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+    pub fn pieces<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
         let splices = if self.has_splices { payload.splices } else { &[] };
         let mut splices = splices.iter();
         let mut encoded = &*self.buffer;
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn records_are_spliced_in_wherever_a_write_stops() {
         let splices = [Splice { after: 2, start: 4, len: 2 }, Splice { after: 1, start: 0, len: 3 }];
-        let payload = Payload { bytes: [b"XYZ-", b"VW"], splices: &splices };
+        let payload = SplicedRecords { bytes: [b"XYZ-", b"VW"], splices: &splices };
         for written in 0..=10 {
             let mut buffer = *b"abcde...";
             let mut outgoing = OutgoingRequest::new(&mut buffer);

@@ -6,7 +6,7 @@
 use super::in_flight::{InFlightEntry, InFlightRequests, MAX_IN_FLIGHT};
 use super::incoming::IncomingResponses;
 use super::login_failure::LoginProgress;
-use super::outgoing::{OutgoingRequest, Payload, Splice, encode_error};
+use super::outgoing::{OutgoingRequest, Splice, SplicedRecords, encode_error};
 use super::timers::ConnectionTimers;
 use crate::bytes::take;
 use crate::config::Config;
@@ -20,7 +20,7 @@ const TLS_ALERT: u8 = 0x15;
 /// The buffers, requests in flight and timers of one connection.
 pub(super) struct RequestPipeline<'m> {
     config: &'m Config<'m>,
-    phase: Phase,
+    phase: ConnectionPhase,
     login_progress: LoginProgress,
     /// Whether a request has ended since the timers were checked, so that the client should take another step at once.
     needs_step: bool,
@@ -35,7 +35,7 @@ pub(super) struct RequestPipeline<'m> {
 
 /// The state of a connection. The order matters: an opening connection only moves down this list.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
-pub(crate) enum Phase {
+pub(crate) enum ConnectionPhase {
     Closed,
     /// The caller has to close the socket.
     Closing,
@@ -74,7 +74,7 @@ impl<'m> RequestPipeline<'m> {
     pub fn unused() -> Self {
         RequestPipeline {
             config: const { &Config::new("") },
-            phase: Phase::Closed,
+            phase: ConnectionPhase::Closed,
             login_progress: LoginProgress::NoResponse,
             needs_step: false,
             has_answered: false,
@@ -98,27 +98,31 @@ impl<'m> RequestPipeline<'m> {
 
     // Opening and closing
 
-    pub fn phase(&self) -> Phase {
+    pub fn phase(&self) -> ConnectionPhase {
         self.phase
     }
 
     /// Moves an open connection to a phase of its login.
-    pub fn set_phase(&mut self, phase: Phase) {
-        debug_assert!(self.is_open() && phase > Phase::Connecting, "{:?} cannot lead to {phase:?}", self.phase);
+    pub fn set_phase(&mut self, phase: ConnectionPhase) {
+        debug_assert!(
+            self.is_open() && phase > ConnectionPhase::Connecting,
+            "{:?} cannot lead to {phase:?}",
+            self.phase
+        );
         self.phase = phase;
     }
 
     pub fn is_open(&self) -> bool {
-        self.phase >= Phase::Connecting
+        self.phase >= ConnectionPhase::Connecting
     }
 
     pub fn is_idle(&self) -> bool {
-        self.phase == Phase::Ready && self.in_flight.is_empty()
+        self.phase == ConnectionPhase::Ready && self.in_flight.is_empty()
     }
 
     pub fn open(&mut self) {
-        debug_assert_eq!(self.phase, Phase::Closed);
-        self.phase = Phase::Connecting;
+        debug_assert_eq!(self.phase, ConnectionPhase::Closed);
+        self.phase = ConnectionPhase::Connecting;
         self.login_progress = LoginProgress::NoResponse;
         self.error = None;
         self.has_answered = false;
@@ -135,7 +139,7 @@ impl<'m> RequestPipeline<'m> {
     #[inline(never)]
     pub fn close(&mut self) {
         if self.is_open() {
-            self.phase = Phase::Closing;
+            self.phase = ConnectionPhase::Closing;
             self.needs_step = true;
             self.in_flight.clear();
             self.outgoing.clear();
@@ -154,7 +158,7 @@ impl<'m> RequestPipeline<'m> {
     /// Records that the socket is closed, whether or not the pipeline asked for that.
     pub fn on_closed(&mut self) {
         self.fail(NetworkError::Closed.into());
-        self.phase = Phase::Closed;
+        self.phase = ConnectionPhase::Closed;
     }
 
     pub fn error(&self) -> Option<Error> {
@@ -191,7 +195,7 @@ impl<'m> RequestPipeline<'m> {
     }
 
     pub fn is_ready(&self) -> bool {
-        self.phase == Phase::Ready
+        self.phase == ConnectionPhase::Ready
             && self.in_flight.len() < MAX_IN_FLIGHT
             && self.outgoing.is_empty()
             && self.timers.can_send()
@@ -229,7 +233,7 @@ impl<'m> RequestPipeline<'m> {
         if wait_ms > 0 {
             self.timers.start_long_poll(wait_ms.min(self.config.backoff_ms));
         }
-        if self.phase == Phase::Ready {
+        if self.phase == ConnectionPhase::Ready {
             self.timers.restart_idle_timer(wait_ms.saturating_add(self.config.max_idle_ms));
         }
         Ok(id)
@@ -276,7 +280,7 @@ impl<'m> RequestPipeline<'m> {
         self.outgoing.has_unwritten_records()
     }
 
-    pub fn output<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+    pub fn output<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
         self.outgoing.pieces(payload)
     }
 
@@ -355,7 +359,7 @@ impl<'m> RequestPipeline<'m> {
 
     /// Reads the header of the oldest request's response, if the header has arrived.
     fn read_response_header(&mut self) -> Result<(), Error> {
-        if self.phase == Phase::Negotiating {
+        if self.phase == ConnectionPhase::Negotiating {
             // The first response is small, so its length starts with a zero byte.
             match self.incoming.unread().first() {
                 None | Some(0) => {}
@@ -376,7 +380,7 @@ impl<'m> RequestPipeline<'m> {
         self.incoming.end_response();
         self.in_flight.pop();
         self.login_progress.on_response();
-        self.has_answered |= self.phase == Phase::Ready;
+        self.has_answered |= self.phase == ConnectionPhase::Ready;
         self.needs_step = true;
         self.restart_timeout();
     }
@@ -392,7 +396,7 @@ impl<'m> RequestPipeline<'m> {
 
     fn restart_timeout(&mut self) {
         let timeout_ms = match self.phase {
-            Phase::Connecting | Phase::Negotiating => self.config.connect_timeout_ms,
+            ConnectionPhase::Connecting | ConnectionPhase::Negotiating => self.config.connect_timeout_ms,
             _ => self.config.request_timeout_ms.saturating_add(self.in_flight.oldest().wait_ms),
         };
         self.timers.restart_timeout(timeout_ms);

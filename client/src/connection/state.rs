@@ -2,8 +2,8 @@
 
 use super::login::Login;
 use super::login_failure::LoginFailure;
-use super::outgoing::{Payload, Splice};
-use super::pipeline::{Phase, RequestPipeline, Status, decode_response};
+use super::outgoing::{Splice, SplicedRecords};
+use super::pipeline::{ConnectionPhase, RequestPipeline, Status, decode_response};
 use crate::config::Config;
 use crate::error::{Error, Invalid};
 use crate::time::NEVER;
@@ -58,7 +58,7 @@ impl<'m> Connection<'m> {
     ///
     /// It skips ApiVersions, which a broker refuses once the login has expired, and so is of no use for other requests.
     pub fn resume(&mut self) {
-        if self.phase() == Phase::Connecting && self.config().sasl.is_some() {
+        if self.phase() == ConnectionPhase::Connecting && self.config().sasl.is_some() {
             self.login.skip_versions();
             self.pipeline.resume();
         }
@@ -72,7 +72,7 @@ impl<'m> Connection<'m> {
     /// Whether the socket has been closed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.phase() == Phase::Closed
+        self.phase() == ConnectionPhase::Closed
     }
 
     /// Whether [`send`](Self::send) accepts a request.
@@ -206,7 +206,7 @@ impl<'m> Connection<'m> {
         self.pipeline.config()
     }
 
-    pub(crate) fn phase(&self) -> Phase {
+    pub(crate) fn phase(&self) -> ConnectionPhase {
         self.pipeline.phase()
     }
 
@@ -231,17 +231,17 @@ impl<'m> Connection<'m> {
     }
 
     /// The bytes of the current response that have not been read.
-    pub(crate) fn unread_len(&self) -> usize {
+    pub(crate) fn unread_response_len(&self) -> usize {
         self.pipeline.incoming.remaining_len()
     }
 
     /// The number of requests in flight.
-    pub(crate) fn in_flight(&self) -> usize {
+    pub(crate) fn in_flight_count(&self) -> usize {
         self.pipeline.in_flight().len()
     }
 
     /// The correlation ID and the version of the oldest request in flight, if that request is for `api`.
-    pub(crate) fn oldest_of(&self, api: ApiKey) -> Option<(i32, i16)> {
+    pub(crate) fn oldest_request_of_api(&self, api: ApiKey) -> Option<(i32, i16)> {
         let in_flight = self.pipeline.in_flight();
         let oldest = in_flight.oldest();
         if in_flight.is_empty() || oldest.api != api {
@@ -251,7 +251,7 @@ impl<'m> Connection<'m> {
     }
 
     /// The highest of `ours` that the broker supports.
-    pub(crate) fn version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
+    pub(crate) fn choose_version(&self, api: ApiKey, ours: RangeInclusive<i16>) -> Result<i16, Error> {
         self.login.versions().choose(api, ours)
     }
 
@@ -294,12 +294,12 @@ impl<'m> Connection<'m> {
     }
 
     /// Keeps the responses so far from counting as a successful [outcome](Self::take_outcome).
-    pub(crate) fn forget_answers(&mut self) {
+    pub(crate) fn clear_answered(&mut self) {
         self.pipeline.clear_answered();
     }
 
     /// Pauses after a long poll that came back early and empty, so that the next one cannot start a busy loop.
-    pub(crate) fn end_long_poll(&mut self, has_records: bool) {
+    pub(crate) fn on_long_poll_response(&mut self, has_records: bool) {
         self.was_poll_empty = !has_records;
         if !has_records {
             self.pipeline.timers.pause_after_empty_poll();
@@ -328,12 +328,12 @@ impl Connection<'_> {
     }
 
     pub(crate) fn connected(&mut self) {
-        if self.phase() == Phase::Connecting {
-            self.pipeline.set_phase(Phase::Negotiating);
+        if self.phase() == ConnectionPhase::Connecting {
+            self.pipeline.set_phase(ConnectionPhase::Negotiating);
         }
     }
 
-    pub(crate) fn output<'a>(&'a self, payload: Payload<'a>) -> impl Iterator<Item = &'a [u8]> {
+    pub(crate) fn output<'a>(&'a self, payload: SplicedRecords<'a>) -> impl Iterator<Item = &'a [u8]> {
         self.pipeline.output(payload)
     }
 
@@ -342,7 +342,7 @@ impl Connection<'_> {
     }
 
     pub(crate) fn input(&mut self) -> &mut [u8] {
-        if self.phase() > Phase::Connecting { self.pipeline.incoming.space() } else { &mut [] }
+        if self.phase() > ConnectionPhase::Connecting { self.pipeline.incoming.space() } else { &mut [] }
     }
 
     pub(crate) fn received(&mut self, len: usize) {
@@ -362,7 +362,7 @@ impl Connection<'_> {
 /// For the adapters, which send one request of any type at a time.
 impl Connection<'_> {
     /// Sends a request in the highest version that suits both the request and the broker.
-    pub(crate) fn start_call<R: Request>(&mut self, request: &R) -> Result<i32, Error> {
+    pub(crate) fn send_in_best_version<R: Request>(&mut self, request: &R) -> Result<i32, Error> {
         let version = request.best_version(self.versions(R::API_KEY)).map_err(|error| match error {
             VersionError::Encode(_) => Invalid::Request(R::API_KEY).into(),
             _ => Error::Unsupported(R::API_KEY),
@@ -376,12 +376,12 @@ impl Connection<'_> {
     }
 
     /// Whether more of a response has to arrive, and the window has room for more.
-    pub(crate) fn awaits_broker(&self) -> bool {
-        self.in_flight() > 0 && !self.pipeline.incoming.is_waiting_for_reader()
+    pub(crate) fn is_waiting_for_broker(&self) -> bool {
+        self.in_flight_count() > 0 && !self.pipeline.incoming.is_waiting_for_reader()
     }
 
     /// Decodes the response, and obeys its throttle time.
-    pub(crate) fn end_call<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
+    pub(crate) fn decode_response_and_throttle<R: Request>(&mut self, id: i32) -> Result<R::Response<'_>, Error> {
         let body = self.pipeline.body(id)?.unwrap_or_default();
         let version = self.pipeline.in_flight().oldest().version;
         let throttle_time_ms = find_throttle_time_ms::<R>(body, version).unwrap_or(0);
@@ -393,7 +393,7 @@ impl Connection<'_> {
 // The buffers may hold credentials.
 impl fmt::Debug for Connection<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Connection({:?}, {} in flight)", self.phase(), self.in_flight())
+        write!(f, "Connection({:?}, {} in flight)", self.phase(), self.in_flight_count())
     }
 }
 

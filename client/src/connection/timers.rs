@@ -3,7 +3,7 @@
 //! Each timer is an uptime in milliseconds. The timeout measures silence: it restarts whenever bytes move.
 
 use crate::config::Config;
-use crate::time::{LATE_MS, NEVER};
+use crate::time::{LATE_CALL_THRESHOLD_MS, NEVER};
 
 /// A broker disconnects a client that re-authenticates more often.
 const MIN_REAUTHENTICATION_INTERVAL_MS: u64 = 1000;
@@ -104,8 +104,8 @@ impl ConnectionTimers {
     /// Extends the timeout, once, if the application calls the client late. The response may be waiting
     /// in a network stack that has not run either.
     pub fn extend_timeout_if_called_late(&mut self) {
-        if self.now > self.timeout_at + LATE_MS && self.timeout_state == TimeoutState::Running {
-            self.timeout_at = self.now + LATE_MS;
+        if self.now > self.timeout_at + LATE_CALL_THRESHOLD_MS && self.timeout_state == TimeoutState::Running {
+            self.timeout_at = self.now + LATE_CALL_THRESHOLD_MS;
             self.timeout_state = TimeoutState::Extended;
         }
     }

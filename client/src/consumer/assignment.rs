@@ -3,9 +3,9 @@
 //! A whole topic gets its partitions from the metadata, so they are assigned later than the topic, and more can follow.
 
 use super::config::Start;
-use crate::cluster::{Coverage, Topics};
+use crate::cluster::{PartitionScope, TopicCache};
 use crate::error::Error;
-use crate::fetched::signed;
+use crate::fetched::saturating_i32;
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 
@@ -61,10 +61,10 @@ impl<'m> AssignedTopics<'m> {
     }
 
     /// Tells the metadata how much of a topic is in use. A topic of which nothing is assigned is retired.
-    pub fn update_coverage(&mut self, topics: &mut Topics<'_>, slot: TopicSlot) {
+    pub fn update_coverage(&mut self, topics: &mut TopicCache<'_>, slot: TopicSlot) {
         let topic = &mut self.topics[slot];
-        let coverage = if topic.whole.is_some() { Coverage::Whole } else { Coverage::Chosen };
-        topics.update_use(slot, coverage);
+        let coverage = if topic.whole.is_some() { PartitionScope::All } else { PartitionScope::Selected };
+        topics.retire_if_unused(slot, coverage);
         if topics.is_retired(slot) {
             topic.id = Uuid::ZERO;
         }
@@ -73,7 +73,7 @@ impl<'m> AssignedTopics<'m> {
     /// Gives a slot to each new partition of a whole topic, and passes the partition to `assign`.
     pub fn discover_partitions(
         &mut self,
-        topics: &mut Topics<'_>,
+        topics: &mut TopicCache<'_>,
         mut assign: impl FnMut(DiscoveredPartition),
     ) -> Result<(), Error> {
         for topic in topics.slots() {
@@ -86,7 +86,7 @@ impl<'m> AssignedTopics<'m> {
             let later_start = if start == Start::Committed { Start::Committed } else { Start::Earliest };
             *whole = WholeTopicAssignment { start: later_start, assigned_count: count, is_commit_waiting: false };
             for index in assigned_count..count {
-                let slot = topics.add_partition(topic, signed(index))?;
+                let slot = topics.add_partition(topic, saturating_i32(index))?;
                 assign(DiscoveredPartition { slot, start, is_commit_waiting });
             }
         }

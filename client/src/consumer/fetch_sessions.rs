@@ -7,9 +7,12 @@
 //! session, and the next Fetch opens a new one.
 
 use super::due::DuePartitions;
-use crate::cluster::{Brokers, Context, Links, Topics};
+use crate::cluster::{Brokers, Context, SocketPool, TopicCache};
 use crate::error::Error;
-use crate::fetched::{BY_ID, Cursor, CursorChange, Cursors, FetchSessionFields, Selection, max_fetch_version};
+use crate::fetched::{
+    CursorChange, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, FetchCursor, FetchCursors, FetchSessionFields,
+    PartitionSelection, max_fetch_version,
+};
 use crate::slot::{InvalidSlotFlag, PartitionSlot, SocketSlot, Table, TableStorage};
 use kafka_view::ApiKey;
 
@@ -78,14 +81,15 @@ impl FetchSessions<'_> {
         brokers: &Brokers<'_>,
         socket: SocketSlot,
         node: i32,
-        selection: &Selection,
+        selection: &PartitionSelection,
     ) -> Option<FetchSessionFields<'static>> {
         if self.suspended_until > brokers.context.now() {
             return None;
         }
-        let connection = &brokers.links[socket].connection;
-        let version =
-            connection.version(ApiKey::FETCH, FIRST_VERSION_WITH_SESSIONS..=max_fetch_version(selection)).ok()?;
+        let connection = &brokers.sockets[socket].connection;
+        let version = connection
+            .choose_version(ApiKey::FETCH, FIRST_VERSION_WITH_SESSIONS..=max_fetch_version(selection))
+            .ok()?;
         let previous = self.sessions[socket].filter(|previous| previous.node == node);
         let session = FetchSession {
             node,
@@ -109,12 +113,12 @@ impl FetchSessions<'_> {
                 due.insert(slot);
             }
         }
-        brokers.context.wake();
+        brokers.context.wake_now();
     }
 
     /// Opens no session for a while. The open sessions continue.
     pub fn suspend(&mut self, context: &Context<'_>) {
-        self.suspended_until = context.after(SUSPENSION_MS);
+        self.suspended_until = context.time_after_ms(SUSPENSION_MS);
     }
 
     // Partitions
@@ -125,13 +129,13 @@ impl FetchSessions<'_> {
     }
 
     /// Whether a session fetches the right records for the partition, even if the next request does not list it.
-    pub fn is_up_to_date(&self, slot: PartitionSlot, cursor: &Cursor, now: u64) -> bool {
+    pub fn is_up_to_date(&self, slot: PartitionSlot, cursor: &FetchCursor, now: u64) -> bool {
         let has_position = self.partitions[slot].is_some_and(|cached| cached.fetch_offset == cursor.position().offset);
-        has_position && cursor.change() == CursorChange::None && cursor.is_free(now)
+        has_position && cursor.change() == CursorChange::None && cursor.can_fetch(now)
     }
 
     /// Invalidates the session of a partition that has been removed or recreated, or has a new leader or leader epoch.
-    pub fn check_partition(&mut self, topics: &Topics<'_>, slot: PartitionSlot, cursor: &Cursor) {
+    pub fn check_partition(&mut self, topics: &TopicCache<'_>, slot: PartitionSlot, cursor: &FetchCursor) {
         let Some(cached) = self.partitions[slot] else { return };
         let Some(session) = &mut self.sessions[cached.socket] else { return };
         let has_same_leader = topics
@@ -148,10 +152,10 @@ impl FetchSessions<'_> {
     /// Records what a Fetch has told the broker: the positions of `selection`, and the partitions to forget.
     pub fn on_request_sent(
         &mut self,
-        topics: &Topics<'_>,
-        cursors: &mut Cursors<'_>,
+        topics: &TopicCache<'_>,
+        cursors: &mut FetchCursors<'_>,
         socket: SocketSlot,
-        selection: &Selection,
+        selection: &PartitionSelection,
         fields: &FetchSessionFields<'_>,
     ) {
         for &slot in selection.slots() {
@@ -178,7 +182,7 @@ impl FetchSessions<'_> {
     /// Makes a partition in a response accept its records, if they start at its position. Otherwise only its end offset counts.
     pub fn on_partition_start(
         &mut self,
-        cursors: &mut Cursors<'_>,
+        cursors: &mut FetchCursors<'_>,
         socket: SocketSlot,
         slot: Option<PartitionSlot>,
         end_offset: Option<i64>,
@@ -195,7 +199,7 @@ impl FetchSessions<'_> {
         };
         let cursor = &mut cursors[slot];
         if self.is_up_to_date(slot, cursor, now) {
-            cursor.wait_for(socket);
+            cursor.await_response_on(socket);
         } else if let Some(end_offset @ 0..) = end_offset {
             cursor.set_end_offset(end_offset);
         }
@@ -222,19 +226,19 @@ impl FetchSession {
     }
 
     /// Whether another request can be sent in the session.
-    pub fn can_continue(&self, links: &Links<'_>, socket: SocketSlot) -> bool {
+    pub fn can_continue(&self, links: &SocketPool<'_>, socket: SocketSlot) -> bool {
         let connection = &links[socket].connection;
         let has_same_connection = connection.is_open() && connection.generation() == self.connection_generation;
         matches!(self.state, FetchSessionState::Open { .. }) && has_same_connection
     }
 
     /// Whether the session's version of Fetch can identify the topics of `selection`.
-    pub fn can_identify_topics(&self, selection: &Selection) -> bool {
-        self.version < BY_ID || selection.has_topic_ids()
+    pub fn can_identify_topics(&self, selection: &PartitionSelection) -> bool {
+        self.version < FIRST_FETCH_VERSION_WITH_TOPIC_IDS || selection.has_topic_ids()
     }
 
     /// The session's fields for its next request.
-    pub fn request_fields<'a>(&self, forgotten: Option<&'a Selection>) -> FetchSessionFields<'a> {
+    pub fn request_fields<'a>(&self, forgotten: Option<&'a PartitionSelection>) -> FetchSessionFields<'a> {
         debug_assert!(matches!(self.state, FetchSessionState::Open { .. }), "the session should be usable");
         let epoch = match self.state {
             FetchSessionState::Open { next_epoch } => next_epoch,

@@ -9,9 +9,9 @@ mod list_offsets;
 use super::due::{DueIter, PartitionReadiness};
 use super::fetch_sessions::{FetchSession, FetchSessions};
 use super::positions::Positions;
-use crate::cluster::{Brokers, Lane, Ticket, Topics};
+use crate::cluster::{Brokers, ConnectionKind, SentRequest, TopicCache};
 use crate::error::Error;
-use crate::fetched::{AbortedTransactions, Allowance, FETCH_PARTITION_LEN, Selection};
+use crate::fetched::{AbortedTransactions, FETCH_PARTITION_LEN, LinkFetchSizer, PartitionSelection};
 use crate::platform::HostOnly;
 use crate::slot::{PartitionSlot, Slot, SocketSlot, Table};
 
@@ -25,13 +25,13 @@ pub(super) struct LeaderRequests<'m> {
     /// A microcontroller has too few partitions to profit from sessions.
     sessions: HostOnly<FetchSessions<'m>>,
     /// On a microcontroller, the small record buffer already keeps responses small.
-    link_sizer: HostOnly<Allowance>,
+    link_sizer: HostOnly<LinkFetchSizer>,
 }
 
 /// A request in flight to a leader.
 #[derive(Clone, Copy)]
 pub(super) struct LeaderRequest {
-    ticket: Ticket,
+    sent_request: SentRequest,
     api: LeaderApi,
     /// When a Fetch was sent. It is `None` for an idle poll, whose duration says nothing about the link.
     sent_at: Option<u64>,
@@ -58,7 +58,7 @@ impl<'m> LeaderRequests<'m> {
             fetch_turn: 0,
             aborted: AbortedTransactions::new(-1),
             sessions: HostOnly::from_option(|| sessions),
-            link_sizer: HostOnly::new(|| Allowance::NEW),
+            link_sizer: HostOnly::new(|| LinkFetchSizer::NEW),
         }
     }
 
@@ -75,15 +75,15 @@ impl<'m> LeaderRequests<'m> {
             return cursor.can_send_request(now).then_some(LeaderApi::ListOffsets);
         }
         let is_in_session = self.sessions.get().is_some_and(|sessions| sessions.is_up_to_date(slot, cursor, now));
-        (partition.is_fetchable() && cursor.is_free(now) && !is_in_session).then_some(LeaderApi::Fetch)
+        (partition.is_fetchable() && cursor.can_fetch(now) && !is_in_session).then_some(LeaderApi::Fetch)
     }
 
     /// Sends the requests that the partitions are ready for. It fetches only if the application `wants_records`.
     pub fn send(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, wants_records: bool) {
         // An idle poll would delay the query, because a partition gets no ListOffsets while its Fetch is in flight.
         if positions.has_query() {
-            for socket in brokers.links.slots() {
-                brokers.links.interrupt(socket);
+            for socket in brokers.sockets.slots() {
+                brokers.sockets.interrupt_idle_poll(socket);
             }
         }
         self.update_due_partitions(brokers, positions);
@@ -116,7 +116,9 @@ impl<'m> LeaderRequests<'m> {
     ) {
         let Some(request) = self.in_flight[socket] else { return };
         let response = match request.api {
-            LeaderApi::ListOffsets => list_offsets::poll_response(brokers, positions, request.ticket, on_lookup_failed),
+            LeaderApi::ListOffsets => {
+                list_offsets::poll_response(brokers, positions, request.sent_request, on_lookup_failed)
+            }
             LeaderApi::Fetch => self.poll_fetch_response(brokers, positions, request, can_wait),
         };
         if response.is_ready() {
@@ -147,11 +149,11 @@ impl<'m> LeaderRequests<'m> {
         if !positions.needs_only_leader(slot, now) {
             return PartitionReadiness::Due;
         }
-        if cursor.is_waiting() {
+        if cursor.is_awaiting_response() {
             return PartitionReadiness::Blocked;
         }
         let needed_socket = if self.next_request(positions, slot, now).is_some() {
-            brokers.links.to_node(brokers.topics[slot].leader, Lane::Data)
+            brokers.sockets.find_open_to_node(brokers.topics[slot].leader, ConnectionKind::Data)
         } else if let Some(socket) = self.outdated_session_socket(positions, slot, now) {
             Some(socket) // the session has to forget the partition
         } else {
@@ -159,7 +161,7 @@ impl<'m> LeaderRequests<'m> {
         };
         // A blocked partition would wait for an idle poll to end, instead of interrupting it.
         let is_blocked =
-            needed_socket.is_some_and(|socket| self.is_busy(socket) && !brokers.links[socket].has_idle_poll());
+            needed_socket.is_some_and(|socket| self.is_busy(socket) && !brokers.sockets[socket].has_idle_poll());
         if is_blocked { PartitionReadiness::Blocked } else { PartitionReadiness::Due }
     }
 
@@ -172,13 +174,13 @@ impl<'m> LeaderRequests<'m> {
     /// Closes the sessions that cannot continue.
     fn close_broken_sessions(&mut self, brokers: &mut Brokers<'_>, positions: &mut Positions<'_>) {
         let Some(sessions) = self.sessions.get_mut() else { return };
-        for socket in brokers.links.slots() {
+        for socket in brokers.sockets.slots() {
             // The socket is about to serve another broker. While brokers take turns with the sockets, no session lasts.
-            if brokers.links[socket].is_draining() {
+            if brokers.sockets[socket].is_draining() {
                 sessions.suspend(&brokers.context);
             }
             let is_broken =
-                sessions.session(socket).is_some_and(|session| !session.can_continue(&brokers.links, socket));
+                sessions.session(socket).is_some_and(|session| !session.can_continue(&brokers.sockets, socket));
             if is_broken && self.in_flight[socket].is_none() {
                 sessions.close(brokers, &mut positions.due, socket);
             }
@@ -222,7 +224,7 @@ impl<'m> LeaderRequests<'m> {
         }
         let leader = brokers.topics[slot].leader;
         let now = brokers.context.now();
-        let Some(socket) = brokers.socket_to(leader, Lane::Data) else { return };
+        let Some(socket) = brokers.socket_to(leader, ConnectionKind::Data) else { return };
         if self.is_busy(socket) {
             return;
         }
@@ -233,18 +235,18 @@ impl<'m> LeaderRequests<'m> {
         let topics = &brokers.topics;
         let partition_len: &dyn Fn(_) -> _ = &|slot| self.len_in_request(topics, positions, slot, leader, api, now);
         let first = self.longest_waiting(positions, partition_len).unwrap_or(slot);
-        let selection = Selection::new(topics, first, positions.fetcher.budget(), partition_len);
+        let selection = PartitionSelection::new(topics, first, positions.fetcher.topics_budget(), partition_len);
         self.in_flight[socket] = match api {
             LeaderApi::Fetch => self.send_full_fetch(brokers, positions, socket, leader, &selection),
             LeaderApi::ListOffsets => list_offsets::send(brokers, positions, socket, &selection)
-                .map(|ticket| LeaderRequest { ticket, api, sent_at: None }),
+                .map(|sent_request| LeaderRequest { sent_request, api, sent_at: None }),
         };
     }
 
     /// The bytes of a partition in a request to `leader`, or 0 if the partition does not belong in that request.
     fn len_in_request(
         &self,
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         positions: &Positions<'_>,
         slot: PartitionSlot,
         leader: i32,

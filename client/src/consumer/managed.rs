@@ -5,9 +5,9 @@
 use super::config::Start;
 use super::state::Consumer;
 use crate::cluster::Brokers;
-use crate::coordination::Offsets;
+use crate::coordination::GroupOffsetManager;
 use crate::error::Error;
-use crate::fetched::Position;
+use crate::fetched::FetchPosition;
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::Poll;
 
@@ -16,7 +16,7 @@ impl<'m> Consumer<'m> {
         &mut self.cluster.brokers
     }
 
-    pub(crate) fn offsets(&mut self) -> &mut Offsets<'m> {
+    pub(crate) fn offsets(&mut self) -> &mut GroupOffsetManager<'m> {
         &mut self.offsets
     }
 
@@ -31,7 +31,7 @@ impl<'m> Consumer<'m> {
     }
 
     /// Stops delivering a partition. Its position stays for a commit. If it has none yet, the lookup ends.
-    pub(crate) fn stop(&mut self, slot: PartitionSlot) {
+    pub(crate) fn stop_partition(&mut self, slot: PartitionSlot) {
         match self.positions.partitions[slot].position() {
             Some(_) => self.positions.pause(slot),
             None => self.positions.remove(slot),
@@ -40,7 +40,7 @@ impl<'m> Consumer<'m> {
     }
 
     /// Drops the position and the unsent commit of a partition. The partition keeps its slot.
-    pub(crate) fn forget(&mut self, slot: PartitionSlot) {
+    pub(crate) fn clear_partition(&mut self, slot: PartitionSlot) {
         self.offsets.remove(slot);
         self.positions.remove(slot);
         self.discard_position_error(slot);
@@ -58,7 +58,7 @@ impl<'m> Consumer<'m> {
     }
 
     /// The partition of the next record, and the position that may be committed until the application has finished that record.
-    pub(crate) fn before_record(&mut self) -> Option<(PartitionSlot, Position)> {
+    pub(crate) fn position_before_next_record(&mut self) -> Option<(PartitionSlot, FetchPosition)> {
         let slot = self.positions.next_record_slot()?;
         Some((slot, self.positions.partitions[slot].position()?))
     }
@@ -79,7 +79,11 @@ impl<'m> Consumer<'m> {
     /// Adds the positions to the commit. Those that the group already has are left out, unless `includes_unchanged` is set.
     ///
     /// `unfinished` replaces the position of the partition whose record the application is still processing.
-    pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, Position)>, includes_unchanged: bool) {
+    pub(crate) fn commit_positions(
+        &mut self,
+        unfinished: Option<(PartitionSlot, FetchPosition)>,
+        includes_unchanged: bool,
+    ) {
         self.positions.catch_up_with_cursors();
         for slot in self.cluster.brokers.topics.partition_slots() {
             let position = match unfinished {
@@ -98,11 +102,11 @@ impl<'m> Consumer<'m> {
     /// Whether a request to a leader is in the way of another request on `socket`.
     ///
     /// For a request that has no socket yet, it returns whether no socket is spare.
-    pub(crate) fn leaders_occupy(&self, socket: Option<SocketSlot>) -> bool {
-        let links = &self.cluster.brokers.links;
+    pub(crate) fn is_blocked_by_leader_request(&self, socket: Option<SocketSlot>) -> bool {
+        let links = &self.cluster.brokers.sockets;
         match socket {
             Some(socket) => self.leaders.is_busy(socket),
-            None => links.len() == links.limit() && !links.iter().any(|link| link.connection.is_closed()),
+            None => links.len() == links.max_sockets() && !links.iter().any(|link| link.connection.is_closed()),
         }
     }
 
@@ -111,7 +115,7 @@ impl<'m> Consumer<'m> {
     }
 
     /// Ends a step, and returns when the next step is due.
-    pub(crate) fn end(&mut self) -> u64 {
-        self.cluster.end()
+    pub(crate) fn end_step(&mut self) -> u64 {
+        self.cluster.end_step()
     }
 }

@@ -8,9 +8,9 @@ use super::leaders::{LeaderRequest, LeaderRequests};
 use super::partition::AssignedPartition;
 use super::positions::Positions;
 use crate::cluster::{self, Cluster};
-use crate::coordination::{GroupOffset, Offsets};
+use crate::coordination::{GroupOffset, GroupOffsetManager};
 use crate::error::Error;
-use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
+use crate::fetched::{ConsumerBufferLayout, FetchCursor, Fetcher, HeapDecompressor};
 #[cfg(feature = "alloc")]
 use crate::limits;
 use crate::platform::HostOnly;
@@ -18,7 +18,7 @@ use crate::slot::{ReadyLink, ReadySet, TableStorage};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
-/// Each socket takes `request_buffer_len + window_len` bytes. The rest is the record buffer, which needs 69 bytes more than
+/// Each socket takes `request_buffer_len + extra_window_len` bytes. The rest is the record buffer, which needs 69 bytes more than
 /// the largest record. A batch that does not fit into it, once decompressed, is fetched several times.
 pub struct Memory<
     'm,
@@ -29,7 +29,7 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: TableStorage<Cursor, PARTITIONS>,
+    cursors: TableStorage<FetchCursor, PARTITIONS>,
     partitions: TableStorage<AssignedPartition, PARTITIONS>,
     due: TableStorage<ReadyLink, PARTITIONS>,
     blocked: TableStorage<ReadyLink, PARTITIONS>,
@@ -37,7 +37,7 @@ pub struct Memory<
     topics: TableStorage<AssignedTopic, TOPICS>,
     requests: TableStorage<Option<LeaderRequest>, SOCKETS>,
     fetch_sessions: HostOnly<FetchSessionStorage<SOCKETS, PARTITIONS>>,
-    extras: HeapExtras<'m>,
+    extras: HeapDecompressor<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -45,7 +45,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     pub fn new(bytes: B) -> Self {
         Memory {
             cluster: cluster::Memory::new(bytes),
-            cursors: TableStorage::filled(Cursor::NEW),
+            cursors: TableStorage::filled(FetchCursor::NEW),
             partitions: TableStorage::filled(AssignedPartition::VACANT),
             due: TableStorage::filled(ReadyLink::NONE),
             blocked: TableStorage::filled(ReadyLink::NONE),
@@ -53,7 +53,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             topics: TableStorage::filled(AssignedTopic::NEW),
             requests: TableStorage::filled(None),
             fetch_sessions: HostOnly::new(FetchSessionStorage::new),
-            extras: HeapExtras::default(),
+            extras: HeapDecompressor::default(),
         }
     }
 }
@@ -70,11 +70,11 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let extras = HeapExtras::new(len);
-        let bytes = alloc::vec![0; len.saturating_add(8 * extras.window_len())];
+        let extras = HeapDecompressor::new(len);
+        let bytes = alloc::vec![0; len.saturating_add(8 * extras.extra_window_len())];
         let mut memory = alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) });
         memory.cluster.reserve();
-        memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
+        memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, || AssignedPartition::VACANT);
         memory.due.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory.blocked.reserve(limits::PARTITIONS, || ReadyLink::NONE);
@@ -99,7 +99,7 @@ pub(super) struct ConsumerParts<'m> {
     pub assignment: AssignedTopics<'m>,
     pub positions: Positions<'m>,
     pub leaders: LeaderRequests<'m>,
-    pub offsets: Offsets<'m>,
+    pub offsets: GroupOffsetManager<'m>,
 }
 
 impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'m, B, S, P, T, N> {
@@ -114,11 +114,11 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         config: &'m ConsumerConfig<'m>,
         entropy: [u8; 32],
     ) -> Result<ConsumerParts<'m>, Error> {
-        let window_len = config.window_len.saturating_add(self.extras.window_len());
+        let window_len = config.window_len.saturating_add(self.extras.extra_window_len());
         let group = config.group.unwrap_or_default();
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
-        let layout = Layout::new(&config.client, window_len, S, 0, core.bytes)?;
+        let layout = ConsumerBufferLayout::new(&config.client, window_len, S, 0, core.bytes)?;
         core.bytes = layout.sockets;
         let fetcher = Fetcher::new(
             &config.client,
@@ -126,7 +126,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             group,
             self.cursors.table(invalid_slot)?,
             layout.records,
-            self.extras.codecs(),
+            self.extras.decompressor(),
         );
         let due = DuePartitions::new(
             ReadySet::new(self.due.table(invalid_slot)?),
@@ -138,7 +138,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             assignment: AssignedTopics::new(self.topics.table(invalid_slot)?),
             positions: Positions::new(config, self.partitions.table(invalid_slot)?, fetcher, due),
             leaders: LeaderRequests::new(self.requests.table(invalid_slot)?, fetch_sessions),
-            offsets: Offsets::new(self.offsets.table(invalid_slot)?),
+            offsets: GroupOffsetManager::new(self.offsets.table(invalid_slot)?),
         })
     }
 }

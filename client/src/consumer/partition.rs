@@ -1,7 +1,7 @@
 //! The application's position in one partition, and the offsets that the consumer has yet to look up for the partition.
 
 use super::config::Start;
-use crate::fetched::Position;
+use crate::fetched::FetchPosition;
 use kafka_view::messages::list_offsets::{EARLIEST, LATEST};
 
 /// The state of one partition as the application sees it. Its fetch state is in its cursor.
@@ -29,9 +29,9 @@ pub(super) enum PositionState {
     /// The start has to be looked up. It is never [`Start::Offset`].
     AwaitingLookup(Start),
     /// The position after the last verified record that was delivered. This is what a commit stores.
-    Valid(Position),
+    Valid(FetchPosition),
     /// The position belongs to an earlier topic of the same name.
-    TopicRecreated(Position),
+    TopicRecreated(FetchPosition),
 }
 
 /// What the application's query of offsets still lacks for a partition.
@@ -85,7 +85,7 @@ impl AssignedPartition {
         &self.state
     }
 
-    pub fn position(&self) -> Option<Position> {
+    pub fn position(&self) -> Option<FetchPosition> {
         match self.state {
             PositionState::Valid(position) | PositionState::TopicRecreated(position) => Some(position),
             PositionState::Unassigned | PositionState::AwaitingLookup(_) => None,
@@ -93,7 +93,7 @@ impl AssignedPartition {
     }
 
     /// Sets the position. If the topic has been recreated, the new position still belongs to the earlier topic.
-    pub fn set_position(&mut self, position: Position) {
+    pub fn set_position(&mut self, position: FetchPosition) {
         match &mut self.state {
             PositionState::Valid(old) | PositionState::TopicRecreated(old) => *old = position,
             state => *state = PositionState::Valid(position),
@@ -104,7 +104,7 @@ impl AssignedPartition {
     pub fn restart(&mut self, start: Start) {
         self.min_leader_epoch = -1;
         self.state = match start {
-            Start::Offset(offset) => PositionState::Valid(Position::at(offset)),
+            Start::Offset(offset) => PositionState::Valid(FetchPosition::at(offset)),
             _ => PositionState::AwaitingLookup(start),
         };
     }
@@ -237,8 +237,8 @@ mod tests {
     fn only_a_new_start_replaces_the_position_in_a_recreated_topic() {
         let mut partition = starting_at(Start::Offset(3));
         partition.on_topic_recreated();
-        partition.set_position(Position::at(4));
-        assert_eq!(*partition.state(), PositionState::TopicRecreated(Position::at(4)));
+        partition.set_position(FetchPosition::at(4));
+        assert_eq!(*partition.state(), PositionState::TopicRecreated(FetchPosition::at(4)));
         assert!(!partition.is_fetchable());
         partition.restart(Start::Offset(0));
         assert!(partition.is_fetchable());
@@ -249,7 +249,7 @@ mod tests {
         let mut partition = starting_at(Start::Timestamp(7));
         partition.start_query(true);
         assert_eq!(partition.next_offset_lookup(), Some(OffsetLookup::start_at(7)));
-        partition.set_position(Position::at(1));
+        partition.set_position(FetchPosition::at(1));
         assert_eq!(partition.next_offset_lookup(), None);
         assert!(partition.finish_committed_query());
         assert!(!partition.finish_committed_query());

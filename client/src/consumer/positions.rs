@@ -9,9 +9,9 @@ mod lookups;
 use super::config::{ConsumerConfig, Reset, Start};
 use super::due::DuePartitions;
 use super::partition::AssignedPartition;
-use crate::cluster::{Brokers, Ticket, Topics};
+use crate::cluster::{Brokers, SentRequest, TopicCache};
 use crate::error::Error;
-use crate::fetched::{AssignedBy, Fetcher, Position, Problem};
+use crate::fetched::{AssignedBy, FetchPosition, Fetcher, PartitionError};
 use crate::slot::{PartitionSlot, Table, TopicSlot};
 use core::ops::Deref;
 use kafka_view::records::Record;
@@ -87,9 +87,9 @@ impl<'m> Positions<'m> {
     }
 
     /// Makes the blocked partitions due. The partitions that the request has left unanswered back off.
-    pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
+    pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest) {
         self.due.on_request_ended();
-        self.fetcher.on_request_ended(brokers, ticket, self.due.iter());
+        self.fetcher.on_request_ended(brokers, sent_request, self.due.iter());
     }
 
     /// Whether a partition needs nothing but requests to its leader: it has no buffered records, no error and no backoff, and
@@ -106,7 +106,7 @@ impl<'m> Positions<'m> {
     // Moving positions
 
     /// Continues a partition at a known position, and discards its buffered records.
-    pub fn seek(&mut self, slot: PartitionSlot, position: Position) {
+    pub fn seek(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.partitions[slot].set_position(position);
         self.fetcher.seek(slot, position);
         self.due.insert(slot);
@@ -116,7 +116,7 @@ impl<'m> Positions<'m> {
     pub fn restart(&mut self, slot: PartitionSlot, start: Start) {
         let partition = &mut self.partitions[slot];
         partition.restart(start);
-        self.fetcher.seek(slot, partition.position().unwrap_or(Position::at(0)));
+        self.fetcher.seek(slot, partition.position().unwrap_or(FetchPosition::at(0)));
         self.due.insert(slot);
     }
 
@@ -144,7 +144,7 @@ impl<'m> Positions<'m> {
     pub fn skip_unreadable(&mut self, slot: PartitionSlot, first_offset: i64, last_offset: i64) {
         if self.partitions[slot].position().is_some_and(|position| position.offset == first_offset) {
             self.fetcher.cursors[slot].backoff.pause_until(0);
-            self.seek(slot, Position::at(last_offset.saturating_add(1)));
+            self.seek(slot, FetchPosition::at(last_offset.saturating_add(1)));
         }
     }
 
@@ -162,7 +162,7 @@ impl<'m> Positions<'m> {
     }
 
     /// Discards an unreported error about the position of one partition, or with `None` of any partition in the topic.
-    pub fn discard_position_error(&mut self, topics: &Topics<'_>, topic: TopicSlot, index: Option<i32>) {
+    pub fn discard_position_error(&mut self, topics: &TopicCache<'_>, topic: TopicSlot, index: Option<i32>) {
         self.fetcher.next_error.discard_position_error(topics, topic, index);
     }
 
@@ -179,8 +179,8 @@ impl<'m> Positions<'m> {
     pub fn fail_recreated_partitions(&mut self, now: u64) {
         for slot in self.due.iter() {
             let cursor = &mut self.fetcher.cursors[slot];
-            if self.partitions[slot].should_report_recreation() && cursor.is_free(now) {
-                cursor.set_error(Problem::OutOfRange);
+            if self.partitions[slot].should_report_recreation() && cursor.can_fetch(now) {
+                cursor.set_error(PartitionError::OutOfRange);
             }
         }
     }
@@ -191,7 +191,7 @@ impl<'m> Positions<'m> {
     ///
     /// With streamed batches, the position is hidden from a reset until the application has received the error. A position
     /// beyond a streamed batch would tell the application that the batch's checksum has matched.
-    pub fn visible_offset(&self, topics: &Topics<'_>, slot: PartitionSlot) -> Option<i64> {
+    pub fn visible_offset(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> Option<i64> {
         let has_unreported_reset = self.fetcher.cursors[slot].unreported_reset().is_some()
             || (self.config.reset != Reset::Fail && self.fetcher.next_error.is_out_of_range(topics, slot));
         if has_unreported_reset && self.config.batch_mode.is_streamed() {
@@ -222,16 +222,16 @@ impl<'m> Positions<'m> {
 mod tests {
     use super::super::memory::{ConsumerParts, Memory};
     use super::*;
-    use crate::cluster::Coverage;
+    use crate::cluster::PartitionScope;
     use crate::consumer::partition::PositionState;
-    use crate::coordination::Committed;
+    use crate::coordination::CommittedOffsetLookup;
 
     /// Runs a test with one partition at offset 10.
     fn with_positions(reset: Reset, test: impl FnOnce(&mut Positions<'_>, &mut Brokers<'_>, PartitionSlot)) {
         let config = ConsumerConfig { reset, ..ConsumerConfig::new("bootstrap") };
         let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 1000)]);
         let ConsumerParts { mut cluster, mut positions, .. } = memory.divide(&config, [0; 32]).unwrap();
-        let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
+        let topic = cluster.brokers.topics.add("t", PartitionScope::Selected).unwrap();
         let slot = cluster.brokers.topics.add_partition(topic, 0).unwrap();
         positions.restart(slot, Start::Offset(10));
         test(&mut positions, &mut cluster.brokers, slot);
@@ -239,14 +239,14 @@ mod tests {
 
     #[test]
     fn an_error_moves_the_position_as_the_reset_policy_says() {
-        let truncated = |end_offset| Problem::Truncated { end_offset, leader_epoch: 2 };
-        let at = |offset, leader_epoch| PositionState::Valid(Position { offset, leader_epoch });
+        let truncated = |end_offset| PartitionError::Truncated { end_offset, leader_epoch: 2 };
+        let at = |offset, leader_epoch| PositionState::Valid(FetchPosition { offset, leader_epoch });
         for (reset, error, state, is_reported) in [
             (Reset::Latest, truncated(7), at(7, 2), true),
             (Reset::Latest, truncated(10), at(10, 2), false),
-            (Reset::Latest, Problem::OutOfRange, PositionState::AwaitingLookup(Start::Latest), true),
+            (Reset::Latest, PartitionError::OutOfRange, PositionState::AwaitingLookup(Start::Latest), true),
             (Reset::Fail, truncated(7), at(10, -1), true),
-            (Reset::Fail, Problem::OutOfRange, at(10, -1), true),
+            (Reset::Fail, PartitionError::OutOfRange, at(10, -1), true),
         ] {
             with_positions(reset, |positions, brokers, slot| {
                 positions.fetcher.cursors[slot].set_error(error);
@@ -261,7 +261,7 @@ mod tests {
     #[test]
     fn only_a_current_committed_offset_becomes_the_position() {
         for (offset, is_stale, state) in [
-            (4, false, PositionState::Valid(Position::at(4))),
+            (4, false, PositionState::Valid(FetchPosition::at(4))),
             (4, true, PositionState::AwaitingLookup(Start::Committed)),
             (-1, false, PositionState::AwaitingLookup(Start::Earliest)),
         ] {
@@ -270,7 +270,7 @@ mod tests {
                 positions.on_committed_offset(
                     &mut brokers.context,
                     slot,
-                    Ok(Committed { position: Position::at(offset), is_stale }),
+                    Ok(CommittedOffsetLookup { position: FetchPosition::at(offset), is_stale }),
                 );
                 assert_eq!(*positions.partitions[slot].state(), state);
             });

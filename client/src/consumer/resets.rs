@@ -8,13 +8,17 @@ use super::config::Reset;
 use super::due::DueIter;
 use super::positions::Positions;
 use crate::cluster::Brokers;
-use crate::coordination::Offsets;
-use crate::fetched::{Problem, ResetCause};
+use crate::coordination::GroupOffsetManager;
+use crate::fetched::{PartitionError, ResetCause};
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
 /// Advances the commits of the unreported resets. All resets are reported after the last commit, so one restart is enough.
-pub(super) fn advance_commits(brokers: &mut Brokers<'_>, positions: &mut Positions<'_>, offsets: &mut Offsets<'_>) {
+pub(super) fn advance_commits(
+    brokers: &mut Brokers<'_>,
+    positions: &mut Positions<'_>,
+    offsets: &mut GroupOffsetManager<'_>,
+) {
     if brokers.context.poll_timer(positions.report_resets_at).is_ready() {
         return;
     }
@@ -32,15 +36,16 @@ pub(super) fn advance_commits(brokers: &mut Brokers<'_>, positions: &mut Positio
 fn poll_commit(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
-    offsets: &mut Offsets<'_>,
+    offsets: &mut GroupOffsetManager<'_>,
     slot: PartitionSlot,
 ) -> Poll<()> {
     let policy = positions.config().reset;
-    let Some(Problem::Reset { cause, old_offset, is_commit_started }) = positions.fetcher.cursors[slot].error_mut()
+    let Some(PartitionError::Reset { cause, old_offset, is_commit_started }) =
+        positions.fetcher.cursors[slot].error_mut()
     else {
         return Poll::Ready(());
     };
-    if offsets.is_wanted(slot) {
+    if offsets.has_pending_commit(slot) {
         return Poll::Pending;
     }
     if *is_commit_started {
@@ -59,6 +64,6 @@ fn poll_commit(
     }
     *is_commit_started = true;
     offsets.commit_reset(slot, position);
-    brokers.context.wake();
+    brokers.context.wake_now();
     Poll::Pending
 }

@@ -7,11 +7,11 @@ use super::memory::{ConsumerParts, Memory};
 use super::partition::PositionState;
 use super::positions::{Fetched, Positions};
 use super::status::PartitionStatus;
-use crate::cluster::{Cluster, Context, Coverage, Topics};
+use crate::cluster::{Cluster, Context, PartitionScope, TopicCache};
 use crate::connection::LoginFailure;
-use crate::coordination::{Offsets, TOPIC_RECREATED};
+use crate::coordination::{GroupOffsetManager, TOPIC_RECREATED};
 use crate::error::{Error, Invalid};
-use crate::fetched::{ConsumeError, Position, TopicName};
+use crate::fetched::{ConsumeError, FetchPosition, TopicName};
 use crate::slot::PartitionSlot;
 use core::fmt;
 use core::task::Poll;
@@ -27,7 +27,7 @@ pub struct Consumer<'m> {
     /// Whether the application has assigned a start since it last polled.
     has_new_start: bool,
     pub(super) assignment: AssignedTopics<'m>,
-    pub(super) offsets: Offsets<'m>,
+    pub(super) offsets: GroupOffsetManager<'m>,
     pub(super) cluster: Cluster<'m>,
     pub(super) positions: Positions<'m>,
     pub(super) leaders: LeaderRequests<'m>,
@@ -71,14 +71,14 @@ impl<'m> Consumer<'m> {
     /// The whole name of the topic in an error.
     #[must_use]
     pub fn topic(&self, name: &TopicName) -> &str {
-        name.resolve(self.topics())
+        name.full_name(self.topics())
     }
 
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         &mut self.cluster.brokers.context
     }
 
-    pub(crate) fn topics(&self) -> &Topics<'m> {
+    pub(crate) fn topics(&self) -> &TopicCache<'m> {
         &self.cluster.brokers.topics
     }
 }
@@ -89,11 +89,11 @@ impl Consumer<'_> {
     ///
     /// # Errors
     ///
-    /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
+    /// An argument is invalid, [`Start::CommittedOffsetLookup`] lacks a group, or a table of the memory is full.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
-        let topic = topics.add(topic, Coverage::Chosen)?;
+        let topic = topics.add(topic, PartitionScope::Selected)?;
         let slot = topics.add_partition(topic, partition);
         // If there was no room for the partition, this retires a topic that was added only for it.
         self.assignment.update_coverage(topics, topic);
@@ -101,13 +101,13 @@ impl Consumer<'_> {
         self.positions.restart(slot, start);
         self.positions.partitions[slot].is_assigned_individually = true;
         self.positions.discard_position_error(topics, topic, Some(partition));
-        self.offsets.await_start(slot, false);
+        self.offsets.set_awaiting_start(slot, false);
         self.has_new_start = true;
         Ok(())
     }
 
     /// Assigns all partitions of a topic. Partitions that are added later start at their oldest record, unless `start` is
-    /// [`Committed`](Start::Committed).
+    /// [`CommittedOffsetLookup`](Start::CommittedOffsetLookup).
     ///
     /// # Errors
     ///
@@ -115,7 +115,7 @@ impl Consumer<'_> {
     pub fn assign_all(&mut self, topic: &str, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
-        let topic = topics.add(topic, Coverage::Whole)?;
+        let topic = topics.add(topic, PartitionScope::All)?;
         self.positions.discard_position_error(topics, topic, None);
         for (slot, _) in topics.partitions().filter(|(_, metadata)| metadata.topic == topic) {
             self.positions.partitions[slot].is_assigned_individually = false;
@@ -133,14 +133,14 @@ impl Consumer<'_> {
     ///
     /// The partition is not among the [`partitions`](Self::partitions).
     pub fn unassign(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        let slot = self.find(topic, partition)?;
+        let slot = self.find_partition(topic, partition)?;
         self.remove(slot);
         Ok(())
     }
 
     /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
     pub fn unassign_all(&mut self, topic: &str) {
-        let Some(topic) = self.topics().find(topic.as_bytes()) else { return };
+        let Some(topic) = self.topics().find_by_name(topic.as_bytes()) else { return };
         self.assignment.unassign_whole(topic);
         for slot in self.topics().partition_slots() {
             if self.topics().partition(slot).is_some_and(|metadata| metadata.topic == topic) {
@@ -156,7 +156,7 @@ impl Consumer<'_> {
     ///
     /// The partition is not assigned.
     pub fn pause(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        let slot = self.find(topic, partition)?;
+        let slot = self.find_partition(topic, partition)?;
         self.positions.pause(slot);
         Ok(())
     }
@@ -167,7 +167,7 @@ impl Consumer<'_> {
     ///
     /// The partition is not assigned.
     pub fn resume(&mut self, topic: &str, partition: i32) -> Result<(), Error> {
-        let slot = self.find(topic, partition)?;
+        let slot = self.find_partition(topic, partition)?;
         self.positions.resume(slot);
         Ok(())
     }
@@ -181,8 +181,8 @@ impl Consumer<'_> {
     }
 
     /// The slot of an assigned partition.
-    pub(crate) fn find(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
-        let topic = self.topics().find(topic.as_bytes());
+    pub(crate) fn find_partition(&self, topic: &str, partition: i32) -> Result<PartitionSlot, Error> {
+        let topic = self.topics().find_by_name(topic.as_bytes());
         topic.and_then(|topic| self.topics().find_partition(topic, partition)).ok_or(Invalid::Unassigned.into())
     }
 
@@ -201,13 +201,13 @@ impl Consumer<'_> {
         let brokers = &mut self.cluster.brokers;
         let result = self.assignment.discover_partitions(&mut brokers.topics, |partition| {
             if !self.positions.partitions[partition.slot].is_assigned_individually {
-                self.offsets.await_start(partition.slot, partition.is_commit_waiting);
+                self.offsets.set_awaiting_start(partition.slot, partition.is_commit_waiting);
                 self.positions.restart(partition.slot, partition.start);
                 self.positions.add_to_query(partition.slot);
             }
         });
         if let Err(error) = result {
-            brokers.context.report(error);
+            brokers.context.report_error(error);
         }
     }
 }
@@ -222,7 +222,7 @@ impl Consumer<'_> {
     /// applies, the position stays, and the consumer tries again after a backoff.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     pub fn poll(&mut self) -> Result<Option<Fetched<'_>>, ConsumeError> {
-        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
+        if self.poll_ready().is_ready() { self.deliver_next().map(Some) } else { Ok(None) }
     }
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
@@ -244,7 +244,7 @@ impl Consumer<'_> {
 
     /// Returns the record or error that [`poll_ready`](Self::poll_ready) found.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(crate) fn take(&mut self) -> Result<Fetched<'_>, ConsumeError> {
+    pub(crate) fn deliver_next(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         self.positions.deliver_next(&mut self.cluster.brokers)
     }
 
@@ -261,7 +261,7 @@ impl Consumer<'_> {
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
-    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
+    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `CommittedOffsetLookup`. Later it
     /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
     ///
     /// With [`BatchMode::STREAMED`](super::BatchMode::STREAMED), a position passes only verified records, and one that is
@@ -281,7 +281,7 @@ impl Consumer<'_> {
             let partition = &self.positions.partitions[slot];
             let waits_for_start =
                 matches!(*partition.state(), PositionState::AwaitingLookup(start) if should_commit_start(start));
-            self.offsets.await_start(slot, waits_for_start);
+            self.offsets.set_awaiting_start(slot, waits_for_start);
             let is_repeated = !partition.is_paused() && self.positions.should_repeat_commits();
             match *partition.state() {
                 PositionState::Valid(position) if is_repeated || !self.offsets.is_committed(slot, position) => {
@@ -305,16 +305,16 @@ impl Consumer<'_> {
     pub fn commit_offset(&mut self, topic: &str, partition: i32, offset: i64) -> Result<(), Error> {
         self.positions.config().group.ok_or(Invalid::Group)?;
         self.validate_start(Start::Offset(offset))?;
-        let slot = self.find(topic, partition)?;
+        let slot = self.find_partition(topic, partition)?;
         let offset = self.positions.committable_offset(slot, offset);
         let position = match *self.positions.partitions[slot].state() {
             PositionState::TopicRecreated(_) => return Err(TOPIC_RECREATED),
             PositionState::Valid(position) if position.offset == offset => position,
-            _ => Position::at(offset),
+            _ => FetchPosition::at(offset),
         };
         self.wants_records = false;
         self.offsets.start_commit();
-        self.offsets.await_start(slot, false);
+        self.offsets.set_awaiting_start(slot, false);
         if self.positions.should_repeat_commits() || !self.offsets.is_committed(slot, position) {
             self.offsets.commit(slot, position);
         }
@@ -323,7 +323,7 @@ impl Consumer<'_> {
 
     /// Returns the result of a commit once, as soon as there is one. Outages are retried without limit.
     pub fn commit_result(&mut self) -> Option<Result<(), Error>> {
-        if self.assignment.is_commit_waiting() { None } else { self.offsets.take_result() }
+        if self.assignment.is_commit_waiting() { None } else { self.offsets.take_commit_result() }
     }
 
     /// The assigned partitions. [`query_offsets`](Self::query_offsets) brings them up to date.
@@ -363,6 +363,6 @@ impl Consumer<'_> {
 
 impl fmt::Debug for Consumer<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Consumer({} partitions)", self.topics().partition_len())
+        write!(f, "Consumer({} partitions)", self.topics().partition_slot_count())
     }
 }

@@ -6,7 +6,7 @@ use super::due::DueIter;
 use super::leaders::LeaderApi;
 use super::resets;
 use super::state::Consumer;
-use crate::coordination::{Outsider, Sender};
+use crate::coordination::{OffsetRequestSender, StandaloneConsumer};
 use crate::fetched::AssignedBy;
 use crate::machine::{Machine, Socket};
 use crate::slot::PartitionSlot;
@@ -14,14 +14,14 @@ use crate::time::Time;
 
 impl<'m> Machine<'m> for Consumer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
-        let has_metadata_changed = self.begin(now, AssignedBy::Application, |_| ());
+        let has_metadata_changed = self.begin_step(now, AssignedBy::Application, |_| ());
         if has_metadata_changed {
             self.assign_discovered_partitions();
         }
-        self.talk_to_coordinator(Outsider);
+        self.advance_offset_requests(StandaloneConsumer);
         let must_free_sockets = false;
-        self.talk_to_leaders(must_free_sockets);
-        self.cluster.end()
+        self.advance_leader_requests(must_free_sockets);
+        self.cluster.end_step()
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {
@@ -33,13 +33,13 @@ impl Consumer<'_> {
     /// Starts a step. Returns whether the topics may have changed since the previous step.
     ///
     /// `on_recreated` gets each partition whose topic has been recreated, or is now in another cluster.
-    pub(crate) fn begin(
+    pub(crate) fn begin_step(
         &mut self,
         now: Time,
         assigned_by: AssignedBy,
         on_recreated: impl FnMut(PartitionSlot),
     ) -> bool {
-        self.cluster.begin(now);
+        self.cluster.begin_step(now);
         let has_changed = self.positions.begin_step(&mut self.cluster.brokers, assigned_by);
         if has_changed {
             self.detect_recreated_topics(on_recreated);
@@ -52,11 +52,11 @@ impl Consumer<'_> {
         let brokers = &self.cluster.brokers;
         for topic in brokers.topics.slots() {
             let has_new_id = self.assignment.update_id(topic, brokers.topics.id(topic));
-            if has_new_id || brokers.is_replaced() {
+            if has_new_id || brokers.has_cluster_changed() {
                 warn!("topic {} was recreated, or is in another cluster", brokers.topics.name(topic));
                 for (slot, _) in brokers.topics.partitions().filter(|(_, metadata)| metadata.topic == topic) {
                     self.positions.on_topic_recreated(slot);
-                    self.offsets.topic_recreated(slot);
+                    self.offsets.on_topic_recreated(slot);
                     on_recreated(slot);
                 }
             }
@@ -66,7 +66,7 @@ impl Consumer<'_> {
     /// Reads the coordinator's response, and sends the next commit or lookup of committed offsets.
     ///
     /// Returns whether the coordinator has rejected the sender's member ID or epoch, which a heartbeat has to resolve.
-    pub(crate) fn talk_to_coordinator(&mut self, sender: impl Sender) -> bool {
+    pub(crate) fn advance_offset_requests(&mut self, sender: impl OffsetRequestSender) -> bool {
         let Some(group) = self.positions.config().group else { return false };
         let brokers = &mut self.cluster.brokers;
         let positions = &mut self.positions;
@@ -75,7 +75,7 @@ impl Consumer<'_> {
             .receive(brokers, sender, |context, slot, result| positions.on_committed_offset(context, slot, result));
         let now = brokers.context.now();
         if self.offsets.has_work() || positions.needs_any_committed_offset(now) {
-            let budget = positions.fetcher.budget();
+            let budget = positions.fetcher.topics_budget();
             self.offsets.send(brokers, (group, sender), budget, |slot| positions.needs_committed_offset(slot, now));
         }
         is_member_rejected
@@ -84,14 +84,14 @@ impl Consumer<'_> {
     /// Reads the leaders' responses, and sends the next requests.
     ///
     /// With `must_free_sockets`, no Fetch response waits in its socket for room in the buffer.
-    pub(crate) fn talk_to_leaders(&mut self, must_free_sockets: bool) {
+    pub(crate) fn advance_leader_requests(&mut self, must_free_sockets: bool) {
         self.read_leader_responses(must_free_sockets);
         self.check_due_partitions();
         self.leaders.send(&mut self.cluster.brokers, &mut self.positions, self.wants_records);
     }
 
     fn read_leader_responses(&mut self, must_free_sockets: bool) {
-        for socket in self.cluster.brokers.links.slots() {
+        for socket in self.cluster.brokers.sockets.slots() {
             if !self.leaders.is_busy(socket) {
                 continue;
             }
@@ -99,7 +99,7 @@ impl Consumer<'_> {
             let could_deadlock = !self.wants_records && (self.positions.has_query() || self.can_fetch_block_commit());
             let can_wait = !could_deadlock && !must_free_sockets;
             self.leaders.receive(&mut self.cluster.brokers, &mut self.positions, socket, can_wait, |slot, error| {
-                self.offsets.start_found(slot, Err(error));
+                self.offsets.on_start_lookup(slot, Err(error));
             });
         }
     }
@@ -108,7 +108,9 @@ impl Consumer<'_> {
     fn can_fetch_block_commit(&self) -> bool {
         let waits_for_partitions = self.offsets.has_commit() && self.assignment.is_commit_waiting();
         let has_own_socket = self.offsets.socket().is_some_and(|socket| !self.leaders.is_busy(socket));
-        waits_for_partitions || self.offsets.awaits_starts() || (self.offsets.is_committing() && !has_own_socket)
+        waits_for_partitions
+            || self.offsets.is_awaiting_starts()
+            || (self.offsets.has_pending_commits() && !has_own_socket)
     }
 
     /// Does what has to happen between the responses and the next requests: checks leader epochs, passes new positions to a
@@ -125,9 +127,9 @@ impl Consumer<'_> {
             }
             // A start that this step has found joins the commit before a poll can move the position past it.
             if let Some(start) = positions.partitions[slot].position() {
-                let was_awaited = self.offsets.start_found(slot, Ok(start));
+                let was_awaited = self.offsets.on_start_lookup(slot, Ok(start));
                 if was_awaited {
-                    brokers.context.wake();
+                    brokers.context.wake_now();
                 }
             }
         }

@@ -3,7 +3,9 @@
 //! Consumer groups and share groups follow the same rules, with different requests. [`Membership`] finds the coordinator and
 //! decides when a heartbeat is due. The consumer passes in closures that encode the request and read the response.
 
-use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket, Topics, WholeResponse};
+use crate::cluster::{
+    BrokerError, Brokers, Context, CoordinatorFinder, RetryingRequest, SentRequest, TopicCache, WholeResponse,
+};
 use crate::error::Error;
 use crate::platform::SIZES;
 use crate::slot::SocketSlot;
@@ -31,9 +33,9 @@ pub(crate) struct Membership {
     /// The member epoch, which is 0 while the member is joining.
     epoch: i32,
     /// The heartbeat in flight, or the pause that ends when the next heartbeat is due.
-    call: Call,
+    call: RetryingRequest,
     sent_at: u64,
-    coordinator: Coordinator,
+    coordinator: CoordinatorFinder,
     /// A UUID in base64url.
     id: [u8; 22],
     /// The start of the explanation for the latest refused heartbeat.
@@ -110,9 +112,9 @@ impl Membership {
         Membership {
             state: MemberState::NotJoined,
             epoch: 0,
-            call: Call::NEW,
+            call: RetryingRequest::NEW,
             sent_at: 0,
-            coordinator: Coordinator::NEW,
+            coordinator: CoordinatorFinder::NEW,
             id,
             error_message: heapless::Vec::new(),
         }
@@ -142,7 +144,7 @@ impl Membership {
 
     /// The socket of the heartbeat in flight.
     pub fn socket(&self) -> Option<SocketSlot> {
-        self.call.ticket().map(Ticket::socket)
+        self.call.sent_request().map(SentRequest::socket)
     }
 
     /// Ends the pause before the next heartbeat. The response to a heartbeat in flight starts another pause.
@@ -152,7 +154,7 @@ impl Membership {
 
     /// Joins again without having been fenced. The heartbeat in flight no longer counts.
     pub fn rejoin(&mut self, brokers: &mut Brokers<'_>) {
-        self.call.abandon(&mut brokers.links);
+        self.call.abandon(&mut brokers.sockets);
         self.epoch = 0;
     }
 
@@ -160,7 +162,7 @@ impl Membership {
     #[cfg(feature = "alloc")]
     pub fn abandon_heartbeat(&mut self, brokers: &mut Brokers<'_>) {
         if self.state == MemberState::Joined {
-            self.call.abandon(&mut brokers.links);
+            self.call.abandon(&mut brokers.sockets);
         }
     }
 
@@ -176,28 +178,29 @@ impl Membership {
         brokers: &mut Brokers<'_>,
         group: &str,
         intent: MembershipIntent,
-        send: impl FnOnce(&mut Brokers<'_>, SocketSlot, Str<'_>, i32) -> Option<Ticket>,
+        send: impl FnOnce(&mut Brokers<'_>, SocketSlot, Str<'_>, i32) -> Option<SentRequest>,
     ) {
-        if self.call.ticket().is_some() {
+        if self.call.sent_request().is_some() {
             return;
         }
         // A member that has nothing more to send still lets a search for the coordinator finish.
         let has_nothing_to_send = intent != MembershipIntent::Stay && !self.has_joined();
-        if has_nothing_to_send && !self.coordinator.is_asking() {
+        if has_nothing_to_send && !self.coordinator.has_request_in_flight() {
             return;
         }
-        let Some(node) = self.coordinator.node(brokers, group) else { return };
+        let Some(node) = self.coordinator.find_node(brokers, group) else { return };
         if has_nothing_to_send {
             return;
         }
         let is_leaving = intent == MembershipIntent::Leave;
         let starts_to_leave = is_leaving && self.state != MemberState::Leaving;
-        if !starts_to_leave && self.call.poll_due(&mut brokers.context).is_pending() {
+        if !starts_to_leave && self.call.poll_can_send(&mut brokers.context).is_pending() {
             return;
         }
         let epoch = if is_leaving { LEAVE_EPOCH } else { self.epoch };
-        let ticket = brokers.control_socket(node).and_then(|socket| send(brokers, socket, self.id(), epoch));
-        let is_sent = self.call.start(ticket);
+        let sent_request =
+            brokers.socket_to_coordinator(node).and_then(|socket| send(brokers, socket, self.id(), epoch));
+        let is_sent = self.call.start_attempt(sent_request);
         if is_sent {
             self.state = if is_leaving { MemberState::Leaving } else { MemberState::Joined };
             self.sent_at = brokers.context.now();
@@ -208,10 +211,10 @@ impl Membership {
     pub fn receive<R: HeartbeatRequest>(
         &mut self,
         brokers: &mut Brokers<'_>,
-        read: impl FnOnce(&R::Response<'_>, &mut Topics<'_>) -> HeartbeatOutcome,
+        read: impl FnOnce(&R::Response<'_>, &mut TopicCache<'_>) -> HeartbeatOutcome,
     ) -> MemberChange {
-        let poll = |ticket: Ticket| {
-            ticket.poll_whole::<R, _>(brokers, |response, known| {
+        let poll = |sent_request: SentRequest| {
+            sent_request.poll_whole_response::<R, _>(brokers, |response, known| {
                 let outcome = read(response, known.topics);
                 if !outcome.code.is_ok() {
                     let message = R::error_message(response).unwrap_or_default().as_bytes();
@@ -221,7 +224,7 @@ impl Membership {
                 outcome
             })
         };
-        let Poll::Ready((socket, outcome)) = self.call.poll(poll) else { return MemberChange::None };
+        let Poll::Ready((socket, outcome)) = self.call.poll_attempt(poll) else { return MemberChange::None };
         self.call.back_off(&mut brokers.context);
         let Ok(outcome) = outcome else { return MemberChange::None };
         self.on_response(brokers, socket, R::API_KEY, &outcome)
@@ -242,21 +245,21 @@ impl Membership {
             self.on_accepted(brokers, outcome);
             return MemberChange::None;
         }
-        let refusal = Refusal::new(api, outcome.code);
+        let refusal = BrokerError::new(api, outcome.code);
         let is_fenced = match outcome.code {
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => true,
             ErrorCode::GROUP_ID_NOT_FOUND => self.epoch > 0,
             _ => false,
         };
         if is_fenced {
-            refusal.trace(brokers, socket);
+            refusal.log(brokers, socket);
             info!("member {:?} is fenced, and loses its partitions", self.id());
             self.epoch = 0;
-            brokers.context.note(refusal.error());
+            brokers.context.set_last_error(refusal.error());
             return MemberChange::Fenced;
         }
         refusal.report(brokers, socket);
-        self.coordinator.forget(brokers, outcome.code);
+        self.coordinator.mark_unknown(brokers, outcome.code);
         MemberChange::None
     }
 
@@ -268,15 +271,15 @@ impl Membership {
         self.epoch = outcome.epoch;
         let backoff = self.call.backoff();
         match outcome.assignment {
-            Ok(AssignmentStatus::Complete) => backoff.start_over(),
+            Ok(AssignmentStatus::Complete) => backoff.reset_failures(),
             Ok(AssignmentStatus::Empty) if backoff.failures() == EARLY_HEARTBEATS => {
                 warn!("the group assigns no partition")
             }
             Ok(AssignmentStatus::Empty) => {}
-            Ok(AssignmentStatus::Incomplete) => brokers.refresh(),
+            Ok(AssignmentStatus::Incomplete) => brokers.request_metadata_refresh(),
             Err(error) => {
                 warn!("the assignment cannot be used: {}", error);
-                brokers.context.report(error);
+                brokers.context.report_error(error);
             }
         }
         // The interval counts from the request, because a busy application reads the response late.
@@ -345,7 +348,7 @@ mod tests {
             assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::Fenced);
             assert_eq!((member.epoch(), brokers.context.take_error()), (0, None));
             assert_eq!(respond(&mut member, brokers, code, AssignmentStatus::Empty), MemberChange::None);
-            assert!(brokers.context.has_error());
+            assert!(brokers.context.has_unreported_error());
         });
     }
 

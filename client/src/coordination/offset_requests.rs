@@ -5,9 +5,9 @@
 //! returns the error code of the whole response.
 
 use super::membership::Membership;
-use crate::cluster::{Brokers, Channel, Ticket};
+use crate::cluster::{Brokers, RequestSender, SentRequest};
 use crate::error::Error;
-use crate::fetched::{Answers, Position, Selection};
+use crate::fetched::{FetchPosition, OffsetResults, PartitionSelection};
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::Poll;
 use kafka_view::messages::offset_commit::{
@@ -26,11 +26,11 @@ const FIRST_MEMBER_VERSION: i16 = 9;
 pub(super) struct OffsetRequestTarget<'a> {
     pub socket: SocketSlot,
     pub group: &'a str,
-    pub selection: &'a Selection,
+    pub selection: &'a PartitionSelection,
 }
 
 /// The newest version that can name the selected topics. Version 10 of both APIs has topic IDs instead of names.
-fn newest_version(selection: &Selection) -> i16 {
+fn newest_version(selection: &PartitionSelection) -> i16 {
     if selection.has_topic_ids() { 10 } else { 9 }
 }
 
@@ -39,21 +39,21 @@ pub(super) fn send_commit(
     brokers: &mut Brokers<'_>,
     target: OffsetRequestTarget<'_>,
     member: Option<&Membership>,
-    pending_commit: impl Fn(PartitionSlot) -> Option<Position>,
-) -> Option<Ticket> {
+    pending_commit: impl Fn(PartitionSlot) -> Option<FetchPosition>,
+) -> Option<SentRequest> {
     let oldest_version = if member.is_some() { FIRST_MEMBER_VERSION } else { 2 };
     let versions = oldest_version..=newest_version(target.selection);
-    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
+    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
     let metadata = &brokers.topics;
-    let mut partition_entries = Selection::room::<OffsetCommitRequestPartition<'_>>();
-    let mut topic_entries = Selection::room::<OffsetCommitRequestTopic<'_>>();
-    let topics = target.selection.group(
+    let mut partition_entries = PartitionSelection::entry_array::<OffsetCommitRequestPartition<'_>>();
+    let mut topic_entries = PartitionSelection::entry_array::<OffsetCommitRequestTopic<'_>>();
+    let topics = target.selection.build_topics(
         metadata,
         (&mut partition_entries, &mut topic_entries),
         |entry, slot, partition| {
             let position = pending_commit(slot);
             debug_assert!(position.is_some(), "only partitions with a commit should be selected");
-            let position = position.unwrap_or(Position::at(-1));
+            let position = position.unwrap_or(FetchPosition::at(-1));
             entry.partition_index = partition.index;
             entry.committed_offset = position.offset;
             entry.committed_leader_epoch = position.leader_epoch;
@@ -70,24 +70,24 @@ pub(super) fn send_commit(
         request.member_id = member.id();
         request.generation_id_or_member_epoch = member.epoch();
     }
-    channel.send(&mut brokers.links, &request, 0)
+    channel.send(&mut brokers.sockets, &request, 0)
 }
 
 pub(super) fn poll_commit(
     brokers: &mut Brokers<'_>,
-    ticket: Ticket,
-    answers: &mut Answers,
+    sent_request: SentRequest,
+    answers: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    ticket.poll_whole::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
         for topic in response.topics {
-            let topic_slot = known.topics.find_either(topic.name, topic.topic_id);
+            let topic_slot = known.topics.find_by_name_or_id(topic.name, topic.topic_id);
             for partition in topic.partitions {
                 answers.add(
                     known.topics,
                     topic_slot,
                     partition.partition_index,
                     partition.error_code,
-                    Position::at(-1),
+                    FetchPosition::at(-1),
                 );
             }
         }
@@ -96,12 +96,12 @@ pub(super) fn poll_commit(
 }
 
 #[inline(never)]
-pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetRequestTarget<'_>) -> Option<Ticket> {
-    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
+pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetRequestTarget<'_>) -> Option<SentRequest> {
+    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
     let metadata = &brokers.topics;
-    let mut indexes = Selection::room::<i32>();
-    let mut topic_entries = Selection::room::<OffsetFetchRequestTopic<'_>>();
-    let topics = target.selection.group(
+    let mut indexes = PartitionSelection::entry_array::<i32>();
+    let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopic<'_>>();
+    let topics = target.selection.build_topics(
         metadata,
         (&mut indexes, &mut topic_entries),
         |index, _, partition| *index = partition.index,
@@ -111,20 +111,22 @@ pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetReq
         },
     );
     let request = OffsetFetchRequest::single_group(target.group, Some(topics.into()), channel.version);
-    channel.send(&mut brokers.links, &request, 0)
+    channel.send(&mut brokers.sockets, &request, 0)
 }
 
 pub(super) fn poll_standalone_fetch(
     brokers: &mut Brokers<'_>,
-    ticket: Ticket,
-    answers: &mut Answers,
+    sent_request: SentRequest,
+    answers: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
         for topic in response.topics {
-            let topic_slot = known.topics.find(topic.name.as_bytes());
+            let topic_slot = known.topics.find_by_name(topic.name.as_bytes());
             for partition in topic.partitions {
-                let position =
-                    Position { offset: partition.committed_offset, leader_epoch: partition.committed_leader_epoch };
+                let position = FetchPosition {
+                    offset: partition.committed_offset,
+                    leader_epoch: partition.committed_leader_epoch,
+                };
                 answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }
@@ -137,13 +139,13 @@ pub(super) fn send_member_fetch(
     brokers: &mut Brokers<'_>,
     target: OffsetRequestTarget<'_>,
     member: &Membership,
-) -> Option<Ticket> {
+) -> Option<SentRequest> {
     let versions = FIRST_MEMBER_VERSION..=newest_version(target.selection);
-    let channel = Channel::open(&mut brokers.links, target.socket, ApiKey::OFFSET_FETCH, versions)?;
+    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, versions)?;
     let metadata = &brokers.topics;
-    let mut indexes = Selection::room::<i32>();
-    let mut topic_entries = Selection::room::<OffsetFetchRequestTopics<'_>>();
-    let topics = target.selection.group(
+    let mut indexes = PartitionSelection::entry_array::<i32>();
+    let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopics<'_>>();
+    let topics = target.selection.build_topics(
         metadata,
         (&mut indexes, &mut topic_entries),
         |index, _, partition| *index = partition.index,
@@ -158,21 +160,23 @@ pub(super) fn send_member_fetch(
         member_epoch: member.epoch(),
         ..OffsetFetchRequestGroup::new(target.group, topics)
     }];
-    channel.send(&mut brokers.links, &OffsetFetchRequest::new(&groups), 0)
+    channel.send(&mut brokers.sockets, &OffsetFetchRequest::new(&groups), 0)
 }
 
 pub(super) fn poll_member_fetch(
     brokers: &mut Brokers<'_>,
-    ticket: Ticket,
-    answers: &mut Answers,
+    sent_request: SentRequest,
+    answers: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    ticket.poll_whole::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
         let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
         for topic in group.topics {
-            let topic_slot = known.topics.find_either(topic.name, topic.topic_id);
+            let topic_slot = known.topics.find_by_name_or_id(topic.name, topic.topic_id);
             for partition in topic.partitions {
-                let position =
-                    Position { offset: partition.committed_offset, leader_epoch: partition.committed_leader_epoch };
+                let position = FetchPosition {
+                    offset: partition.committed_offset,
+                    leader_epoch: partition.committed_leader_epoch,
+                };
                 answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }

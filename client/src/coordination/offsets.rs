@@ -5,9 +5,9 @@
 
 use super::membership::Membership;
 use super::offset_requests::{self, OffsetRequestTarget};
-use crate::cluster::{Brokers, Call, Context, Coordinator, Refusal, Ticket};
+use crate::cluster::{BrokerError, Brokers, Context, CoordinatorFinder, RetryingRequest, SentRequest};
 use crate::error::Error;
-use crate::fetched::{Answers, Position, Selection};
+use crate::fetched::{FetchPosition, OffsetResults, PartitionSelection};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
 use core::task::Poll;
 use kafka_view::{ApiKey, ErrorCode};
@@ -19,7 +19,7 @@ const OFFSET_PARTITION_LEN: usize = 64;
 pub(crate) const TOPIC_RECREATED: Error = Error::Broker(ApiKey::OFFSET_COMMIT, ErrorCode::UNKNOWN_TOPIC_ID);
 
 /// A group's committed offsets, and the commits that are pending or in flight.
-pub(crate) struct Offsets<'m> {
+pub(crate) struct GroupOffsetManager<'m> {
     partitions: Table<'m, PartitionSlot, GroupOffset>,
     /// The result so far of the commit that the application has started.
     commit: Option<Result<(), Error>>,
@@ -27,8 +27,8 @@ pub(crate) struct Offsets<'m> {
     has_reset: bool,
     /// The API of the latest request.
     api: ApiKey,
-    call: Call,
-    coordinator: Coordinator,
+    call: RetryingRequest,
+    coordinator: CoordinatorFinder,
 }
 
 /// The group's offset of one partition.
@@ -38,7 +38,7 @@ pub(crate) struct GroupOffset {
     committed: i64,
     committed_epoch: i32,
     /// The position to commit. It stays pending until the coordinator has confirmed it.
-    pending_commit: Option<Position>,
+    pending_commit: Option<FetchPosition>,
     /// Whether the commit also waits for the partition's start to be looked up.
     awaits_start: bool,
     in_flight: OffsetRequestInFlight,
@@ -49,13 +49,13 @@ pub(crate) struct GroupOffset {
 enum OffsetRequestInFlight {
     None,
     Fetch,
-    Commit(Position),
+    Commit(FetchPosition),
 }
 
 /// The result of looking up a partition.
-pub(crate) struct Committed {
+pub(crate) struct CommittedOffsetLookup {
     /// The offset is negative if the group has none.
-    pub position: Position,
+    pub position: FetchPosition,
     /// Whether a commit that is still to be sent will replace it.
     pub is_stale: bool,
 }
@@ -63,21 +63,21 @@ pub(crate) struct Committed {
 /// The consumer on whose behalf the requests are sent: a group member, or a standalone partition consumer.
 ///
 /// It is a trait, so that a program links only the requests of its own consumer.
-pub(crate) trait Sender: Copy {
+pub(crate) trait OffsetRequestSender: Copy {
     fn member(&self) -> Option<&Membership>;
 }
 
 /// A consumer that uses a group only to store offsets.
 #[derive(Clone, Copy)]
-pub(crate) struct Outsider;
+pub(crate) struct StandaloneConsumer;
 
-impl Sender for Outsider {
+impl OffsetRequestSender for StandaloneConsumer {
     fn member(&self) -> Option<&Membership> {
         None
     }
 }
 
-impl Sender for &Membership {
+impl OffsetRequestSender for &Membership {
     fn member(&self) -> Option<&Membership> {
         Some(self)
     }
@@ -93,15 +93,15 @@ impl GroupOffset {
     };
 }
 
-impl<'m> Offsets<'m> {
+impl<'m> GroupOffsetManager<'m> {
     pub fn new(partitions: Table<'m, PartitionSlot, GroupOffset>) -> Self {
-        Offsets {
+        GroupOffsetManager {
             partitions,
             commit: None,
             has_reset: false,
             api: ApiKey::OFFSET_FETCH,
-            call: Call::NEW,
-            coordinator: Coordinator::NEW,
+            call: RetryingRequest::NEW,
+            coordinator: CoordinatorFinder::NEW,
         }
     }
 
@@ -110,9 +110,9 @@ impl<'m> Offsets<'m> {
     }
 
     /// Whether the group has this position, and no other commit is pending. After a truncation, only the epoch may differ.
-    pub fn is_committed(&self, slot: PartitionSlot, position: Position) -> bool {
+    pub fn is_committed(&self, slot: PartitionSlot, position: FetchPosition) -> bool {
         let partition = &self.partitions[slot];
-        Position { offset: partition.committed, leader_epoch: partition.committed_epoch } == position
+        FetchPosition { offset: partition.committed, leader_epoch: partition.committed_epoch } == position
             && partition.pending_commit.is_none()
     }
 
@@ -122,7 +122,7 @@ impl<'m> Offsets<'m> {
     }
 
     /// Drops what belongs to an earlier topic of the same name. That fails a commit.
-    pub fn topic_recreated(&mut self, slot: PartitionSlot) {
+    pub fn on_topic_recreated(&mut self, slot: PartitionSlot) {
         let partition = &mut self.partitions[slot];
         partition.committed = -1;
         partition.in_flight = OffsetRequestInFlight::None;
@@ -137,28 +137,28 @@ impl<'m> Offsets<'m> {
         self.commit = Some(Ok(()));
     }
 
-    pub fn commit(&mut self, slot: PartitionSlot, position: Position) {
+    pub fn commit(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.partitions[slot].pending_commit = Some(position);
     }
 
     /// Commits the position after a reset, independently of the application's commits.
-    pub fn commit_reset(&mut self, slot: PartitionSlot, position: Position) {
+    pub fn commit_reset(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.has_reset = true;
         self.commit(slot, position);
     }
 
     /// Whether a commit of the partition has yet to end.
-    pub fn is_wanted(&self, slot: PartitionSlot) -> bool {
+    pub fn has_pending_commit(&self, slot: PartitionSlot) -> bool {
         self.partitions[slot].pending_commit.is_some()
     }
 
     /// Makes the commit wait, or no longer wait, for a partition's start.
-    pub fn await_start(&mut self, slot: PartitionSlot, awaits_start: bool) {
+    pub fn set_awaiting_start(&mut self, slot: PartitionSlot, awaits_start: bool) {
         self.partitions[slot].awaits_start = awaits_start;
     }
 
     /// Handles the result of looking up a partition's start. Returns whether the commit has waited for that result.
-    pub fn start_found(&mut self, slot: PartitionSlot, start: Result<Position, Error>) -> bool {
+    pub fn on_start_lookup(&mut self, slot: PartitionSlot, start: Result<FetchPosition, Error>) -> bool {
         let was_awaited = core::mem::take(&mut self.partitions[slot].awaits_start);
         match start {
             Ok(position) if was_awaited => self.commit(slot, position),
@@ -181,29 +181,29 @@ impl<'m> Offsets<'m> {
     }
 
     /// Whether the commit waits for the start of any partition to be looked up.
-    pub fn awaits_starts(&self) -> bool {
+    pub fn is_awaiting_starts(&self) -> bool {
         self.has_commit() && self.partitions.iter().any(|partition| partition.awaits_start)
     }
 
     /// Whether any partition has a commit that the coordinator has yet to confirm.
-    pub fn is_committing(&self) -> bool {
+    pub fn has_pending_commits(&self) -> bool {
         (self.has_commit() || self.has_reset)
             && self.partitions.iter().any(|partition| partition.pending_commit.is_some())
     }
 
     /// Removes and returns the result of the commit, once there is one.
-    pub fn take_result(&mut self) -> Option<Result<(), Error>> {
-        if self.is_committing() || self.awaits_starts() { None } else { self.commit.take() }
+    pub fn take_commit_result(&mut self) -> Option<Result<(), Error>> {
+        if self.has_pending_commits() || self.is_awaiting_starts() { None } else { self.commit.take() }
     }
 
     /// Whether [`send`](Self::send) may have anything to do besides lookups.
     pub fn has_work(&self) -> bool {
-        self.has_commit() || self.has_reset || self.coordinator.is_asking()
+        self.has_commit() || self.has_reset || self.coordinator.has_request_in_flight()
     }
 
     /// The socket of the request in flight.
     pub fn socket(&self) -> Option<SocketSlot> {
-        self.call.ticket().map(Ticket::socket)
+        self.call.sent_request().map(SentRequest::socket)
     }
 
     /// Sends the pending commits, or looks up the partitions for which `needs_lookup` is true.
@@ -211,15 +211,15 @@ impl<'m> Offsets<'m> {
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
-        group_and_sender: (&str, impl Sender),
+        group_and_sender: (&str, impl OffsetRequestSender),
         budget: usize,
         needs_lookup: impl Fn(PartitionSlot) -> bool,
     ) {
         let (group, sender) = group_and_sender;
-        if self.call.ticket().is_some() {
+        if self.call.sent_request().is_some() {
             return;
         }
-        let is_committing = self.is_committing();
+        let is_committing = self.has_pending_commits();
         self.has_reset &= is_committing;
         // On a slow link, one commit may follow another, so lookups take turns with commits.
         let is_lookups_turn =
@@ -230,25 +230,25 @@ impl<'m> Offsets<'m> {
         let cost: &dyn Fn(_) -> _ = &|slot| if is_needed(slot) { OFFSET_PARTITION_LEN } else { 0 };
         let first = brokers.topics.partition_slots().find(|slot| cost(*slot) > 0);
         // Without anything to send, a search for the coordinator is still finished.
-        if first.is_none() && !self.coordinator.is_asking() {
+        if first.is_none() && !self.coordinator.has_request_in_flight() {
             return;
         }
-        let Some(node) = self.coordinator.node(brokers, group) else { return };
-        if self.call.poll_due(&mut brokers.context).is_pending() {
+        let Some(node) = self.coordinator.find_node(brokers, group) else { return };
+        if self.call.poll_can_send(&mut brokers.context).is_pending() {
             return;
         }
         let Some(first) = first else { return };
-        let Some(socket) = brokers.control_socket(node) else { return };
-        let selection = Selection::new(&brokers.topics, first, budget, cost);
+        let Some(socket) = brokers.socket_to_coordinator(node) else { return };
+        let selection = PartitionSelection::new(&brokers.topics, first, budget, cost);
         let target = OffsetRequestTarget { socket, group, selection: &selection };
-        let ticket = match sender.member() {
+        let sent_request = match sender.member() {
             member if is_commit => {
                 offset_requests::send_commit(brokers, target, member, |slot| self.partitions[slot].pending_commit)
             }
             Some(member) => offset_requests::send_member_fetch(brokers, target, member),
             None => offset_requests::send_standalone_fetch(brokers, target),
         };
-        let is_sent = self.call.start(ticket);
+        let is_sent = self.call.start_attempt(sent_request);
         if !is_sent {
             return;
         }
@@ -270,15 +270,15 @@ impl<'m> Offsets<'m> {
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sender: impl Sender,
-        mut on_lookup: impl FnMut(&mut Context<'_>, PartitionSlot, Result<Committed, Error>),
+        sender: impl OffsetRequestSender,
+        mut on_lookup: impl FnMut(&mut Context<'_>, PartitionSlot, Result<CommittedOffsetLookup, Error>),
     ) -> bool {
         let api = self.api;
-        let mut answers = Answers::default();
-        let polled = self.call.poll(|ticket| match sender.member() {
-            _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, ticket, &mut answers),
-            Some(_) => offset_requests::poll_member_fetch(brokers, ticket, &mut answers),
-            None => offset_requests::poll_standalone_fetch(brokers, ticket, &mut answers),
+        let mut answers = OffsetResults::default();
+        let polled = self.call.poll_attempt(|sent_request| match sender.member() {
+            _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, sent_request, &mut answers),
+            Some(_) => offset_requests::poll_member_fetch(brokers, sent_request, &mut answers),
+            None => offset_requests::poll_standalone_fetch(brokers, sent_request, &mut answers),
         });
         let Poll::Ready((socket, response_code)) = polled else { return false };
         let response_code = response_code.unwrap_or_default();
@@ -297,14 +297,14 @@ impl<'m> Offsets<'m> {
                 // The request is lost, or the response has left out the partition.
                 None if code.is_ok() => None,
                 _ if sender.member().is_some() && is_membership_error(code) => {
-                    debug!("{} for {}", Error::Broker(api, code), brokers.topics.describe(slot));
-                    brokers.context.note(Error::Broker(api, code));
+                    debug!("{} for {}", Error::Broker(api, code), brokers.topics.partition_name(slot));
+                    brokers.context.set_last_error(Error::Broker(api, code));
                     is_membership_rejected = true;
                     None
                 }
                 _ => {
-                    let refusal = Refusal::new(api, code);
-                    refusal.trace_for(brokers, socket, slot);
+                    let refusal = BrokerError::new(api, code);
+                    refusal.log_for_partition(brokers, socket, slot);
                     self.on_error(brokers, slot, refusal).map(Err)
                 }
             };
@@ -315,7 +315,7 @@ impl<'m> Offsets<'m> {
         if has_failed {
             self.call.back_off(&mut brokers.context);
         } else {
-            self.call.succeed();
+            self.call.reset_backoff();
         }
         is_membership_rejected
     }
@@ -323,17 +323,17 @@ impl<'m> Offsets<'m> {
     /// Handles the error of one partition. Returns the error of a lookup if it is not transient.
     ///
     /// An error never means "no offset".
-    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: Refusal) -> Option<Error> {
-        brokers.context.note(refusal.error());
+    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: BrokerError) -> Option<Error> {
+        brokers.context.set_last_error(refusal.error());
         let is_commit = refusal.api == ApiKey::OFFSET_COMMIT;
         // Retrying for a deleted topic would hold up every later request.
         let is_deleted = matches!(refusal.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
         if refusal.is_transient() && !(is_commit && is_deleted) {
-            self.coordinator.forget(brokers, refusal.code);
+            self.coordinator.mark_unknown(brokers, refusal.code);
         } else if is_commit {
             self.partitions[slot].pending_commit = None;
             self.fail_commit(refusal.error());
-            brokers.refresh();
+            brokers.request_metadata_refresh();
         } else {
             return Some(refusal.error());
         }
@@ -343,7 +343,11 @@ impl<'m> Offsets<'m> {
 
 impl GroupOffset {
     /// Handles an answer without an error. Returns the result if the request was a lookup.
-    fn on_success(&mut self, in_flight: OffsetRequestInFlight, position: Position) -> Option<Committed> {
+    fn on_success(
+        &mut self,
+        in_flight: OffsetRequestInFlight,
+        position: FetchPosition,
+    ) -> Option<CommittedOffsetLookup> {
         if let OffsetRequestInFlight::Commit(sent) = in_flight {
             self.committed = sent.offset;
             self.committed_epoch = sent.leader_epoch;
@@ -354,7 +358,7 @@ impl GroupOffset {
         }
         self.committed = position.offset;
         self.committed_epoch = position.leader_epoch;
-        Some(Committed { position, is_stale: self.pending_commit.is_some() })
+        Some(CommittedOffsetLookup { position, is_stale: self.pending_commit.is_some() })
     }
 }
 
@@ -371,11 +375,11 @@ mod tests {
 
     const SLOT: PartitionSlot = PartitionSlot::FIRST;
 
-    fn with_commit(test: impl FnOnce(&mut Offsets<'_>)) {
+    fn with_commit(test: impl FnOnce(&mut GroupOffsetManager<'_>)) {
         let mut rows = [GroupOffset::NEW];
-        let mut offsets = Offsets::new(Table::new(&mut rows).unwrap());
+        let mut offsets = GroupOffsetManager::new(Table::new(&mut rows).unwrap());
         offsets.start_commit();
-        offsets.commit(SLOT, Position::at(5));
+        offsets.commit(SLOT, FetchPosition::at(5));
         test(&mut offsets);
     }
 
@@ -384,8 +388,8 @@ mod tests {
         with_commit(|offsets| {
             for (offset, result) in [(4, None), (5, Some(Ok(())))] {
                 offsets.partitions[SLOT]
-                    .on_success(OffsetRequestInFlight::Commit(Position::at(offset)), Position::at(-1));
-                assert_eq!((offsets.committed(SLOT), offsets.take_result()), (Some(offset), result));
+                    .on_success(OffsetRequestInFlight::Commit(FetchPosition::at(offset)), FetchPosition::at(-1));
+                assert_eq!((offsets.committed(SLOT), offsets.take_commit_result()), (Some(offset), result));
             }
         });
     }
@@ -393,8 +397,9 @@ mod tests {
     #[test]
     fn the_same_offset_in_another_epoch_is_not_committed() {
         with_commit(|offsets| {
-            offsets.partitions[SLOT].on_success(OffsetRequestInFlight::Commit(Position::at(5)), Position::at(-1));
-            let positions = [Position::at(5), Position { offset: 5, leader_epoch: 2 }];
+            offsets.partitions[SLOT]
+                .on_success(OffsetRequestInFlight::Commit(FetchPosition::at(5)), FetchPosition::at(-1));
+            let positions = [FetchPosition::at(5), FetchPosition { offset: 5, leader_epoch: 2 }];
             assert_eq!(positions.map(|position| offsets.is_committed(SLOT, position)), [true, false]);
         });
     }
@@ -403,7 +408,10 @@ mod tests {
     fn a_lookup_is_stale_while_a_commit_waits() {
         with_commit(|offsets| {
             assert!(
-                offsets.partitions[SLOT].on_success(OffsetRequestInFlight::Fetch, Position::at(3)).unwrap().is_stale
+                offsets.partitions[SLOT]
+                    .on_success(OffsetRequestInFlight::Fetch, FetchPosition::at(3))
+                    .unwrap()
+                    .is_stale
             )
         });
     }
@@ -414,8 +422,8 @@ mod tests {
             [(ErrorCode::NOT_COORDINATOR, None), (ErrorCode::UNKNOWN_TOPIC_ID, Some(Err(TOPIC_RECREATED)))]
         {
             with_commit(|offsets| {
-                with_brokers(|brokers| offsets.on_error(brokers, SLOT, Refusal::new(ApiKey::OFFSET_COMMIT, code)));
-                assert_eq!(offsets.take_result(), result);
+                with_brokers(|brokers| offsets.on_error(brokers, SLOT, BrokerError::new(ApiKey::OFFSET_COMMIT, code)));
+                assert_eq!(offsets.take_commit_result(), result);
             });
         }
     }

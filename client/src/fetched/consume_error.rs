@@ -2,7 +2,7 @@
 
 use super::unreadable::Unreadable;
 use crate::bytes::copy;
-use crate::cluster::Topics;
+use crate::cluster::TopicCache;
 use crate::error::Error;
 use crate::slot::{PartitionSlot, TopicSlot};
 use core::fmt;
@@ -82,12 +82,12 @@ impl TopicName {
     }
 
     /// The topic's slot, unless the name comes from another consumer that has more topics.
-    pub(crate) fn slot(&self, topics: &Topics<'_>) -> Option<TopicSlot> {
+    pub(crate) fn slot(&self, topics: &TopicCache<'_>) -> Option<TopicSlot> {
         topics.contains(self.slot).then_some(self.slot)
     }
 
     /// The whole name.
-    pub(crate) fn resolve<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
+    pub(crate) fn full_name<'t>(&self, topics: &'t TopicCache<'_>) -> &'t str {
         topics.checked_name(self.slot)
     }
 
@@ -122,9 +122,9 @@ impl defmt::Format for TopicName {
 
 /// The error of one partition. It becomes a [`ConsumeError`] when the topic, partition and offset are added.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Problem {
+pub(crate) enum PartitionError {
     /// The broker has answered with this error code.
-    Refused(ErrorCode),
+    Broker(ErrorCode),
     /// Records are unreadable, up to and including this offset.
     Unreadable(Unreadable, i64),
     OutOfRange,
@@ -150,33 +150,39 @@ pub(crate) enum ResetCause {
     Truncated,
 }
 
-impl Problem {
+impl PartitionError {
     /// The error for the partition in `slot`, at `offset`.
-    pub fn at(&self, topics: &Topics<'_>, slot: PartitionSlot, offset: i64) -> ConsumeError {
-        self.of(topics, topics[slot].topic, topics[slot].index, offset)
+    pub fn as_consume_error(&self, topics: &TopicCache<'_>, slot: PartitionSlot, offset: i64) -> ConsumeError {
+        self.as_consume_error_by_index(topics, topics[slot].topic, topics[slot].index, offset)
     }
 
     /// The error for a partition that need not have a slot. A negative `partition` means the whole topic.
-    pub fn of(&self, topics: &Topics<'_>, topic: TopicSlot, partition: i32, offset: i64) -> ConsumeError {
+    pub fn as_consume_error_by_index(
+        &self,
+        topics: &TopicCache<'_>,
+        topic: TopicSlot,
+        partition: i32,
+        offset: i64,
+    ) -> ConsumeError {
         let name = topics.checked_name(topic).as_bytes();
         let mut topic = TopicName { slot: topic, len: name.len(), prefix: [0; 48] };
         copy(&mut topic.prefix, name);
         match *self {
-            Problem::Refused(code) => {
+            PartitionError::Broker(code) => {
                 ConsumeError::Partition { topic, partition: (partition >= 0).then_some(partition), code }
             }
-            Problem::Unreadable(cause, last_offset) => {
+            PartitionError::Unreadable(cause, last_offset) => {
                 ConsumeError::Unreadable { topic, partition, first_offset: offset, last_offset, cause }
             }
-            Problem::OutOfRange => ConsumeError::OutOfRange { topic, partition, offset },
-            Problem::Truncated { end_offset, .. } => {
+            PartitionError::OutOfRange => ConsumeError::OutOfRange { topic, partition, offset },
+            PartitionError::Truncated { end_offset, .. } => {
                 ConsumeError::Truncated { topic, partition, position: offset, end_offset }
             }
-            Problem::NoOffset => ConsumeError::NoOffset { topic, partition },
-            Problem::Reset { cause: ResetCause::OutOfRange, old_offset, .. } => {
+            PartitionError::NoOffset => ConsumeError::NoOffset { topic, partition },
+            PartitionError::Reset { cause: ResetCause::OutOfRange, old_offset, .. } => {
                 ConsumeError::OutOfRange { topic, partition, offset: old_offset }
             }
-            Problem::Reset { cause: ResetCause::Truncated, old_offset, .. } => {
+            PartitionError::Reset { cause: ResetCause::Truncated, old_offset, .. } => {
                 ConsumeError::Truncated { topic, partition, position: old_offset, end_offset: offset }
             }
         }

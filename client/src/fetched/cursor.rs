@@ -2,19 +2,19 @@
 //!
 //! A cursor runs ahead of the application's position by the records that are in the buffer.
 
-use super::consume_error::Problem;
-use super::progress::{FetchProgress, Position};
+use super::consume_error::PartitionError;
+use super::progress::{FetchPosition, FetchProgress};
 use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
-use crate::cluster::{Backoff, Brokers, Refusal};
+use crate::cluster::{Backoff, BrokerError, Brokers};
 use crate::slot::{PartitionSlot, SocketSlot, Table};
 use kafka_view::{ApiKey, ErrorCode};
 
-pub(crate) type Cursors<'m> = Table<'m, PartitionSlot, Cursor>;
+pub(crate) type FetchCursors<'m> = Table<'m, PartitionSlot, FetchCursor>;
 
 /// How far one partition has been fetched, and what keeps it from being fetched further.
 #[derive(Clone, Copy)]
-pub(crate) struct Cursor {
+pub(crate) struct FetchCursor {
     /// The socket whose response the partition waits for. What other responses say about the partition is ignored.
     socket: Option<SocketSlot>,
     pub(super) progress: FetchProgress,
@@ -36,8 +36,8 @@ pub(crate) enum CursorChange {
     Replaced,
 }
 
-impl Cursor {
-    pub const NEW: Self = Cursor {
+impl FetchCursor {
+    pub const NEW: Self = FetchCursor {
         socket: None,
         progress: FetchProgress::new(0, -1),
         backoff: Backoff::NONE,
@@ -49,13 +49,13 @@ impl Cursor {
     // The position
 
     /// Every wanted record below this position has entered the buffer.
-    pub fn position(&self) -> Position {
-        Position { offset: self.progress.offset, leader_epoch: self.progress.leader_epoch }
+    pub fn position(&self) -> FetchPosition {
+        FetchPosition { offset: self.progress.offset, leader_epoch: self.progress.leader_epoch }
     }
 
     /// Moves to another position, and clears the error. The caller discards the buffered records.
     #[inline(never)]
-    pub fn restart(&mut self, position: Position) {
+    pub fn seek(&mut self, position: FetchPosition) {
         self.socket = None;
         self.progress = FetchProgress::new(position.offset, position.leader_epoch);
         if self.change == CursorChange::None {
@@ -65,23 +65,23 @@ impl Cursor {
 
     /// Moves back to the application's position. Unlike a seek, it keeps an unreported reset, and provisional records are
     /// not delivered again.
-    pub(super) fn rewind(&mut self, position: Position) {
+    pub(super) fn rewind(&mut self, position: FetchPosition) {
         let provisional = self.progress.provisional;
         let reset = self.unreported_reset();
-        self.restart(position);
+        self.seek(position);
         self.progress.provisional = provisional;
         self.progress.error = reset;
     }
 
     /// Ignores all responses to earlier requests, because they are about the previous topic of the same name.
     pub fn on_topic_recreated(&mut self) {
-        self.stop_waiting();
+        self.ignore_response();
         self.change = CursorChange::Replaced;
     }
 
     /// Frees the cursor for another partition.
     pub(super) fn clear(&mut self) {
-        *self = Cursor { change: CursorChange::Replaced, ..Self::NEW };
+        *self = FetchCursor { change: CursorChange::Replaced, ..Self::NEW };
     }
 
     /// What has happened since [`clear_change`](Self::clear_change). A fetch session uses it to detect stale responses.
@@ -94,7 +94,7 @@ impl Cursor {
     }
 
     /// Remembers the provisional records that have been delivered so far, and returns the verified position.
-    pub fn on_provisional_record(&mut self, digest: RecordsDigest) -> Position {
+    pub fn on_provisional_record(&mut self, digest: RecordsDigest) -> FetchPosition {
         self.progress.provisional = ProvisionalRecords { verified_offset: self.progress.offset, digest };
         self.position()
     }
@@ -126,49 +126,49 @@ impl Cursor {
     }
 
     /// Whether a Fetch for the partition may be sent.
-    pub fn is_free(&self, now: u64) -> bool {
+    pub fn can_fetch(&self, now: u64) -> bool {
         self.can_send_request(now) && !self.has_error()
     }
 
     /// Whether the partition waits for a response.
-    pub fn is_waiting(&self) -> bool {
+    pub fn is_awaiting_response(&self) -> bool {
         self.socket.is_some()
     }
 
-    pub fn waits_for(&self, socket: SocketSlot) -> bool {
+    pub fn is_awaiting_response_on(&self, socket: SocketSlot) -> bool {
         self.socket == Some(socket)
     }
 
-    pub fn wait_for(&mut self, socket: SocketSlot) {
+    pub fn await_response_on(&mut self, socket: SocketSlot) {
         self.socket = Some(socket);
     }
 
     /// Ignores whatever else the response says about the partition.
-    pub fn stop_waiting(&mut self) {
+    pub fn ignore_response(&mut self) {
         self.socket = None;
     }
 
     /// Handles the end of the partition's data in a Fetch response that had no error code for it.
     pub(super) fn on_fetched(&mut self) {
-        self.stop_waiting();
+        self.ignore_response();
         if !self.has_error() {
             self.backoff = Backoff::NONE;
         }
     }
 
     /// Handles an error code for the partition. The position stays. Returns whether the error will be reported.
-    pub fn refused(&mut self, brokers: &mut Brokers<'_>, refusal: Refusal) -> bool {
+    pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, refusal: BrokerError) -> bool {
         let socket = self.socket.take();
-        brokers.doubt_leader(socket, refusal.code, &self.backoff);
+        brokers.on_leader_error(socket, refusal.code, &self.backoff);
         if refusal.api == ApiKey::FETCH && refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE {
-            self.set_error(Problem::OutOfRange);
+            self.set_error(PartitionError::OutOfRange);
             return true;
         }
         let is_reported = !refusal.is_transient();
         if is_reported {
-            self.set_error(Problem::Refused(refusal.code));
+            self.set_error(PartitionError::Broker(refusal.code));
         }
-        brokers.context.note(refusal.error());
+        brokers.context.set_last_error(refusal.error());
         brokers.context.back_off(&mut self.backoff);
         is_reported
     }
@@ -180,41 +180,41 @@ impl Cursor {
     }
 
     /// Stops fetching until the error has been removed. It never replaces an unreported reset, which no retry would repeat.
-    pub fn set_error(&mut self, error: Problem) {
+    pub fn set_error(&mut self, error: PartitionError) {
         if self.unreported_reset().is_none() {
             self.progress.error = Some(error);
         }
     }
 
-    pub fn error_mut(&mut self) -> Option<&mut Problem> {
+    pub fn error_mut(&mut self) -> Option<&mut PartitionError> {
         self.progress.error.as_mut()
     }
 
-    pub fn unreported_reset(&self) -> Option<Problem> {
-        self.progress.error.filter(|error| matches!(error, Problem::Reset { .. }))
+    pub fn unreported_reset(&self) -> Option<PartitionError> {
+        self.progress.error.filter(|error| matches!(error, PartitionError::Reset { .. }))
     }
 
     /// Why the records at the position are unreadable, and the last offset that is affected.
-    pub fn failure(&self) -> Option<(Unreadable, i64)> {
+    pub fn unreadable(&self) -> Option<(Unreadable, i64)> {
         self.progress.unreadable()
     }
 
     /// Removes and returns the error. Unreadable records include the provisional ones, which will be delivered again.
-    pub fn take_error(&mut self) -> Option<Problem> {
-        if self.failure().is_some() {
+    pub fn take_error(&mut self) -> Option<PartitionError> {
+        if self.unreadable().is_some() {
             self.progress.provisional.digest = RecordsDigest::NONE;
         }
         self.progress.error.take()
     }
 
     /// Removes and returns the error, unless it is about unreadable records.
-    pub fn take_problem(&mut self) -> Option<Problem> {
-        self.progress.error.take_if(|error| !matches!(error, Problem::Unreadable(..)))
+    pub fn take_error_unless_unreadable(&mut self) -> Option<PartitionError> {
+        self.progress.error.take_if(|error| !matches!(error, PartitionError::Unreadable(..)))
     }
 
     /// Removes and returns the error if it is a broker's error code.
-    pub fn take_refusal(&mut self) -> Option<Problem> {
-        self.progress.error.take_if(|error| matches!(error, Problem::Refused(_)))
+    pub fn take_error_code(&mut self) -> Option<PartitionError> {
+        self.progress.error.take_if(|error| matches!(error, PartitionError::Broker(_)))
     }
 }
 
@@ -224,14 +224,14 @@ mod tests {
     use crate::cluster::with_brokers;
 
     /// The error that a refusal leaves in the cursor, and whether the next request can be sent at once.
-    fn after_refusal(api: ApiKey, code: ErrorCode) -> (Option<Problem>, bool) {
+    fn after_refusal(api: ApiKey, code: ErrorCode) -> (Option<PartitionError>, bool) {
         with_brokers(|brokers| {
-            let mut cursor = Cursor::NEW;
-            cursor.wait_for(SocketSlot::FIRST);
-            let is_reported = cursor.refused(brokers, Refusal::new(api, code));
-            assert!(brokers.is_refreshing() && !cursor.is_waiting() && !cursor.is_free(0));
+            let mut cursor = FetchCursor::NEW;
+            cursor.await_response_on(SocketSlot::FIRST);
+            let is_reported = cursor.on_error_code(brokers, BrokerError::new(api, code));
+            assert!(brokers.is_refreshing_metadata() && !cursor.is_awaiting_response() && !cursor.can_fetch(0));
             assert_eq!(is_reported, cursor.has_error());
-            (cursor.take_problem(), cursor.can_send_request(0))
+            (cursor.take_error_unless_unreadable(), cursor.can_send_request(0))
         })
     }
 
@@ -239,7 +239,10 @@ mod tests {
     fn only_an_error_that_is_not_transient_is_reported() {
         const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
         assert_eq!(after_refusal(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
-        assert_eq!(after_refusal(ApiKey::FETCH, DENIED), (Some(Problem::Refused(DENIED)), false));
-        assert_eq!(after_refusal(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE), (Some(Problem::OutOfRange), true));
+        assert_eq!(after_refusal(ApiKey::FETCH, DENIED), (Some(PartitionError::Broker(DENIED)), false));
+        assert_eq!(
+            after_refusal(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE),
+            (Some(PartitionError::OutOfRange), true)
+        );
     }
 }

@@ -1,8 +1,8 @@
 //! Builds a Fetch request from the cursors of the selected partitions, and sends it.
 
-use super::cursor::Cursors;
-use super::selection::{Selection, signed};
-use crate::cluster::{Brokers, Channel, Ticket};
+use super::cursor::FetchCursors;
+use super::selection::{PartitionSelection, saturating_i32};
+use crate::cluster::{Brokers, RequestSender, SentRequest};
 use crate::slot::SocketSlot;
 use kafka_view::ApiKey;
 use kafka_view::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic};
@@ -11,13 +11,13 @@ const MIN_VERSION: i16 = 4;
 /// The first version in which the leader checks for truncation (KIP-595).
 const FIRST_VERSION_WITH_LAST_FETCHED_EPOCH: i16 = 12;
 /// The first version of Fetch that identifies topics by ID instead of by name.
-pub(crate) const BY_ID: i16 = 13;
+pub(crate) const FIRST_FETCH_VERSION_WITH_TOPIC_IDS: i16 = 13;
 
 /// The bytes of a partition in a request.
 pub(crate) const FETCH_PARTITION_LEN: usize = 33;
 
 /// How long a broker may wait before it answers a Fetch, and what the response may contain.
-pub(crate) struct Limits {
+pub(crate) struct FetchLimits {
     pub max_wait_ms: u32,
     /// Makes the request an idle poll with this wait. The request's timeout still follows `max_wait_ms`.
     pub idle_wait_ms: Option<u32>,
@@ -36,7 +36,7 @@ pub(crate) struct FetchSessionFields<'a> {
     /// The version of Fetch that the session uses.
     pub version: i16,
     /// The partitions to remove from the session.
-    pub forgotten: Option<&'a Selection>,
+    pub forgotten: Option<&'a PartitionSelection>,
 }
 
 impl FetchSessionFields<'_> {
@@ -47,8 +47,8 @@ impl FetchSessionFields<'_> {
 }
 
 /// The newest version of Fetch that can identify the topics of `selection`.
-pub(crate) fn max_fetch_version(selection: &Selection) -> i16 {
-    if selection.has_topic_ids() { BY_ID } else { BY_ID - 1 }
+pub(crate) fn max_fetch_version(selection: &PartitionSelection) -> i16 {
+    if selection.has_topic_ids() { FIRST_FETCH_VERSION_WITH_TOPIC_IDS } else { FIRST_FETCH_VERSION_WITH_TOPIC_IDS - 1 }
 }
 
 /// Sends a Fetch. `default_partition_limit` applies unless `limits` has a limit for each partition.
@@ -56,20 +56,21 @@ pub(crate) fn max_fetch_version(selection: &Selection) -> i16 {
 pub(super) fn send(
     brokers: &mut Brokers<'_>,
     socket: SocketSlot,
-    selection: &Selection,
-    cursors: &Cursors<'_>,
-    limits: &Limits,
+    selection: &PartitionSelection,
+    cursors: &FetchCursors<'_>,
+    limits: &FetchLimits,
     default_partition_limit: usize,
     session: Option<&FetchSessionFields<'_>>,
-) -> Option<Ticket> {
+) -> Option<SentRequest> {
     let max_version = session.map_or(max_fetch_version(selection), |session| session.version);
-    let channel = Channel::open(&mut brokers.links, socket, ApiKey::FETCH, MIN_VERSION..=max_version)?;
+    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::FETCH, MIN_VERSION..=max_version)?;
     let topics = &brokers.topics;
-    let partition_max_bytes = limits.max_partition_bytes.map_or(signed(default_partition_limit), signed);
+    let partition_max_bytes =
+        limits.max_partition_bytes.map_or(saturating_i32(default_partition_limit), saturating_i32);
 
-    let mut partition_entries = Selection::room::<FetchPartition<'_>>();
-    let mut topic_entries = Selection::room::<FetchTopic<'_>>();
-    let fetch_topics = selection.group(
+    let mut partition_entries = PartitionSelection::entry_array::<FetchPartition<'_>>();
+    let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
+    let fetch_topics = selection.build_topics(
         topics,
         (&mut partition_entries, &mut topic_entries),
         |entry, slot, metadata| {
@@ -89,9 +90,9 @@ pub(super) fn send(
         },
     );
     let mut request = FetchRequest {
-        max_wait_ms: signed(limits.idle_wait_ms.unwrap_or(limits.max_wait_ms)),
-        min_bytes: signed(limits.min_bytes),
-        max_bytes: signed(limits.max_bytes),
+        max_wait_ms: saturating_i32(limits.idle_wait_ms.unwrap_or(limits.max_wait_ms)),
+        min_bytes: saturating_i32(limits.min_bytes),
+        max_bytes: saturating_i32(limits.max_bytes),
         isolation_level: limits.read_committed.into(),
         topics: fetch_topics.into(),
         ..Default::default()
@@ -105,9 +106,9 @@ pub(super) fn send(
     let mut forgotten_indexes;
     let mut forgotten_entries;
     if let Some(forgotten) = session.and_then(|session| session.forgotten) {
-        forgotten_indexes = Selection::room::<i32>();
-        forgotten_entries = Selection::room::<ForgottenTopic<'_>>();
-        let forgotten_topics = forgotten.group(
+        forgotten_indexes = PartitionSelection::entry_array::<i32>();
+        forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
+        let forgotten_topics = forgotten.build_topics(
             topics,
             (&mut forgotten_indexes, &mut forgotten_entries),
             |entry, _, metadata| *entry = metadata.index,
@@ -120,9 +121,9 @@ pub(super) fn send(
         request.forgotten_topics_data = forgotten_topics.into();
     }
 
-    let ticket = channel.send(&mut brokers.links, &request, limits.max_wait_ms)?;
+    let sent_request = channel.send(&mut brokers.sockets, &request, limits.max_wait_ms)?;
     if limits.idle_wait_ms.is_some() {
-        ticket.mark_idle(&mut brokers.links);
+        sent_request.mark_as_idle_poll(&mut brokers.sockets);
     }
-    Some(ticket)
+    Some(sent_request)
 }

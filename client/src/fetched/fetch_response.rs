@@ -1,9 +1,9 @@
 //! Reads a Fetch response event by event while it arrives, and applies everything but the records to the cursors.
 
 use super::aborted_transactions::AbortedTransactions;
-use super::consume_error::Problem;
-use super::cursor::{Cursor, Cursors};
-use crate::cluster::{Brokers, Refusal, Ticket};
+use super::consume_error::PartitionError;
+use super::cursor::{FetchCursor, FetchCursors};
+use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::error::{Error, ProtocolError};
 use crate::slot::{PartitionSlot, SocketSlot, TopicSlot};
 use core::task::Poll;
@@ -53,23 +53,23 @@ impl FetchResponseReader {
     pub fn poll_event(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ticket: Ticket,
-        cursors: &mut Cursors<'_>,
+        sent_request: SentRequest,
+        cursors: &mut FetchCursors<'_>,
         aborted: Option<&mut AbortedTransactions>,
-        on_event: &mut impl FnMut(FetchEvent, &mut Cursors<'_>),
+        on_event: &mut impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<Option<usize>, Error>> {
-        let socket = ticket.socket();
-        let connection = &mut brokers.links[socket].connection;
+        let socket = sent_request.socket();
+        let connection = &mut brokers.sockets[socket].connection;
         let events = self.events.as_mut().ok_or(ProtocolError::Malformed(ApiKey::FETCH))?;
         let next = events.next_part(connection.window());
         let (event, records_len) = match &next {
             Ok((Next::Event(event), records_len)) => (event, *records_len),
             Ok((Next::End, _)) => {
-                connection.end_long_poll(self.has_records);
+                connection.on_long_poll_response(self.has_records);
                 return Poll::Ready(Ok(None));
             }
             Ok(_) => return Poll::Pending,
-            Err(error) => return Poll::Ready(Err(Error::reading(ApiKey::FETCH, error))),
+            Err(error) => return Poll::Ready(Err(Error::from_read_error(ApiKey::FETCH, error))),
         };
         self.has_records |= records_len > 0;
         match event {
@@ -77,7 +77,7 @@ impl FetchResponseReader {
                 let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
                 let code = part.error_code().unwrap_or_default();
                 let session_id = part.session_id().filter(|id| *id != 0);
-                ticket.throttle(brokers, throttle_time_ms);
+                sent_request.apply_throttle(brokers, throttle_time_ms);
                 if !code.is_ok() {
                     on_response_error(brokers, socket, code);
                     return Poll::Ready(Ok(None));
@@ -87,7 +87,7 @@ impl FetchResponseReader {
                 }
             }
             FetchResponseEvent::FetchableTopicResponse(part) => {
-                self.topic = part.topic().and_then(|name| brokers.topics.find_either(name, part.topic_id()?));
+                self.topic = part.topic().and_then(|name| brokers.topics.find_by_name_or_id(name, part.topic_id()?));
             }
             FetchResponseEvent::AbortedTransaction(part) => {
                 if let (Some(aborted), Some(transaction)) = (aborted, part.whole()) {
@@ -100,13 +100,13 @@ impl FetchResponseReader {
                     self.partition = self.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
                     on_event(FetchEvent::PartitionStart { slot: self.partition, end_offset }, cursors);
                 }
-                if let Some(slot) = self.partition.filter(|slot| cursors[*slot].waits_for(socket)) {
+                if let Some(slot) = self.partition.filter(|slot| cursors[*slot].is_awaiting_response_on(socket)) {
                     match part.error_code().filter(|code| !code.is_ok()) {
                         None => on_partition_data(&mut cursors[slot], part, end_offset, aborted),
                         Some(code) => {
-                            let refusal = Refusal::new(ApiKey::FETCH, code);
-                            refusal.trace_for(brokers, socket, slot);
-                            cursors[slot].refused(brokers, refusal);
+                            let refusal = BrokerError::new(ApiKey::FETCH, code);
+                            refusal.log_for_partition(brokers, socket, slot);
+                            cursors[slot].on_error_code(brokers, refusal);
                         }
                     }
                 }
@@ -119,7 +119,7 @@ impl FetchResponseReader {
 
 /// Applies a part of a partition's data that contains no error. The aborted transactions and the records separate the parts.
 fn on_partition_data(
-    cursor: &mut Cursor,
+    cursor: &mut FetchCursor,
     part: &Part<PartitionDataView<'_>>,
     end_offset: Option<i64>,
     aborted: Option<&mut AbortedTransactions>,
@@ -132,7 +132,7 @@ fn on_partition_data(
         }
     }
     if let Some(diverging) = part.diverging_epoch().filter(|diverging| diverging.end_offset >= 0) {
-        cursor.set_error(Problem::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
+        cursor.set_error(PartitionError::Truncated { end_offset: diverging.end_offset, leader_epoch: diverging.epoch });
     }
     if part.is_end() {
         cursor.on_fetched();
@@ -142,9 +142,9 @@ fn on_partition_data(
 /// Handles an error code for the response as a whole.
 fn on_response_error(brokers: &mut Brokers<'_>, socket: SocketSlot, code: ErrorCode) {
     if matches!(code, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH) {
-        debug!("{} has dropped the fetch session: {}", brokers.describe(socket), code);
+        debug!("{} has dropped the fetch session: {}", brokers.peer_name(socket), code);
     } else {
-        Refusal::new(ApiKey::FETCH, code).report(brokers, socket);
-        brokers.refresh(); // the topic IDs may be out of date
+        BrokerError::new(ApiKey::FETCH, code).report(brokers, socket);
+        brokers.request_metadata_refresh(); // the topic IDs may be out of date
     }
 }

@@ -5,17 +5,17 @@
 
 use super::aborted_transactions::AbortedTransactions;
 use super::buffer::RecordBuffer;
-use super::cursor::Cursors;
+use super::cursor::FetchCursors;
 use super::decompressor::DynDecompressor;
-use super::fetch_request::{self, FetchSessionFields, Limits};
+use super::fetch_request::{self, FetchLimits, FetchSessionFields};
 use super::fetch_response::{FetchEvent, FetchResponseEvents, FetchResponseReader};
 use super::next_error::NextError;
-use super::progress::Position;
+use super::progress::FetchPosition;
 use super::records_reader::{BatchAction, ReadInterruption, RecordsDestination, RecordsReader};
-use super::selection::Selection;
+use super::selection::PartitionSelection;
 use super::streaming::BatchMode;
 use crate::bytes::take;
-use crate::cluster::{Arriving, Brokers, Links, Ticket};
+use crate::cluster::{ArrivingResponse, Brokers, SentRequest, SocketPool};
 use crate::config::{Config, MIN_BUFFER_LEN};
 use crate::connection::response_events;
 use crate::error::{Error, Resource};
@@ -28,17 +28,17 @@ use kafka_view::records::BatchHeader;
 pub(crate) const DEFAULT_WINDOW_LEN: usize = SIZES.default_fetch_window_len;
 
 /// An upper bound for the bytes of a request without its client ID, group and topics.
-pub(crate) const REQUEST_LEN: usize = 72;
+pub(crate) const REQUEST_OVERHEAD_LEN: usize = 72;
 
 /// The record buffer, the cursors of the partitions, and the response that is being read.
 pub(crate) struct Fetcher<'m> {
-    pub cursors: Cursors<'m>,
+    pub cursors: FetchCursors<'m>,
     pub batch_mode: BatchMode,
     /// The request whose response has claimed the buffer.
-    buffer_owner: Option<Ticket>,
+    buffer_owner: Option<SentRequest>,
     /// The bytes available for the topics of a request, and of a response that is read as a whole.
     topics_budget: usize,
-    pub field: RecordsReader<'m>,
+    pub reader: RecordsReader<'m>,
     pub next_error: NextError,
     response: FetchResponseReader,
 }
@@ -48,49 +48,49 @@ impl<'m> Fetcher<'m> {
         config: &Config<'_>,
         window_len: usize,
         group: &str,
-        cursors: Cursors<'m>,
+        cursors: FetchCursors<'m>,
         records: &'m mut [u8],
         decompressor: Option<&'m mut dyn DynDecompressor>,
     ) -> Self {
-        let overhead = REQUEST_LEN + config.client_id.len() + group.len();
+        let overhead = REQUEST_OVERHEAD_LEN + config.client_id.len() + group.len();
         Fetcher {
             cursors,
             batch_mode: BatchMode::VERIFIED,
             buffer_owner: None,
             topics_budget: window_len.min(config.request_buffer_len).saturating_sub(overhead),
-            field: RecordsReader::new(records, decompressor),
+            reader: RecordsReader::new(records, decompressor),
             next_error: NextError::NONE,
             response: FetchResponseReader::new(),
         }
     }
 
     pub fn set_decompressor(&mut self, decompressor: &'m mut Decompressor<'_>) {
-        self.field.decompressor = Some(decompressor);
+        self.reader.decompressor = Some(decompressor);
     }
 
-    /// The bytes available for the topics and partitions of a [`Selection`].
-    pub fn budget(&self) -> usize {
+    /// The bytes available for the topics and partitions of a [`PartitionSelection`].
+    pub fn topics_budget(&self) -> usize {
         self.topics_budget
     }
 
     // Positions
 
     /// Moves a partition to another position, and discards its buffered records.
-    pub fn seek(&mut self, slot: PartitionSlot, position: Position) {
-        self.cursors[slot].restart(position);
-        self.field.buffer.discard(slot);
+    pub fn seek(&mut self, slot: PartitionSlot, position: FetchPosition) {
+        self.cursors[slot].seek(position);
+        self.reader.buffer.discard(slot);
     }
 
     /// Like `seek`, to the application's own position. Provisional records after that position are not delivered again.
-    pub fn rewind(&mut self, slot: PartitionSlot, position: Position) {
+    pub fn rewind(&mut self, slot: PartitionSlot, position: FetchPosition) {
         self.cursors[slot].rewind(position);
-        self.field.buffer.discard(slot);
+        self.reader.buffer.discard(slot);
     }
 
     /// Clears the cursor of a partition, and discards its buffered records.
     pub fn remove(&mut self, slot: PartitionSlot) {
         self.cursors[slot].clear();
-        self.field.buffer.discard(slot);
+        self.reader.buffer.discard(slot);
     }
 
     // Requests
@@ -100,9 +100,9 @@ impl<'m> Fetcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         socket: SocketSlot,
-        selection: &Selection,
-        limits: &Limits,
-    ) -> Option<Ticket> {
+        selection: &PartitionSelection,
+        limits: &FetchLimits,
+    ) -> Option<SentRequest> {
         self.send_fetch_in_session(brokers, socket, selection, limits, None)
     }
 
@@ -111,23 +111,24 @@ impl<'m> Fetcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         socket: SocketSlot,
-        selection: &Selection,
-        limits: &Limits,
+        selection: &PartitionSelection,
+        limits: &FetchLimits,
         session: Option<&FetchSessionFields<'_>>,
-    ) -> Option<Ticket> {
-        let partition_limit = self.batch_mode.partition_limit(&self.field);
-        let ticket = fetch_request::send(brokers, socket, selection, &self.cursors, limits, partition_limit, session)?;
+    ) -> Option<SentRequest> {
+        let partition_limit = self.batch_mode.partition_limit(&self.reader);
+        let sent_request =
+            fetch_request::send(brokers, socket, selection, &self.cursors, limits, partition_limit, session)?;
         // An incremental response need not mention a partition, so no partition may wait for it.
         if !session.is_some_and(FetchSessionFields::is_incremental) {
             self.expect_response(socket, selection);
         }
-        Some(ticket)
+        Some(sent_request)
     }
 
     /// Makes the selected partitions wait for the response on `socket`.
-    pub fn expect_response(&mut self, socket: SocketSlot, selection: &Selection) {
+    pub fn expect_response(&mut self, socket: SocketSlot, selection: &PartitionSelection) {
         for slot in selection.slots() {
-            self.cursors[*slot].wait_for(socket);
+            self.cursors[*slot].await_response_on(socket);
         }
     }
 
@@ -135,14 +136,14 @@ impl<'m> Fetcher<'m> {
     pub fn on_request_ended(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
         candidates: impl Iterator<Item = PartitionSlot>,
     ) {
-        self.release(brokers, ticket);
+        self.release_buffer(brokers, sent_request);
         for slot in candidates {
             let cursor = &mut self.cursors[slot];
-            if cursor.waits_for(ticket.socket()) {
-                cursor.stop_waiting();
+            if cursor.is_awaiting_response_on(sent_request.socket()) {
+                cursor.ignore_response();
                 brokers.context.back_off(&mut cursor.backoff);
             }
         }
@@ -155,13 +156,13 @@ impl<'m> Fetcher<'m> {
     pub fn poll_fetch(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
         aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
     ) -> Poll<()> {
         // The connection has already recorded an error, and the unanswered partitions back off.
-        let _ = ready!(self.poll_response(brokers, ticket, aborted, can_wait, |_, _| ()));
-        self.on_request_ended(brokers, ticket, brokers.topics.partition_slots());
+        let _ = ready!(self.poll_response(brokers, sent_request, aborted, can_wait, |_, _| ()));
+        self.on_request_ended(brokers, sent_request, brokers.topics.partition_slots());
         Poll::Ready(())
     }
 
@@ -174,27 +175,37 @@ impl<'m> Fetcher<'m> {
     pub fn poll_response(
         &mut self,
         brokers: &mut Brokers<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
         mut aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
-        mut on_event: impl FnMut(FetchEvent, &mut Cursors<'_>),
+        mut on_event: impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<(), Error>> {
-        let result = ready!(ticket.poll(brokers, |brokers, arriving| {
-            ready!(self.poll_claim_for_fetch(&brokers.links, ticket, arriving));
+        let result = ready!(sent_request.poll_response(brokers, |brokers, arriving| {
+            ready!(self.poll_claim_for_fetch(&brokers.sockets, sent_request, arriving));
             loop {
                 if let Some(slot) = self.response.partition {
                     on_event(FetchEvent::PartitionProgress { slot }, &mut self.cursors);
                 }
-                ready!(self.poll_records(&mut brokers.links, ticket.socket(), aborted.as_deref_mut(), can_wait));
-                let next =
-                    self.response.poll_event(brokers, ticket, &mut self.cursors, aborted.as_deref_mut(), &mut on_event);
+                ready!(self.poll_records(
+                    &mut brokers.sockets,
+                    sent_request.socket(),
+                    aborted.as_deref_mut(),
+                    can_wait
+                ));
+                let next = self.response.poll_event(
+                    brokers,
+                    sent_request,
+                    &mut self.cursors,
+                    aborted.as_deref_mut(),
+                    &mut on_event,
+                );
                 match ready!(next)? {
-                    Some(records_len) => self.field.start(records_len),
+                    Some(records_len) => self.reader.start_field(records_len),
                     None => return Poll::Ready(Ok(())),
                 }
             }
         }));
-        self.field.on_response_end();
+        self.reader.on_response_end();
         Poll::Ready(result)
     }
 
@@ -204,25 +215,26 @@ impl<'m> Fetcher<'m> {
     }
 
     /// The partition that gets the next records of the current response.
-    pub fn partition(&self) -> Option<PartitionSlot> {
+    pub fn current_partition(&self) -> Option<PartitionSlot> {
         self.response.partition
     }
 
-    pub fn set_partition(&mut self, partition: Option<PartitionSlot>) {
+    pub fn set_current_partition(&mut self, partition: Option<PartitionSlot>) {
         self.response.partition = partition;
     }
 
     /// Reads the rest of the current records field. The records are skipped unless their partition waits for them.
     pub fn poll_records(
         &mut self,
-        links: &mut Links<'_>,
+        links: &mut SocketPool<'_>,
         socket: SocketSlot,
         mut aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
     ) -> Poll<()> {
         let connection = &mut links[socket].connection;
         let window = connection.window();
-        self.response.partition = self.response.partition.filter(|slot| self.cursors[*slot].waits_for(socket));
+        self.response.partition =
+            self.response.partition.filter(|slot| self.cursors[*slot].is_awaiting_response_on(socket));
         let result = match self.response.partition {
             Some(slot) => {
                 let cursor = &mut self.cursors[slot];
@@ -231,9 +243,9 @@ impl<'m> Fetcher<'m> {
                     aborted.as_mut().map_or(BatchAction::Keep, |aborted| aborted.on_batch(batch))
                 };
                 let destination = RecordsDestination { slot, progress: &mut cursor.progress, can_wait, on_batch };
-                self.batch_mode.read(&mut self.field, window, Some(destination))
+                self.batch_mode.read(&mut self.reader, window, Some(destination))
             }
-            None => self.batch_mode.read(&mut self.field, window, None),
+            None => self.batch_mode.read(&mut self.reader, window, None),
         };
         if result == Err(ReadInterruption::TooLongToSkip) {
             debug!("closing socket {:?} instead of skipping the rest of a batch", socket);
@@ -245,19 +257,24 @@ impl<'m> Fetcher<'m> {
     // Claims on the buffer
 
     /// Claims the buffer for a response, once no other response has it. Returns whether the claim is new.
-    pub fn poll_claim(&mut self, links: &Links<'_>, ticket: Ticket) -> Poll<bool> {
-        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.is_over(links)) {
-            return if owner == ticket { Poll::Ready(false) } else { Poll::Pending };
+    pub fn poll_claim_buffer(&mut self, links: &SocketPool<'_>, sent_request: SentRequest) -> Poll<bool> {
+        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.has_ended(links)) {
+            return if owner == sent_request { Poll::Ready(false) } else { Poll::Pending };
         }
-        self.buffer_owner = Some(ticket);
+        self.buffer_owner = Some(sent_request);
         self.response.start_response();
-        self.field.start(0);
+        self.reader.start_field(0);
         Poll::Ready(true)
     }
 
     /// Claims the buffer for a Fetch response, and sets up its decoder.
-    fn poll_claim_for_fetch(&mut self, links: &Links<'_>, ticket: Ticket, arriving: Arriving) -> Poll<()> {
-        let is_new = ready!(self.poll_claim(links, ticket));
+    fn poll_claim_for_fetch(
+        &mut self,
+        links: &SocketPool<'_>,
+        sent_request: SentRequest,
+        arriving: ArrivingResponse,
+    ) -> Poll<()> {
+        let is_new = ready!(self.poll_claim_buffer(links, sent_request));
         if is_new {
             self.response.events = response_events(arriving.len, arriving.version);
         }
@@ -265,28 +282,28 @@ impl<'m> Fetcher<'m> {
     }
 
     /// Lends the decoder of Fetch responses and the decompressor to a caller that reads the records itself.
-    pub fn poll_lend(
+    pub fn poll_lend_decoders(
         &mut self,
-        links: &Links<'_>,
-        ticket: Ticket,
-        arriving: Arriving,
+        links: &SocketPool<'_>,
+        sent_request: SentRequest,
+        arriving: ArrivingResponse,
     ) -> Poll<(Option<&mut FetchResponseEvents>, Option<&mut (dyn DynDecompressor + 'm)>)> {
-        ready!(self.poll_claim_for_fetch(links, ticket, arriving));
-        Poll::Ready((self.response.events.as_mut(), self.field.decompressor.as_deref_mut()))
+        ready!(self.poll_claim_for_fetch(links, sent_request, arriving));
+        Poll::Ready((self.response.events.as_mut(), self.reader.decompressor.as_deref_mut()))
     }
 
     /// Releases the claim of a request that has ended, if it has one.
-    pub fn release(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket) {
-        if self.buffer_owner == Some(ticket) {
+    pub fn release_buffer(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest) {
+        if self.buffer_owner == Some(sent_request) {
             self.buffer_owner = None;
             self.response.partition = None;
-            brokers.context.wake(); // another response may be waiting for the buffer
+            brokers.context.wake_now(); // another response may be waiting for the buffer
         }
     }
 }
 
 /// A consumer's bytes, divided by purpose.
-pub(crate) struct Layout<'m> {
+pub(crate) struct ConsumerBufferLayout<'m> {
     /// The request buffer and the window of each socket.
     pub sockets: &'m mut [u8],
     /// For the consumer's own use.
@@ -295,7 +312,7 @@ pub(crate) struct Layout<'m> {
     pub records: &'m mut [u8],
 }
 
-impl<'m> Layout<'m> {
+impl<'m> ConsumerBufferLayout<'m> {
     pub fn new(
         config: &Config<'_>,
         window_len: usize,
@@ -310,6 +327,6 @@ impl<'m> Layout<'m> {
         let sockets = take(&mut bytes, sockets_len);
         let reserved = take(&mut bytes, reserved_len);
         let records = take(&mut bytes, i32::MAX as usize);
-        Ok(Layout { sockets, reserved, records })
+        Ok(ConsumerBufferLayout { sockets, reserved, records })
     }
 }

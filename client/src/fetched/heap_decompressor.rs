@@ -14,7 +14,7 @@ const DEFAULT_MAX_BATCH_LEN: usize = 1 << 20;
 
 /// A decompressor with its own bytes on the heap. The default value has no bytes, and provides no decompressor.
 #[derive(Default)]
-pub(crate) struct HeapExtras<'m> {
+pub(crate) struct HeapDecompressor<'m> {
     #[cfg(feature = "std")]
     bytes: alloc::vec::Vec<u8>,
     #[cfg(feature = "std")]
@@ -24,12 +24,12 @@ pub(crate) struct HeapExtras<'m> {
 }
 
 #[cfg(feature = "std")]
-impl<'m> HeapExtras<'m> {
+impl<'m> HeapDecompressor<'m> {
     pub fn new(len: usize) -> Self {
-        HeapExtras { bytes: alloc::vec![0; len], decompressor: None }
+        HeapDecompressor { bytes: alloc::vec![0; len], decompressor: None }
     }
 
-    pub fn codecs(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
+    pub fn decompressor(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
         if self.bytes.is_empty() {
             return None;
         }
@@ -48,7 +48,7 @@ impl<'m> HeapExtras<'m> {
         Self::default()
     }
 
-    pub fn codecs(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
+    pub fn decompressor(&'m mut self) -> Option<&'m mut dyn DynDecompressor> {
         None
     }
 
@@ -57,11 +57,11 @@ impl<'m> HeapExtras<'m> {
     }
 }
 
-impl HeapExtras<'_> {
-    /// The bytes to add to the configured `window_len`, so that a whole compressed batch fits into each window.
+impl HeapDecompressor<'_> {
+    /// The bytes to add to the configured `extra_window_len`, so that a whole compressed batch fits into each window.
     ///
     /// It is 0 for a small memory, because a program that asks for little memory has little to spare.
-    pub fn window_len(&self) -> usize {
+    pub fn extra_window_len(&self) -> usize {
         if self.len() >= 2 * DEFAULT_MAX_BATCH_LEN { DEFAULT_MAX_BATCH_LEN } else { 0 }
     }
 }

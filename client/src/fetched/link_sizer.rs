@@ -11,7 +11,7 @@
 use crate::time::NEVER;
 
 /// The limit for the first response. A link of 64 kbit/s carries this many bytes in two seconds.
-pub(crate) const INITIAL_LEN: u32 = 16 << 10;
+pub(crate) const INITIAL_FETCH_LEN: u32 = 16 << 10;
 const MIN_LEN: u32 = 1 << 10;
 
 /// The limit grows to at most this multiple of a response, because a link may let a short burst pass quickly.
@@ -22,7 +22,7 @@ const TARGETS_PER_BREAK: u32 = 8;
 const MIN_TARGET_MS: u32 = 1000;
 
 /// The size of a response that the link can carry within the target time.
-pub(crate) struct Allowance {
+pub(crate) struct LinkFetchSizer {
     len: u32,
     /// The time of the latest break, or else of the first request.
     up_since: u64,
@@ -31,11 +31,11 @@ pub(crate) struct Allowance {
     breaks_since_response: u8,
 }
 
-impl Allowance {
+impl LinkFetchSizer {
     pub const NEW: Self =
-        Allowance { len: INITIAL_LEN, up_since: NEVER, previous_uptime_ms: None, breaks_since_response: 0 };
+        LinkFetchSizer { len: INITIAL_FETCH_LEN, up_since: NEVER, previous_uptime_ms: None, breaks_since_response: 0 };
 
-    /// The bytes to ask for, rounded up to whole batches of `batch_len` bytes, with a margin.
+    /// The bytes to ask for, rounded up to whole batches of `latest_batch_len` bytes, with a margin.
     ///
     /// A broker truncates the batch that exceeds the limit, and the truncated part is sent in vain.
     pub fn limit(&self, batch_len: u32) -> u32 {
@@ -51,12 +51,12 @@ impl Allowance {
     }
 
     /// Whether the link has broken more than once since the latest response.
-    pub fn keeps_breaking(&self) -> bool {
+    pub fn is_breaking_repeatedly(&self) -> bool {
         self.breaks_since_response > 1
     }
 
     /// Adjusts the limit after a complete response of `len` bytes. The target time is at most `max_target_ms`.
-    pub fn answered(&mut self, len: usize, sent_at: u64, now: u64, max_target_ms: u32) {
+    pub fn on_response(&mut self, len: usize, sent_at: u64, now: u64, max_target_ms: u32) {
         self.record_first_request(sent_at);
         self.breaks_since_response = 0;
         let len = u32::try_from(len).unwrap_or(u32::MAX);
@@ -65,7 +65,7 @@ impl Allowance {
         let len_in_target_time = bytes_carried_in(target_ms, len, elapsed_ms);
         let is_late = elapsed_ms > target_ms.saturating_add(target_ms / 4);
         // A small response is late because of its long poll, not because of its size.
-        let is_large = len >= INITIAL_LEN.min(self.len / 2);
+        let is_large = len >= INITIAL_FETCH_LEN.min(self.len / 2);
         if is_late && is_large {
             self.len = len_in_target_time.clamp(MIN_LEN, self.len.max(MIN_LEN));
         } else {
@@ -74,7 +74,7 @@ impl Allowance {
     }
 
     /// Shrinks the limit after a request whose connection has failed.
-    pub fn lost(&mut self, sent_at: u64, now: u64) {
+    pub fn on_request_lost(&mut self, sent_at: u64, now: u64) {
         self.record_first_request(sent_at);
         // One break ends the requests of all connections, and counts only once.
         if sent_at < self.up_since {
@@ -83,7 +83,7 @@ impl Allowance {
         self.previous_uptime_ms = Some(ms_between(self.up_since, now));
         self.up_since = now;
         self.breaks_since_response = self.breaks_since_response.saturating_add(1);
-        self.len = (self.len / 2).clamp(MIN_LEN, INITIAL_LEN);
+        self.len = (self.len / 2).clamp(MIN_LEN, INITIAL_FETCH_LEN);
     }
 
     /// Until the first break, the link counts as up since the earliest request.
@@ -120,51 +120,54 @@ mod tests {
     const TARGET_MS: u32 = 8000;
 
     /// Receives a response of the full limit at `rate` bytes per millisecond, and returns the next limit.
-    fn respond(sizer: &mut Allowance, now: &mut u64, rate: u32) -> u32 {
+    fn respond(sizer: &mut LinkFetchSizer, now: &mut u64, rate: u32) -> u32 {
         let len = sizer.limit(0);
         let sent_at = *now;
         *now += u64::from(len / rate);
-        sizer.answered(len as usize, sent_at, *now, TARGET_MS);
+        sizer.on_response(len as usize, sent_at, *now, TARGET_MS);
         sizer.limit(0)
     }
 
     #[test]
     fn it_follows_the_link_in_both_directions() {
-        let mut sizer = Allowance::NEW;
+        let mut sizer = LinkFetchSizer::NEW;
         let mut now = 5000;
         let limits = [1024, 1024, 1024, 8, 8].map(|rate| respond(&mut sizer, &mut now, rate));
         assert_eq!(limits, [1 << 20, 8_192_000, 8_192_000, 64_000, 64_000]);
-        sizer.answered(100, now, now + 60_000, TARGET_MS);
+        sizer.on_response(100, now, now + 60_000, TARGET_MS);
         assert_eq!(sizer.limit(0), 64_000);
     }
 
     #[test]
     fn a_break_counts_once_and_shortens_the_target_until_the_link_has_lasted() {
-        let mut sizer = Allowance::NEW;
+        let mut sizer = LinkFetchSizer::NEW;
         let mut now = 0;
         respond(&mut sizer, &mut now, 64);
         for _ in 0..3 {
-            sizer.lost(9000, 16_000);
+            sizer.on_request_lost(9000, 16_000);
         }
-        assert_eq!((sizer.limit(0), sizer.keeps_breaking()), (INITIAL_LEN, false));
+        assert_eq!((sizer.limit(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN, false));
         now = 16_000;
         assert_eq!(respond(&mut sizer, &mut now, 64), 64 * 2000);
         now = 100_000;
         assert_eq!(respond(&mut sizer, &mut now, 64), 64 * TARGET_MS);
-        sizer.lost(now, now + 10);
-        sizer.lost(now + 20, now + 30);
-        assert_eq!((sizer.limit(0), sizer.keeps_breaking()), (INITIAL_LEN / 2, true));
+        sizer.on_request_lost(now, now + 10);
+        sizer.on_request_lost(now + 20, now + 30);
+        assert_eq!((sizer.limit(0), sizer.is_breaking_repeatedly()), (INITIAL_FETCH_LEN / 2, true));
     }
 
     #[test]
     fn the_smallest_limit_grows_despite_a_long_round_trip() {
-        let mut sizer = Allowance { len: MIN_LEN, ..Allowance::NEW };
-        sizer.answered(1000, 0, 2000, TARGET_MS);
+        let mut sizer = LinkFetchSizer { len: MIN_LEN, ..LinkFetchSizer::NEW };
+        sizer.on_response(1000, 0, 2000, TARGET_MS);
         assert_eq!(sizer.limit(0), 4000);
     }
 
     #[test]
     fn the_limit_ends_just_after_a_batch() {
-        assert_eq!([0, 6400, 20_000].map(|len| Allowance::NEW.limit(len)), [INITIAL_LEN, 19_400, INITIAL_LEN]);
+        assert_eq!(
+            [0, 6400, 20_000].map(|len| LinkFetchSizer::NEW.limit(len)),
+            [INITIAL_FETCH_LEN, 19_400, INITIAL_FETCH_LEN]
+        );
     }
 }

@@ -1,7 +1,7 @@
 //! Holds the error that a consumer's next poll returns, and detects topics and partitions that do not exist.
 
-use super::consume_error::{ConsumeError, Problem};
-use crate::cluster::{Brokers, Context, Topics};
+use super::consume_error::{ConsumeError, PartitionError};
+use crate::cluster::{Brokers, Context, TopicCache};
 use crate::slot::{PartitionSlot, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
@@ -38,12 +38,12 @@ impl NextError {
     pub(super) const NONE: Self =
         NextError { report_missing_at: NEVER, error: None, checked_revision: None, needs_refresh: false };
 
-    pub fn is_none(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.error.is_none()
     }
 
     pub fn set(&mut self, error: ConsumeError) {
-        debug_assert!(self.is_none(), "{error} would replace another error");
+        debug_assert!(self.is_empty(), "{error} would replace another error");
         self.error = Some(error);
     }
 
@@ -57,11 +57,11 @@ impl NextError {
 
     /// Removes and returns the error. Without one, it returns the best explanation for the lack of a record.
     pub fn take(&mut self, context: &Context<'_>) -> ConsumeError {
-        self.error.take().unwrap_or(context.cause().into())
+        self.error.take().unwrap_or(context.last_error_or_timeout().into())
     }
 
     /// Whether the error says that a partition's position was out of range.
-    pub fn is_out_of_range(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
+    pub fn is_out_of_range(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> bool {
         let Some(ConsumeError::OutOfRange { topic, partition, .. }) = &self.error else { return false };
         topic.slot(topics) == Some(topics[slot].topic) && *partition == topics[slot].index
     }
@@ -69,7 +69,7 @@ impl NextError {
     /// Discards an error about the position of one partition, or with `None` of any partition in the topic.
     ///
     /// An application that acted on such an error after a seek would undo the seek.
-    pub fn discard_position_error(&mut self, topics: &Topics<'_>, slot: TopicSlot, index: Option<i32>) {
+    pub fn discard_position_error(&mut self, topics: &TopicCache<'_>, slot: TopicSlot, index: Option<i32>) {
         use ConsumeError::{NoOffset, OutOfRange, Truncated, Unreadable};
         if let Some(
             OutOfRange { topic, partition, .. }
@@ -88,7 +88,7 @@ impl NextError {
     pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
         if self.checked_revision.is_some() && self.checked_revision == brokers.topics.revision() {
             if self.needs_refresh {
-                brokers.refresh();
+                brokers.request_metadata_refresh();
             }
             if brokers.context.poll_timer(self.report_missing_at).is_pending() {
                 return;
@@ -101,10 +101,10 @@ impl NextError {
             return;
         };
         let context = &mut brokers.context;
-        self.report_missing_at = self.report_missing_at.min(context.after(context.config().request_timeout_ms));
-        if context.poll_timer(self.report_missing_at).is_ready() && self.is_none() {
-            let error = Problem::Refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-            self.set(error.of(&brokers.topics, missing.topic, missing.index, -1));
+        self.report_missing_at = self.report_missing_at.min(context.time_after_ms(context.config().request_timeout_ms));
+        if context.poll_timer(self.report_missing_at).is_ready() && self.is_empty() {
+            let error = PartitionError::Broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+            self.set(error.as_consume_error_by_index(&brokers.topics, missing.topic, missing.index, -1));
             self.report_missing_at = NEVER;
             self.checked_revision = None;
         }
@@ -133,10 +133,10 @@ impl NextError {
                 }
             }
             if let Some(error) = error {
-                brokers.context.report(error);
+                brokers.context.report_error(error);
             }
             if partition_count == 0 || error.is_some() {
-                brokers.refresh();
+                brokers.request_metadata_refresh();
             }
             self.needs_refresh |= partition_count == 0 || brokers.topics.is_missing(topic);
         }

@@ -1,31 +1,31 @@
 //! Copies the results out of a ListOffsets, OffsetFetch or OffsetCommit response, in one form for all three.
 
-use super::progress::Position;
+use super::progress::FetchPosition;
 use super::selection::MAX_PARTITIONS;
-use crate::cluster::Topics;
+use crate::cluster::TopicCache;
 use crate::slot::{PartitionSlot, TopicSlot};
 use kafka_view::ErrorCode;
 
 /// The results for the partitions of one response.
 #[derive(Default)]
-pub(crate) struct Answers(heapless::Vec<OffsetResult, MAX_PARTITIONS>);
+pub(crate) struct OffsetResults(heapless::Vec<OffsetResult, MAX_PARTITIONS>);
 
 /// The error code and the offset that a response has for one partition.
 pub(crate) struct OffsetResult {
     pub slot: PartitionSlot,
     pub code: ErrorCode,
-    pub position: Position,
+    pub position: FetchPosition,
 }
 
-impl Answers {
+impl OffsetResults {
     /// Adds the result for a partition, unless the client does not use the partition.
     pub fn add(
         &mut self,
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         topic: Option<TopicSlot>,
         index: i32,
         code: ErrorCode,
-        position: Position,
+        position: FetchPosition,
     ) {
         if let Some(slot) = topic.and_then(|topic| topics.find_partition(topic, index)) {
             let _ = self.0.push(OffsetResult { slot, code, position }); // every requested partition fits

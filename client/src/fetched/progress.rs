@@ -1,21 +1,21 @@
 //! Tracks how far a partition has been read into the record buffer, and the error that stops it there.
 
-use super::consume_error::Problem;
+use super::consume_error::PartitionError;
 use super::provisional::{ProvisionalRecords, RecordsDigest};
 use super::unreadable::Unreadable;
 
 /// The offset at which reading continues.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Position {
+pub(crate) struct FetchPosition {
     pub offset: i64,
     /// The leader epoch of the record before the offset, or -1.
     pub leader_epoch: i32,
 }
 
-impl Position {
+impl FetchPosition {
     /// A position without a leader epoch.
     pub const fn at(offset: i64) -> Self {
-        Position { offset, leader_epoch: -1 }
+        FetchPosition { offset, leader_epoch: -1 }
     }
 }
 
@@ -27,7 +27,7 @@ pub(super) struct FetchProgress {
     /// The leader epoch of the batch before the offset, or -1.
     pub leader_epoch: i32,
     /// Why nothing can be read at the offset. The error is reported after the buffered records.
-    pub error: Option<Problem>,
+    pub error: Option<PartitionError>,
     pub provisional: ProvisionalRecords,
 }
 
@@ -40,13 +40,13 @@ impl FetchProgress {
     pub fn set_unreadable(&mut self, cause: Unreadable, last_offset: i64) {
         let is_single_record = matches!(cause, Unreadable::TooLarge { .. });
         let last_offset = if is_single_record { self.offset } else { last_offset.max(self.offset) };
-        self.error = Some(Problem::Unreadable(cause, last_offset));
+        self.error = Some(PartitionError::Unreadable(cause, last_offset));
     }
 
     /// Why the records at the offset are unreadable, and the last offset that is affected.
     pub fn unreadable(&self) -> Option<(Unreadable, i64)> {
         match self.error {
-            Some(Problem::Unreadable(cause, last_offset)) => Some((cause, last_offset)),
+            Some(PartitionError::Unreadable(cause, last_offset)) => Some((cause, last_offset)),
             _ => None,
         }
     }

@@ -116,7 +116,7 @@ impl<'m> RecordsReader<'m> {
     }
 
     /// The size of the latest batch, or 0.
-    pub(crate) fn batch_len(&self) -> u32 {
+    pub(crate) fn latest_batch_len(&self) -> u32 {
         self.latest_batch_len
     }
 
@@ -144,7 +144,7 @@ impl<'m> RecordsReader<'m> {
     }
 
     /// Starts a field of `len` bytes, and forgets the previous field.
-    pub(crate) fn start(&mut self, len: usize) {
+    pub(crate) fn start_field(&mut self, len: usize) {
         self.remaining_len = len;
         self.previous_last_offset = -1;
         self.batch = None;

@@ -1,6 +1,6 @@
 //! Chooses the partitions that fit into one request, and builds the request's topics in arrays on the stack.
 
-use crate::cluster::{Partition, Topics};
+use crate::cluster::{PartitionInfo, TopicCache};
 use crate::platform::SIZES;
 use crate::slot::{PartitionSlot, Slot, TopicSlot, slots_from};
 use kafka_view::Uuid;
@@ -12,36 +12,40 @@ pub(crate) const MAX_PARTITIONS: usize = SIZES.partitions_per_request;
 const TOPIC_LEN: usize = 20;
 
 /// The partitions of one request, in the order in which the request lists them.
-pub(crate) struct Selection {
+pub(crate) struct PartitionSelection {
     slots: [PartitionSlot; MAX_PARTITIONS],
     len: usize,
     is_partial: bool,
     has_topic_ids: bool,
 }
 
-impl Selection {
+impl PartitionSelection {
     /// Selects partitions in the order of their slots, starting at `first` and wrapping around.
     ///
     /// It stops at the first partition that exceeds `budget` bytes, but selects at least one. `partition_len` returns the
     /// bytes that a partition needs in the request, or 0 to leave the partition out.
     pub fn new(
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         first: PartitionSlot,
         budget: usize,
         partition_len: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
-        Self::among(topics, slots_from(first.index(), topics.partition_len()), budget, partition_len)
+        Self::from_candidates(topics, slots_from(first.index(), topics.partition_slot_count()), budget, partition_len)
     }
 
     /// Like `new`, but considers only the `candidates`, in their order.
-    pub fn among(
-        topics: &Topics<'_>,
+    pub fn from_candidates(
+        topics: &TopicCache<'_>,
         candidates: impl Iterator<Item = PartitionSlot>,
         budget: usize,
         partition_len: &dyn Fn(PartitionSlot) -> usize,
     ) -> Self {
-        let mut selection =
-            Selection { slots: [PartitionSlot::FIRST; MAX_PARTITIONS], len: 0, is_partial: false, has_topic_ids: true };
+        let mut selection = PartitionSelection {
+            slots: [PartitionSlot::FIRST; MAX_PARTITIONS],
+            len: 0,
+            is_partial: false,
+            has_topic_ids: true,
+        };
         let mut previous_topic = None;
         let mut request_len = 0;
         for slot in candidates {
@@ -83,18 +87,18 @@ impl Selection {
 
     /// An array for the partition entries or the topic entries of a request.
     #[inline(never)]
-    pub fn room<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
+    pub fn entry_array<T: Copy + Default>() -> [T; MAX_PARTITIONS] {
         [T::default(); MAX_PARTITIONS]
     }
 
     /// Builds the topic entries of a request in two arrays from [`room`](Self::room).
     ///
     /// Consecutive partitions of the same topic share a topic entry. `fill_topic` gets their partition entries.
-    pub fn group<'p, 't, P, T>(
+    pub fn build_topics<'p, 't, P, T>(
         &self,
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
-        mut fill_partition: impl FnMut(&mut P, PartitionSlot, &Partition),
+        mut fill_partition: impl FnMut(&mut P, PartitionSlot, &PartitionInfo),
         mut fill_topic: impl FnMut(&mut T, TopicSlot, &'p [P]),
     ) -> &'t [T] {
         for (entry, slot) in partition_entries.iter_mut().zip(self.slots()) {
@@ -115,7 +119,7 @@ impl Selection {
     }
 
     /// Like [`group`](Self::group), but gives each partition a topic entry of its own.
-    pub fn singly<'p, 't, P, T>(
+    pub fn build_topic_per_partition<'p, 't, P, T>(
         &self,
         (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
         mut fill_partition: impl FnMut(&mut P, PartitionSlot),
@@ -130,14 +134,14 @@ impl Selection {
 }
 
 /// Converts a limit to the `i32` of a request, saturating at its maximum.
-pub(crate) fn signed(limit: impl TryInto<i32>) -> i32 {
+pub(crate) fn saturating_i32(limit: impl TryInto<i32>) -> i32 {
     limit.try_into().unwrap_or(i32::MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::{Coverage, with_brokers};
+    use crate::cluster::{PartitionScope, with_brokers};
     use std::{format, string::String, vec::Vec};
 
     /// The topic entries of a request and whether it is partial, if a-0, a-1, b-2 and a-3 need 10 bytes each.
@@ -145,13 +149,13 @@ mod tests {
         with_brokers(|brokers| {
             let topics = &mut brokers.topics;
             for (name, index) in ["a", "a", "b", "a"].into_iter().zip(0..) {
-                let topic = topics.add(name, Coverage::Chosen).unwrap();
+                let topic = topics.add(name, PartitionScope::Selected).unwrap();
                 topics.add_partition(topic, index).unwrap();
             }
-            let selection = Selection::new(topics, Slot::at(first), budget, &|_| 10);
-            let mut indexes = Selection::room::<i32>();
-            let mut entries = Selection::room::<(&str, &[i32])>();
-            let entries = selection.group(
+            let selection = PartitionSelection::new(topics, Slot::at(first), budget, &|_| 10);
+            let mut indexes = PartitionSelection::entry_array::<i32>();
+            let mut entries = PartitionSelection::entry_array::<(&str, &[i32])>();
+            let entries = selection.build_topics(
                 topics,
                 (&mut indexes, &mut entries),
                 |entry, _, metadata| *entry = metadata.index,

@@ -109,7 +109,7 @@ impl TestLog {
             let field: Vec<u8> =
                 self.batches[first..].iter().flat_map(|(_, bytes)| bytes).copied().take(limit).collect();
             let mut rest = &field[..];
-            reader.start(field.len());
+            reader.start_field(field.len());
             loop {
                 let on_batch = &mut |batch: &kafka_view::records::BatchHeader<'_>| {
                     latest_producer_id = batch.producer_id();

@@ -5,7 +5,7 @@
 
 use crate::consumer::Consumer;
 use crate::error::Error;
-use crate::fetched::Position;
+use crate::fetched::FetchPosition;
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
@@ -16,7 +16,7 @@ const RECOMMIT_INTERVAL_MS: u32 = 60_000;
 /// Starts the automatic commits and the application's commits, and keeps an unfinished record out of them.
 pub(super) struct GroupCommitter {
     /// The partition of the latest record that the application has taken, and the position before that record.
-    latest_record: Option<(PartitionSlot, Position)>,
+    latest_record: Option<(PartitionSlot, FetchPosition)>,
     /// Whether the application has finished the latest record.
     is_finished: bool,
     /// `None` leaves commits to the application.
@@ -50,7 +50,7 @@ impl GroupCommitter {
 
     /// Keeps the record that is about to be handed over out of the commits.
     pub fn on_record_started(&mut self, consumer: &mut Consumer<'_>) {
-        if let Some(record) = consumer.before_record() {
+        if let Some(record) = consumer.position_before_next_record() {
             self.latest_record = Some(record);
             self.is_finished = false;
         }
@@ -60,12 +60,12 @@ impl GroupCommitter {
         self.is_finished = true;
     }
 
-    pub fn latest_record(&self) -> Option<(PartitionSlot, Position)> {
+    pub fn latest_record(&self) -> Option<(PartitionSlot, FetchPosition)> {
         self.latest_record
     }
 
     /// The latest record, if the application is still working on it.
-    pub fn unfinished_record(&self) -> Option<(PartitionSlot, Position)> {
+    pub fn unfinished_record(&self) -> Option<(PartitionSlot, FetchPosition)> {
         self.latest_record.filter(|_| !self.is_finished)
     }
 
@@ -99,14 +99,14 @@ impl GroupCommitter {
             consumer.offsets().start_commit();
         }
         self.add_positions(consumer);
-        self.auto_commit_at = consumer.context().after(auto_commit_ms);
+        self.auto_commit_at = consumer.context().time_after_ms(auto_commit_ms);
     }
 
     /// Adds the positions after the finished records to the commit that has been started.
     pub fn add_positions(&mut self, consumer: &mut Consumer<'_>) {
         let includes_unchanged = consumer.context().now() >= self.recommit_at;
         if includes_unchanged {
-            self.recommit_at = consumer.context().after(RECOMMIT_INTERVAL_MS);
+            self.recommit_at = consumer.context().time_after_ms(RECOMMIT_INTERVAL_MS);
         }
         consumer.commit_positions(self.unfinished_record(), includes_unchanged);
     }
@@ -128,14 +128,14 @@ impl GroupCommitter {
 
     /// Passes on the result of a commit that has ended. Ready if no commit is in progress.
     pub fn poll_idle(&mut self, consumer: &mut Consumer<'_>) -> Poll<()> {
-        let Some(result) = consumer.offsets().take_result() else {
-            let is_in_progress = consumer.offsets().has_commit() || consumer.offsets().is_committing();
+        let Some(result) = consumer.offsets().take_commit_result() else {
+            let is_in_progress = consumer.offsets().has_commit() || consumer.offsets().has_pending_commits();
             return if is_in_progress { Poll::Pending } else { Poll::Ready(()) };
         };
         match (self.manual, result) {
             (ManualCommit::InProgress, _) => self.manual = ManualCommit::Completed(result),
             (_, Ok(()) | Err(Error::PartitionsLost)) => {} // the application learns of a loss from its events
-            (_, Err(error)) => consumer.context().report(error),
+            (_, Err(error)) => consumer.context().report_error(error),
         }
         if self.is_automatic() {
             consumer.context().wake_at(self.auto_commit_at);

@@ -5,7 +5,7 @@ use crate::coordination::MAX_TOPICS;
 use crate::error::Invalid;
 
 /// The default of `auto_commit_ms`.
-pub(crate) const DEFAULT_COMMIT_MS: u32 = 5000;
+pub(crate) const DEFAULT_AUTO_COMMIT_MS: u32 = 5000;
 
 /// The default request buffer on a host. It has room for a heartbeat with 10,000 partitions.
 const HOST_REQUEST_LEN: usize = 48 << 10;
@@ -46,7 +46,7 @@ impl<'a> GroupConfig<'a> {
         GroupConfig {
             consumer,
             topics,
-            auto_commit_ms: Some(DEFAULT_COMMIT_MS),
+            auto_commit_ms: Some(DEFAULT_AUTO_COMMIT_MS),
             session_timeout_ms: 45_000,
             rebalance_timeout_ms: 300_000,
             assignor: None,

@@ -5,10 +5,10 @@
 
 use super::config::GroupConfig;
 use super::ownership::OwnedPartitions;
-use crate::cluster::{Brokers, Channel, Context, Ticket, Topics};
+use crate::cluster::{Brokers, Context, RequestSender, SentRequest, TopicCache};
 use crate::coordination::{AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent};
 use crate::error::Error;
-use crate::fetched::signed;
+use crate::fetched::saturating_i32;
 use crate::slot::{List, SocketSlot};
 use crate::time::NEVER;
 use kafka_view::messages::consumer_group_heartbeat::{
@@ -49,7 +49,7 @@ impl HeartbeatTiming {
         if self.urgent_heartbeat == UrgentHeartbeat::Unsent {
             self.urgent_heartbeat = UrgentHeartbeat::Unanswered;
         }
-        self.late_at = self.late_at.min(context.after(HEARTBEAT_GRACE_MS));
+        self.late_at = self.late_at.min(context.time_after_ms(HEARTBEAT_GRACE_MS));
     }
 
     fn on_heartbeat_accepted(&mut self, sent_at: u64, interval_ms: u32) {
@@ -177,7 +177,7 @@ impl<'m> HeartbeatManager<'m> {
         });
         match code {
             // Kafka 3.9 has the API, and later brokers can turn it off.
-            ErrorCode::UNSUPPORTED_VERSION => brokers.context.report(Error::Unsupported(API)),
+            ErrorCode::UNSUPPORTED_VERSION => brokers.context.report_error(Error::Unsupported(API)),
             // Older brokers do not let a member that they still know join again.
             ErrorCode::FENCED_MEMBER_EPOCH if was_joining => self.member.regenerate_id(&mut brokers.context),
             _ => {}
@@ -235,14 +235,14 @@ impl<'m> HeartbeatManager<'m> {
 fn read_response(
     response: &ConsumerGroupHeartbeatResponseView<'_>,
     config: &GroupConfig<'_>,
-    topics: &mut Topics<'_>,
+    topics: &mut TopicCache<'_>,
     ownership: &mut OwnedPartitions<'_>,
     intent: MembershipIntent,
 ) -> HeartbeatOutcome {
     let code = response.error_code;
     let epoch = response.member_epoch.max(0);
     // A session always has room for several heartbeats, and a longer pause would hold up records.
-    let interval_ms = response.heartbeat_interval_ms.min(signed(config.session_timeout_ms / 4)).max(1);
+    let interval_ms = response.heartbeat_interval_ms.min(saturating_i32(config.session_timeout_ms / 4)).max(1);
     let should_follow_assignment = code.is_ok() && epoch > 0 && intent == MembershipIntent::Stay;
     let assignment = match &response.assignment {
         Some(assignment) if should_follow_assignment => ownership.on_assignment(topics, assignment),
@@ -261,8 +261,8 @@ fn send<const TOPICS: usize>(
     member_epoch: i32,
     ownership: &OwnedPartitions<'_>,
     indexes: &mut List<'_, i32>,
-) -> Option<Ticket> {
-    let channel = Channel::open(&mut brokers.links, socket, API, 1..=1)?;
+) -> Option<SentRequest> {
+    let channel = RequestSender::for_api(&mut brokers.sockets, socket, API, 1..=1)?;
     let topics = &brokers.topics;
     // The coordinator gives a revoked partition to another member as soon as this list leaves it out.
     let mut ends = [0; TOPICS]; // where the partitions of each topic end in `indexes`
@@ -291,11 +291,11 @@ fn send<const TOPICS: usize>(
         group_id: config.group().into(),
         member_id,
         member_epoch,
-        rebalance_timeout_ms: signed(config.rebalance_timeout_ms),
+        rebalance_timeout_ms: saturating_i32(config.rebalance_timeout_ms),
         subscribed_topic_names: Some(names.get(..topics.len())?.into()),
         server_assignor: config.assignor.map(Str::from),
         topic_partitions: Some(owned.get(..count)?.into()),
         ..Default::default()
     };
-    channel.send(&mut brokers.links, &request, 0)
+    channel.send(&mut brokers.sockets, &request, 0)
 }

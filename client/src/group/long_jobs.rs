@@ -5,7 +5,7 @@
 
 use crate::consumer::Consumer;
 use crate::error::Error;
-use crate::fetched::Position;
+use crate::fetched::FetchPosition;
 use crate::slot::{PartitionSlot, TopicSlot};
 
 /// Remembers the record of the latest job that has outlasted a session.
@@ -26,8 +26,8 @@ impl LongJobDetector {
     /// Handles a session that has ended while the application was busy. `latest` is the position before its latest record.
     ///
     /// Reports `JobTooLong` if the member has not moved past the record during which the previous session ended.
-    pub fn on_session_lost(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, Position)>) {
-        let Some((slot, Position { offset, .. })) = latest else { return };
+    pub fn on_session_lost(&mut self, consumer: &mut Consumer<'_>, latest: Option<(PartitionSlot, FetchPosition)>) {
+        let Some((slot, FetchPosition { offset, .. })) = latest else { return };
         if is_committed(consumer, slot, offset) {
             return;
         }
@@ -39,7 +39,7 @@ impl LongJobDetector {
         let reached = if previous_slot == slot { Some(offset) } else { consumer.position(previous_slot) };
         let has_passed = reached.is_some_and(|reached| reached > previous.offset);
         if !has_passed && !is_committed(consumer, previous_slot, previous.offset) {
-            consumer.context().report(Error::JobTooLong);
+            consumer.context().report_error(Error::JobTooLong);
         }
     }
 }

@@ -10,7 +10,7 @@
 //! is revoked or lost before the application has taken its `Assigned` has no events.
 
 use super::event::Event;
-use crate::cluster::Topics;
+use crate::cluster::TopicCache;
 use crate::consumer::{Consumer, Start};
 use crate::coordination::AssignmentStatus;
 use crate::error::{Error, Resource};
@@ -153,7 +153,7 @@ impl<'m> OwnedPartitions<'m> {
     /// The memory has too few slots. The partitions that fit are read.
     pub fn on_assignment(
         &mut self,
-        topics: &mut Topics<'_>,
+        topics: &mut TopicCache<'_>,
         assignment: &AssignmentView<'_>,
     ) -> Result<AssignmentStatus, Error> {
         self.mark_all(AssignmentChange::Revoke);
@@ -161,7 +161,7 @@ impl<'m> OwnedPartitions<'m> {
         let mut status = AssignmentStatus::Complete;
         for assigned in assignment.topic_partitions {
             count += assigned.partitions.len();
-            let Some(topic) = topics.find_id(assigned.topic_id) else {
+            let Some(topic) = topics.find_by_id(assigned.topic_id) else {
                 status = AssignmentStatus::Incomplete;
                 continue;
             };
@@ -208,7 +208,7 @@ impl<'m> OwnedPartitions<'m> {
                     OwnershipStage::Assigned
                 }
                 (Some(AssignmentChange::Revoke), stage @ (OwnershipStage::Assigned | OwnershipStage::Owned)) => {
-                    consumer.stop(slot);
+                    consumer.stop_partition(slot);
                     self.can_release_revoked = false;
                     if stage == OwnershipStage::Owned {
                         OwnershipStage::Revoked
@@ -217,7 +217,7 @@ impl<'m> OwnedPartitions<'m> {
                     }
                 }
                 (Some(AssignmentChange::Lose), stage) if self.is_owned(slot) => {
-                    consumer.forget(slot);
+                    consumer.clear_partition(slot);
                     self.loss = LossNotification::Unseen;
                     consumer.offsets().fail_commit(Error::PartitionsLost);
                     if matches!(stage, OwnershipStage::Owned | OwnershipStage::Revoked) {
@@ -229,7 +229,7 @@ impl<'m> OwnedPartitions<'m> {
                 _ => continue,
             };
             self.set_stage(consumer, slot, stage);
-            consumer.context().wake(); // work continues once the application has taken the events
+            consumer.context().wake_now(); // work continues once the application has taken the events
         }
     }
 
@@ -286,7 +286,7 @@ impl<'m> OwnedPartitions<'m> {
         self.can_release_revoked = false;
         for slot in self.partitions.slots() {
             if should_release(self.partitions[slot].stage) {
-                consumer.forget(slot);
+                consumer.clear_partition(slot);
                 self.set_stage(consumer, slot, OwnershipStage::Unowned);
             }
         }
@@ -301,9 +301,9 @@ impl<'m> OwnedPartitions<'m> {
             self.revoking_count + usize::from(stage.is_being_revoked()) - usize::from(old.is_being_revoked());
         let topics = &mut consumer.brokers().topics;
         match stage {
-            OwnershipStage::Assigned => info!("{} is assigned", topics.describe(slot)),
-            OwnershipStage::Revoked => info!("{} is revoked", topics.describe(slot)),
-            OwnershipStage::Lost => warn!("{} is lost", topics.describe(slot)),
+            OwnershipStage::Assigned => info!("{} is assigned", topics.partition_name(slot)),
+            OwnershipStage::Revoked => info!("{} is revoked", topics.partition_name(slot)),
+            OwnershipStage::Lost => warn!("{} is lost", topics.partition_name(slot)),
             OwnershipStage::Unowned => {
                 topics.remove_partition(slot);
                 self.has_freed_slot = true;

@@ -10,7 +10,7 @@ use super::heartbeats::{GroupSessionChange, HeartbeatManager, HeartbeatTimelines
 use super::long_jobs::LongJobDetector;
 use super::memory::Memory;
 use super::ownership::OwnedPartitions;
-use crate::cluster::{Context, Coverage};
+use crate::cluster::{Context, PartitionScope};
 use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Consumer, Fetched, PartitionStatus, Start, TopicName};
 use crate::coordination::MembershipIntent;
@@ -70,7 +70,7 @@ impl<'m> GroupConsumer<'m> {
         config.check()?;
         let (mut consumer, ownership, heartbeats) = memory.divide(config, entropy)?;
         for topic in config.topics {
-            consumer.brokers().topics.add(topic, Coverage::Chosen)?;
+            consumer.brokers().topics.add(topic, PartitionScope::Selected)?;
         }
         Ok(GroupConsumer {
             record_gate: RecordGate::EventsUnchecked,
@@ -194,7 +194,7 @@ impl GroupConsumer<'_> {
     /// Those of a [partition consumer](Consumer::poll), the group refuses the member or an automatic commit, the memory has
     /// too few `PARTITIONS` for the assignment, a job is [too long](Error::JobTooLong), or the consumer is closed.
     pub fn poll(&mut self) -> Result<Option<Event<'_>>, ConsumeError> {
-        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
+        if self.poll_ready().is_ready() { self.take_event().map(Some) } else { Ok(None) }
     }
 
     /// Ready if [`poll`](Self::poll) returns an event or an error. Like polling, it finishes the previous record, and makes
@@ -232,7 +232,7 @@ impl GroupConsumer<'_> {
     pub(crate) fn poll_record_ready(&mut self) -> Poll<()> {
         loop {
             let result = self.poll_ready();
-            if !self.has_change() {
+            if !self.has_partition_event() {
                 return result;
             }
             let skipped = self.ownership.take_event(&mut self.consumer);
@@ -243,14 +243,14 @@ impl GroupConsumer<'_> {
     }
 
     /// Whether the next event is a change of partitions.
-    pub(crate) fn has_change(&self) -> bool {
+    pub(crate) fn has_partition_event(&self) -> bool {
         self.ownership.has_event() && self.intent == MembershipIntent::Stay
     }
 
     /// Returns the event or the error that [`poll_ready`](Self::poll_ready) has found.
-    pub(crate) fn take(&mut self) -> Result<Event<'_>, ConsumeError> {
-        if self.has_change() {
-            let cause = self.context().cause();
+    pub(crate) fn take_event(&mut self) -> Result<Event<'_>, ConsumeError> {
+        if self.has_partition_event() {
+            let cause = self.context().last_error_or_timeout();
             return self.ownership.take_event(&mut self.consumer).ok_or(cause.into());
         }
         self.take_record().map(Event::Record)
@@ -261,7 +261,7 @@ impl GroupConsumer<'_> {
     pub(crate) fn take_record(&mut self) -> Result<Fetched<'_>, ConsumeError> {
         self.check_open()?;
         self.committer.on_record_started(&mut self.consumer);
-        self.consumer.take()
+        self.consumer.deliver_next()
     }
 
     /// Asks for no more records until the next poll.
@@ -347,7 +347,7 @@ impl<'m> GroupConsumer<'m> {
 
     /// Makes the next commit include the positions that have not moved.
     #[cfg(feature = "alloc")]
-    pub(crate) fn refresh_commits(&mut self) {
+    pub(crate) fn include_unchanged_positions_in_next_commit(&mut self) {
         self.committer.include_unchanged_positions();
     }
 
@@ -359,7 +359,7 @@ impl<'m> GroupConsumer<'m> {
 
     /// Moves back to the unfinished record, so that it is handed over again.
     #[cfg(feature = "alloc")]
-    pub(crate) fn repeat_record(&mut self) {
+    pub(crate) fn rewind_to_unfinished_record(&mut self) {
         if let Some((slot, position)) = self.committer.unfinished_record() {
             let result = self.consumer.start_at(slot, Start::Offset(position.offset));
             debug_assert!(result.is_ok(), "a record's offset should be a valid start");
@@ -397,7 +397,7 @@ impl<'m> GroupConsumer<'m> {
         partition: i32,
         is_allowed: fn(&OwnedPartitions<'m>, PartitionSlot) -> bool,
     ) -> Result<PartitionSlot, Error> {
-        let slot = self.consumer.find(topic, partition)?;
+        let slot = self.consumer.find_partition(topic, partition)?;
         if is_allowed(&self.ownership, slot) { Ok(slot) } else { Err(Invalid::Unassigned.into()) }
     }
 }
@@ -407,7 +407,7 @@ impl<'m> Machine<'m> for GroupConsumer<'m> {
         self.follow_group(now);
         self.commit_and_send_heartbeat();
         self.fetch();
-        self.next_step_at = self.consumer.end();
+        self.next_step_at = self.consumer.end_step();
         self.next_step_at
     }
 
@@ -421,7 +421,7 @@ impl GroupConsumer<'_> {
     /// Starts the step, and finds out which partitions are the member's before anything is committed.
     fn follow_group(&mut self, now: Time) {
         let GroupConsumer { consumer, ownership, heartbeats, committer, long_jobs, .. } = self;
-        consumer.begin(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
+        consumer.begin_step(now, AssignedBy::Coordinator, |recreated| ownership.mark_lost(recreated));
         ownership.apply_changes(consumer);
         committer.forget_record_if(|slot| !ownership.is_owned(slot));
         heartbeats.on_step(self.next_step_at, consumer.context().now());
@@ -444,7 +444,7 @@ impl GroupConsumer<'_> {
         if self.intent == MembershipIntent::Stay {
             committer.auto_commit_if_due(consumer);
         }
-        let is_membership_rejected = consumer.talk_to_coordinator(heartbeats.member());
+        let is_membership_rejected = consumer.advance_offset_requests(heartbeats.member());
         if committer.poll_idle(consumer).is_ready() {
             if self.intent == MembershipIntent::FinishBeforeLeaving {
                 ownership.release_all(consumer);
@@ -467,14 +467,14 @@ impl GroupConsumer<'_> {
         let are_records_blocked = is_releasing_partitions
             || match heartbeats.timeliness(consumer.context()) {
                 HeartbeatTimeliness::OnTime => false,
-                HeartbeatTimeliness::Late => consumer.leaders_occupy(heartbeats.member().socket()),
+                HeartbeatTimeliness::Late => consumer.is_blocked_by_leader_request(heartbeats.member().socket()),
                 HeartbeatTimeliness::Urgent => true,
             };
         self.record_gate = if are_records_blocked { RecordGate::Blocked } else { RecordGate::EventsUnchecked };
         // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
         let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
-        consumer.talk_to_leaders(are_records_blocked);
+        consumer.advance_leader_requests(are_records_blocked);
     }
 }
 

@@ -20,7 +20,7 @@ use super::obstacle::Obstacle;
 use super::probe::RepairPieceKind;
 use super::round::{RoundLimits, RoundStage};
 use crate::error::Error;
-use crate::producer::{Failure, OutboxProducer};
+use crate::producer::{BatchFailure, OutboxProducer};
 
 /// The state machine that moves records from the log to the cluster.
 pub(super) struct Forwarder<'m> {
@@ -79,7 +79,7 @@ struct InFlightAttempt {
     /// If the attempt is a probe: the end of the original batch, which is restored if the probe is out of order.
     probed_batch_end: Option<u64>,
     /// The latest batch that failed.
-    last_failure: Option<Failure>,
+    last_failure: Option<BatchFailure>,
     /// The error that keeps a batch from being sent or stored.
     blocking_error: Option<Error>,
     /// The uptime from which the next attempt may start.
@@ -155,7 +155,7 @@ impl<'m> Forwarder<'m> {
     }
 
     fn discard_batches(&mut self) {
-        self.producer.clear(&mut |_| {});
+        self.producer.withdraw_batches(&mut |_| {});
     }
 
     /// Closes the open round, so that new rounds send its records again, although the cluster may have some of them.

@@ -6,7 +6,7 @@
 //! possible duplicates.
 
 use super::checkpoint::Checkpoint;
-use crate::producer::{Fit, MAX_REFUSED_PROBES};
+use crate::producer::{BatchSizing, MAX_REFUSED_PROBES};
 
 /// The role of the current or next piece of a repair. It is not stored.
 #[derive(Clone, Copy, PartialEq)]
@@ -22,8 +22,8 @@ pub(super) enum RepairPieceKind {
 
 impl RepairPieceKind {
     /// What limits the size of the piece's batch, if the piece is in doubt.
-    pub fn batch_limit(self) -> Fit {
-        if matches!(self, RepairPieceKind::ProbeFor(_)) { Fit::Probe } else { Fit::AsBefore }
+    pub fn batch_limit(self) -> BatchSizing {
+        if matches!(self, RepairPieceKind::ProbeFor(_)) { BatchSizing::Probe } else { BatchSizing::Rebuilt }
     }
 
     /// If the piece may be a probe: the end of the original batch, which is restored if the piece is out of order.

@@ -1,6 +1,6 @@
 //! A record in the log: its topic, the time at which it was accepted, and then a record as Kafka encodes it.
 
-use crate::bytes::{Writer, take_varint};
+use crate::bytes::{SliceWriter, take_varint};
 use crate::producer::Record;
 use kafka_view::records::{self, RecordHeaders, RecordPrefix};
 
@@ -80,7 +80,7 @@ impl<'a> RecordBody<'a> {
 }
 
 /// Writes the body of a record's entry. The partition takes the place of the offset delta.
-pub(super) fn encode(record: &Record<'_>, accepted_at: i64, out: &mut Writer<'_>) {
+pub(super) fn encode(record: &Record<'_>, accepted_at: i64, out: &mut SliceWriter<'_>) {
     out.varint(record.topic.len() as i64);
     out.bytes(record.topic.as_bytes());
     out.varint(accepted_at);
@@ -104,7 +104,7 @@ mod tests {
         let full = Record::new("t", b"").key(b"k").partition(i32::MAX).timestamp(i64::MAX).headers(&headers);
         for (record, accepted_at, timestamp) in [(full, -1, i64::MAX), (Record::tombstone("t", b""), 5, 5)] {
             let mut bytes = [0; 100];
-            let mut out = Writer::new(&mut bytes);
+            let mut out = SliceWriter::new(&mut bytes);
             encode(&record, accepted_at, &mut out);
             let len = out.len();
             let body = RecordBody::decode(&bytes[..len]).unwrap();

@@ -19,7 +19,7 @@
 //! that rule, so they end the epoch.
 
 use crate::platform::IS_HOST;
-use crate::producer::Numbers;
+use crate::producer::ProducerFields;
 use crate::slot::TopicSlot;
 use core::ops::Range;
 use heapless::Vec;
@@ -183,7 +183,7 @@ impl Round {
 
 impl RoundAttempt {
     /// The producer ID, epoch and base sequence of each batch of the attempt.
-    pub fn batch_numbers(&self) -> Numbers {
-        Numbers { producer_id: self.producer_id, epoch: self.epoch, sequence: 0 }
+    pub fn batch_numbers(&self) -> ProducerFields {
+        ProducerFields { producer_id: self.producer_id, epoch: self.epoch, sequence: 0 }
     }
 }

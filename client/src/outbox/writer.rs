@@ -15,7 +15,7 @@ use super::recovery::{recover, replay_head_sector};
 use super::round::RoundLimits;
 use super::status::Status;
 use super::storage::Storage;
-use crate::bytes::{Writer, copy};
+use crate::bytes::{SliceWriter, copy};
 use crate::error::{Error, Invalid, Resource};
 use crate::producer::Record;
 
@@ -125,7 +125,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         if record.partition.is_some_and(i32::is_negative) {
             return Err(Invalid::Partition.into());
         }
-        let mut counter = Writer::new(&mut []);
+        let mut counter = SliceWriter::new(&mut []);
         record::encode(record, accepted_at, &mut counter);
         self.check_body_len(counter.len())
     }
@@ -153,7 +153,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
     /// Appends a record whose entry has `len` bytes. There must be [room](Self::has_room) for the entry.
     pub fn push_record(&mut self, record: &Record<'_>, accepted_at: i64, len: u32, checkpoint: &Checkpoint) {
         let is_oldest = checkpoint.cursor == self.log.end();
-        let mut encode = |body: &mut [u8]| record::encode(record, accepted_at, &mut Writer::new(body));
+        let mut encode = |body: &mut [u8]| record::encode(record, accepted_at, &mut SliceWriter::new(body));
         let position = self.log.push(EntryKind::Record, len, &mut encode);
         if is_oldest {
             self.oldest_position = position;
@@ -169,7 +169,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         handler: &mut H,
         mut random: impl FnMut() -> u32,
     ) -> Result<(), LogError> {
-        let mut counter = Writer::new(&mut []);
+        let mut counter = SliceWriter::new(&mut []);
         checkpoint.encode(&mut counter);
         let len = self.check_internal_body_len(counter.len(), u32::MAX)?;
         if target == AppendTarget::NextSector || !self.log.fits_in_head(len) {
@@ -183,7 +183,7 @@ impl<'m, S: Storage> LogWriter<'m, S> {
         if self.log.buffer.needs_flush_for(len) {
             self.log.buffer.flush().await?;
         }
-        self.log.push(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut Writer::new(body)));
+        self.log.push(EntryKind::Checkpoint, len, &mut |body| checkpoint.encode(&mut SliceWriter::new(body)));
         self.log.sync().await?;
         self.release_sectors(checkpoint);
         Ok(())

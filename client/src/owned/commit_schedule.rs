@@ -59,7 +59,7 @@ impl CommitSchedule {
     /// Whether an input or an error can be returned without a commit, a step or a rebalance first.
     pub fn has_input(&mut self, consumer: &mut GroupConsumer<'_, impl Network>) -> bool {
         // After a revocation, a poll would give the partition up.
-        !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_change()
+        !self.is_due(consumer) && consumer.has_event() && !consumer.machine.has_partition_event()
     }
 
     /// Waits until an input or an error is ready, and commits when that is due. Returns `false` if the wait or a commit times out.
@@ -94,11 +94,11 @@ impl CommitSchedule {
                     continue;
                 }
             }
-            if !consumer.machine.has_change() {
+            if !consumer.machine.has_partition_event() {
                 return Ok(true);
             }
             // A revoked partition is committed before the next poll gives it up.
-            if let Ok(Event::Revoked { .. }) = consumer.machine.take() {
+            if let Ok(Event::Revoked { .. }) = consumer.machine.take_event() {
                 self.due_at = 0;
             }
         }
@@ -124,7 +124,7 @@ impl CommitSchedule {
         let result = if consumer.machine.is_closing() {
             self.flush(producer).await
         } else {
-            consumer.machine.refresh_commits();
+            consumer.machine.include_unchanged_positions_in_next_commit();
             self.commit_finished(consumer, producer).await
         };
         let closed = consumer.close().await;

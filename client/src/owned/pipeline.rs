@@ -11,7 +11,7 @@ use super::producer::Producer;
 use crate::adapters::TokioNetwork;
 use crate::adapters::{Blocking, Network, block_on};
 use crate::error::{Error, Invalid};
-use crate::group::{ConsumeError, DEFAULT_COMMIT_MS, Fetched, GroupConfig};
+use crate::group::{ConsumeError, DEFAULT_AUTO_COMMIT_MS, Fetched, GroupConfig};
 use crate::producer::{Delivery, ProduceError, ProducerConfig, Record};
 use crate::time::{NEVER, millis};
 use core::fmt;
@@ -88,7 +88,7 @@ impl<N: Network> Pipeline<N> {
         output: &ProducerConfig<'_>,
         memory_len: usize,
     ) -> Result<Self, Error> {
-        let interval_ms = input.auto_commit_ms.unwrap_or(DEFAULT_COMMIT_MS);
+        let interval_ms = input.auto_commit_ms.unwrap_or(DEFAULT_AUTO_COMMIT_MS);
         if interval_ms == 0 {
             return Err(Invalid::Timeout.into());
         }
@@ -125,7 +125,7 @@ impl<N: Network> Pipeline<N> {
     fn repeat_interrupted(&mut self) {
         if self.output.is_interrupted {
             self.output.is_interrupted = false;
-            self.consumer.with(|consumer| consumer.machine.repeat_record());
+            self.consumer.with(|consumer| consumer.machine.rewind_to_unfinished_record());
         }
     }
 

@@ -180,14 +180,16 @@ async fn await_metadata<S: AsyncRead + AsyncWrite + Unpin>(
     machine: &mut Producer<'_>,
     deadline: u64,
 ) -> Result<(), ConnectError> {
-    machine.brokers().refresh();
+    machine.brokers().request_metadata_refresh();
     let check = |machine: &mut Producer<'_>| {
         if let Some(error) = machine.take_error() {
             return Some(Err(error));
         }
-        let has_metadata = !machine.brokers().is_refreshing();
+        let has_metadata = !machine.brokers().is_refreshing_metadata();
         has_metadata.then_some(Ok(()))
     };
-    let result = drive(network, machine, deadline, check).await.unwrap_or(Err(machine.brokers().context.cause()));
+    let result = drive(network, machine, deadline, check)
+        .await
+        .unwrap_or(Err(machine.brokers().context.last_error_or_timeout()));
     result.map_err(|error| ConnectError::new(error, machine, network))
 }

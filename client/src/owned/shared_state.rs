@@ -9,7 +9,7 @@ use super::non_waiting::NonWaitingNetwork;
 use super::outcome_table::{OutcomeTable, Queued, lock};
 use super::wait_queue::{PartitionHash, RecordSizeClass, WaitQueue, WaiterId};
 use crate::adapters::{HostClock, Network, SEND_RETRY_MS, TokioNetwork, drive};
-use crate::connection::Phase;
+use crate::connection::ConnectionPhase;
 use crate::error::{Error, Invalid};
 use crate::producer::{Memory, Producer, ProducerConfig, Record};
 use crate::time::{NEVER, Time};
@@ -181,7 +181,7 @@ impl SharedProducerState {
     fn partition_hash(&mut self, record: &Record<'_>) -> PartitionHash {
         let count = self.producer.with_client_mut(|machine| {
             let topics = &machine.brokers().topics;
-            topics.find(record.topic.as_bytes()).map_or(0, |topic| topics.partition_count(topic))
+            topics.find_by_name(record.topic.as_bytes()).map_or(0, |topic| topics.partition_count(topic))
         });
         let partition = record.partition.or_else(|| partition_for_key(record.key?, count));
         BuildHasherDefault::<DefaultHasher>::default().hash_one((record.topic, partition))
@@ -191,7 +191,7 @@ impl SharedProducerState {
     fn try_send(&mut self, record: &Record<'_>, now: Time) -> Result<Queued, Error> {
         let (result, is_step_due) = self.producer.with_client_mut(|machine| {
             let result = self.outcomes.queue(|id| machine.send(&record.id(id), now));
-            (result, machine.is_due(now))
+            (result, machine.is_step_due(now))
         });
         let is_full = matches!(result, Err(Error::Full));
         // A record may have opened a batch, whose timer the task does not know yet.
@@ -285,7 +285,7 @@ impl SharedProducerState {
         context: &mut Context<'_>,
     ) -> BackgroundIoReport {
         self.producer.with_client_mut(|machine| {
-            let dequeued = machine.dequeued();
+            let dequeued = machine.dequeued_batch_count();
             let mut lasting_error = None;
             let check = |machine: &mut Producer<'_>| {
                 while let Some(delivery) = machine.delivery() {
@@ -303,7 +303,7 @@ impl SharedProducerState {
                 self.last_error = error.map(|error| ConnectError::new(error, machine, network.inner));
             }
             BackgroundIoReport {
-                has_freed_memory: machine.dequeued() != dequeued,
+                has_freed_memory: machine.dequeued_batch_count() != dequeued,
                 is_empty: machine.is_empty(),
                 lasting_error,
             }
@@ -313,9 +313,9 @@ impl SharedProducerState {
 
 /// Whether a connection has requests in flight or is throttled. Otherwise the remaining batches are stuck.
 fn is_draining(machine: &mut Producer<'_>) -> bool {
-    machine.brokers().links.iter().any(|link| {
+    machine.brokers().sockets.iter().any(|link| {
         let connection = &link.connection;
-        connection.phase() == Phase::Ready && !(connection.is_idle() && connection.is_ready())
+        connection.phase() == ConnectionPhase::Ready && !(connection.is_idle() && connection.is_ready())
     })
 }
 

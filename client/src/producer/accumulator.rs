@@ -15,10 +15,10 @@ use super::producer_id::ProducerIdManager;
 use super::ready::{DueLeader, ReadyPartitions};
 use super::sequencer::{AttemptFailure, Sequencer};
 use super::window::SendWindow;
-use crate::cluster::{Brokers, Refusal, Ticket};
+use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid};
-use crate::slot::{BlockSlot, PartitionSlot, Table};
+use crate::slot::{BatchSlot, PartitionSlot, Table};
 use crate::time::NEVER;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -80,7 +80,7 @@ impl<'m> RecordAccumulator<'m> {
         self.keeps_batches_whole = true;
     }
 
-    /// The size to which a batch is split if the send window has room for `window_len` bytes.
+    /// The size to which a batch is split if the send window has room for `extra_window_len` bytes.
     pub fn split_limit(&self, window_len: usize) -> usize {
         if self.keeps_batches_whole { usize::MAX } else { window_len }
     }
@@ -104,7 +104,7 @@ impl<'m> RecordAccumulator<'m> {
     }
 
     /// Appends a batch to a partition's queue.
-    pub fn enqueue(&mut self, slot: PartitionSlot, batch: BlockSlot) {
+    pub fn enqueue(&mut self, slot: PartitionSlot, batch: BatchSlot) {
         let queue = &mut self.sequencers[slot].queue;
         // An earlier batch that has not been sent is due now.
         let follows_unsent = queue.last().is_some_and(|last| self.pool[last].is_queued());
@@ -193,10 +193,11 @@ impl RecordAccumulator<'_> {
     /// Whether `ready` knows everything about a partition that a full scan would find.
     fn is_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) -> bool {
         let sequencer = &self.sequencers[slot];
-        let is_lost =
-            |ticket: Ticket| ticket.is_over(&brokers.links) && brokers.links[ticket.socket()].connection.is_open();
+        let is_lost = |sent_request: SentRequest| {
+            sent_request.has_ended(&brokers.sockets) && brokers.sockets[sent_request.socket()].connection.is_open()
+        };
         let mut sent = self.pool.iter(sequencer.head(&self.pool)).take(MAX_IN_FLIGHT);
-        let has_lost_request = sent.any(|(_, batch)| batch.ticket().is_some_and(is_lost));
+        let has_lost_request = sent.any(|(_, batch)| batch.sent_request().is_some_and(is_lost));
         let deadline = sequencer.pending_head(&self.pool).map_or(NEVER, |head| self.delivery_deadline(head));
         let waits_to_send = sequencer.idle_head(&self.pool).is_some() && self.due_at(slot, clock).is_some();
         !has_lost_request
@@ -235,23 +236,29 @@ impl RecordAccumulator<'_> {
 /// Responses, lost requests and timeouts.
 impl RecordAccumulator<'_> {
     /// Applies the result for one partition to the batch that the request `ticket` carried.
-    pub fn on_partition_result(&mut self, brokers: &mut Brokers<'_>, ticket: Ticket, result: &ProducePartitionResult) {
+    pub fn on_partition_result(
+        &mut self,
+        brokers: &mut Brokers<'_>,
+        sent_request: SentRequest,
+        result: &ProducePartitionResult,
+    ) {
         let Some(slot) = result.slot else { return };
         let sequencer = &mut self.sequencers[slot];
-        let sent = self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.ticket() == Some(ticket));
+        let sent =
+            self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(sent_request));
         let Some((sent, batch)) = sent else { return };
         if self.pool.has_overflow(&sequencer.queue) {
             // Taking the outcome frees a slot for an overflow batch, which then has to be sent.
-            brokers.context.wake();
+            brokers.context.wake_now();
         }
-        self.ready.on_batch_answered(ticket, slot, brokers.context.now());
+        self.ready.on_batch_answered(sent_request, slot, brokers.context.now());
         if result.code.is_ok() {
             // A refusal is quicker than a write, so counting it would make all other responses look slow.
             if let Some(snapshot) = batch.send_snapshot() {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
             }
             if self.config.log_append_time && result.has_create_time && !batch.is_in_doubt() {
-                brokers.context.report(Invalid::LogAppendTime.into());
+                brokers.context.report_error(Invalid::LogAppendTime.into());
             }
         }
         if matches!(result.code, ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER) {
@@ -259,11 +266,11 @@ impl RecordAccumulator<'_> {
             sequencer.on_stored(&mut self.pool, sent, base_offset);
             return;
         }
-        let refusal = Refusal::new(ApiKey::PRODUCE, result.code);
-        refusal.trace_for(brokers, ticket.socket(), slot);
+        let refusal = BrokerError::new(ApiKey::PRODUCE, result.code);
+        refusal.log_for_partition(brokers, sent_request.socket(), slot);
         // Even if it only reports a timeout, the broker may be a former leader that is cut off from its cluster.
         if refusal.is_transient() {
-            brokers.doubt_leader(Some(ticket.socket()), result.code, &sequencer.backoff);
+            brokers.on_leader_error(Some(sent_request.socket()), result.code, &sequencer.backoff);
         }
         sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(refusal), self.config.acks);
     }
@@ -296,7 +303,7 @@ impl RecordAccumulator<'_> {
         let sequencer = &mut self.sequencers[slot];
         let has_new_outcomes = sequencer.expire_predecessors(&mut self.pool, head, clock);
         if has_new_outcomes {
-            brokers.context.wake();
+            brokers.context.wake_now();
             return;
         }
         sequencer.probe_if_above(&mut self.pool, head, limit, clock);
@@ -310,9 +317,9 @@ impl RecordAccumulator<'_> {
         let mut next = sequencer.head(pool);
         for _ in 0..MAX_IN_FLIGHT {
             let Some(batch) = next else { break };
-            if pool[batch].ticket().is_some_and(|ticket| ticket.is_over(&brokers.links)) {
-                let cause = brokers.context.cause();
-                debug!("a batch for {} has no answer: {}", brokers.topics.describe(slot), cause);
+            if pool[batch].sent_request().is_some_and(|sent_request| sent_request.has_ended(&brokers.sockets)) {
+                let cause = brokers.context.last_error_or_timeout();
+                debug!("a batch for {} has no answer: {}", brokers.topics.partition_name(slot), cause);
                 if let Some(snapshot) = pool[batch].send_snapshot() {
                     self.window.on_loss(snapshot, cause, brokers.context.now());
                 }
@@ -323,32 +330,33 @@ impl RecordAccumulator<'_> {
     }
 
     /// Fails a partition's head. If the head is in flight, its request stays in flight for the sake of the other batches.
-    fn give_up_head(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BlockSlot) {
+    fn give_up_head(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BatchSlot) {
         let sequencer = &mut self.sequencers[slot];
         let partition = brokers.topics[slot];
-        let ticket = self.pool[head].ticket();
+        let sent_request = self.pool[head].sent_request();
         let cause = match sequencer.last_error() {
-            _ if ticket.is_some() => Error::TimedOut,
+            _ if sent_request.is_some() => Error::TimedOut,
             Some(error) => error,
-            None if partition.leader >= 0 => brokers.context.cause(),
+            None if partition.leader >= 0 => brokers.context.last_error_or_timeout(),
             None => brokers.topics.error(partition.topic).unwrap_or(NO_LEADER),
         };
         // A request that is still being written would read the batch's memory after it is freed.
-        if let Some(ticket) = ticket.filter(|ticket| ticket.is_being_written(&brokers.links)) {
-            brokers.links[ticket.socket()].connection.fail(cause);
+        if let Some(sent_request) = sent_request.filter(|sent_request| sent_request.is_being_written(&brokers.sockets))
+        {
+            brokers.sockets[sent_request.socket()].connection.fail(cause);
         }
         warn_if!(
-            brokers.take_topic_warning(partition.topic, cause),
+            brokers.admit_topic_warning(partition.topic, cause),
             "giving up a batch for {}: {}",
-            brokers.topics.describe(slot),
+            brokers.topics.partition_name(slot),
             cause
         );
         sequencer.give_up(&mut self.pool, head, cause);
-        brokers.context.wake();
+        brokers.context.wake_now();
     }
 
     /// The uptime at which a batch reaches its delivery timeout.
-    fn delivery_deadline(&self, batch: BlockSlot) -> u64 {
+    fn delivery_deadline(&self, batch: BatchSlot) -> u64 {
         self.deadline_after(self.pool[batch].queued_at(), u32::MAX)
     }
 

@@ -6,8 +6,8 @@
 //!
 //! A region can end in a *tail*, which moves with it but is not part of its [range](Arena::range).
 
-use crate::bytes::shift;
-use crate::slot::{BlockSlot, Slot, Table};
+use crate::bytes::copy_within;
+use crate::slot::{BatchSlot, Slot, Table};
 use core::ops::{Index, IndexMut, Range};
 
 /// Whether the arena may be so large that moving its bytes is expensive. A microcontroller's is not, which saves it the code
@@ -22,14 +22,14 @@ const MOVES_PER_BYTE: usize = 16;
 
 /// An allocator whose regions each have a slot and a value of type `T`.
 pub(super) struct Arena<'m, T> {
-    rows: Table<'m, BlockSlot, RegionRow<T>>,
+    rows: Table<'m, BatchSlot, RegionRow<T>>,
     bytes: &'m mut [u8],
     /// The region at the lowest address.
-    first: Option<BlockSlot>,
+    first: Option<BatchSlot>,
     /// Where the next search starts.
     search_start: ArenaGap,
     /// The first of the rows that have been freed. They are linked by `after`.
-    vacant: Option<BlockSlot>,
+    vacant: Option<BatchSlot>,
     count: usize,
     used_len: usize,
     has_moved: bool,
@@ -43,8 +43,8 @@ pub(super) struct RegionRow<T> {
     len: usize,
     /// How many of those bytes are the tail.
     tail_len: usize,
-    before: Option<BlockSlot>,
-    after: Option<BlockSlot>,
+    before: Option<BatchSlot>,
+    after: Option<BatchSlot>,
     value: T,
 }
 
@@ -56,7 +56,7 @@ impl<T> RegionRow<T> {
 
 /// The free bytes after a region, or before the first.
 #[derive(Clone, Copy)]
-struct ArenaGap(Option<BlockSlot>);
+struct ArenaGap(Option<BatchSlot>);
 
 /// Whether other regions may be moved if no gap is large enough.
 #[derive(Clone, Copy, PartialEq)]
@@ -67,7 +67,7 @@ pub(super) enum Compaction {
 }
 
 impl<'m, T> Arena<'m, T> {
-    pub fn new(rows: Table<'m, BlockSlot, RegionRow<T>>, bytes: &'m mut [u8]) -> Self {
+    pub fn new(rows: Table<'m, BatchSlot, RegionRow<T>>, bytes: &'m mut [u8]) -> Self {
         Arena {
             rows,
             bytes,
@@ -108,30 +108,30 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Where a region lies in the [bytes](Self::bytes), without its tail.
-    pub fn range(&self, slot: BlockSlot) -> Range<usize> {
+    pub fn range(&self, slot: BatchSlot) -> Range<usize> {
         let row = &self.rows[slot];
         row.start..row.start + row.len - row.tail_len
     }
 
     /// Where a region lies, with its tail.
-    fn range_with_tail(&self, slot: BlockSlot) -> Range<usize> {
+    fn range_with_tail(&self, slot: BatchSlot) -> Range<usize> {
         let row = &self.rows[slot];
         row.start..row.start + row.len
     }
 
-    pub fn tail(&self, slot: BlockSlot) -> Range<usize> {
+    pub fn tail(&self, slot: BatchSlot) -> Range<usize> {
         self.range(slot).end..self.range_with_tail(slot).end
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
-    pub fn with_bytes(&mut self, slot: BlockSlot) -> (&mut T, &mut [u8]) {
+    pub fn with_bytes(&mut self, slot: BatchSlot) -> (&mut T, &mut [u8]) {
         let row = &mut self.rows[slot];
         debug_assert!(row.len > 0, "region {slot:?} is not in use");
         (&mut row.value, self.bytes.get_mut(row.start..row.start + row.len - row.tail_len).unwrap_or_default())
     }
 
     /// The region that follows `slot`, or the first region for `None`.
-    pub fn after(&self, slot: Option<BlockSlot>) -> Option<BlockSlot> {
+    pub fn after(&self, slot: Option<BatchSlot>) -> Option<BatchSlot> {
         slot.map_or(self.first, |slot| self.rows[slot].after)
     }
 
@@ -142,7 +142,7 @@ impl<'m, T> Arena<'m, T> {
 
     /// Adds a region, unless that needs a compaction that does not pay. The caller has checked that a row and `len` bytes
     /// are free, and assigns the region's value.
-    pub fn insert(&mut self, len: usize, compaction: Compaction) -> Option<BlockSlot> {
+    pub fn insert(&mut self, len: usize, compaction: Compaction) -> Option<BatchSlot> {
         debug_assert!(self.count < self.capacity() && (1..=self.free_len()).contains(&len));
         let gap = match self.find_gap(len) {
             Some(gap) => gap,
@@ -156,7 +156,7 @@ impl<'m, T> Arena<'m, T> {
         Some(slot)
     }
 
-    pub fn remove(&mut self, slot: BlockSlot) {
+    pub fn remove(&mut self, slot: BatchSlot) {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
         debug_assert!(self.tail(slot).is_empty(), "the tail would be lost");
         self.unlink(slot);
@@ -168,7 +168,7 @@ impl<'m, T> Arena<'m, T> {
 
     /// Extends a region to `len` bytes, or only to `min_len` or more if that avoids a move. The caller has checked that
     /// enough bytes are free. Returns whether the region has grown.
-    pub fn grow(&mut self, slot: BlockSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
+    pub fn grow(&mut self, slot: BatchSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
         let old = self.range_with_tail(slot);
         let own = ArenaGap(Some(slot));
         debug_assert!(old.len() < min_len && min_len <= len && len - old.len() <= self.free_len());
@@ -176,7 +176,7 @@ impl<'m, T> Arena<'m, T> {
             if let Some(gap) = self.find_gap(len) {
                 self.unlink(slot);
                 self.link(slot, gap);
-                shift(self.bytes, old, self.rows[slot].start);
+                copy_within(self.bytes, old, self.rows[slot].start);
             } else if self.compact(own, compaction).is_none() {
                 return false;
             }
@@ -186,7 +186,7 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Like `grow`, but for the tail. It counts as a move, because the region's bytes may be in use by a request.
-    pub fn grow_tail(&mut self, slot: BlockSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
+    pub fn grow_tail(&mut self, slot: BatchSlot, min_len: usize, len: usize, compaction: Compaction) -> bool {
         let front_len = self.range(slot).len();
         let has_grown = self.grow(slot, front_len + min_len, front_len + len, compaction);
         let row = &mut self.rows[slot];
@@ -197,7 +197,7 @@ impl<'m, T> Arena<'m, T> {
 
     /// Frees the bytes of `slot`, and gives `slot` the tail of `owner` instead. Both may be the same region. The first `len`
     /// bytes of that tail become the range of `slot`, and the rest becomes its tail.
-    pub fn take_tail(&mut self, slot: BlockSlot, owner: BlockSlot, len: usize) {
+    pub fn take_tail(&mut self, slot: BatchSlot, owner: BatchSlot, len: usize) {
         let tail = self.tail(owner);
         self.rows[owner].tail_len = 0;
         if slot != owner {
@@ -212,12 +212,12 @@ impl<'m, T> Arena<'m, T> {
     }
 
     /// Gives back the end of a region that has no tail.
-    pub fn shrink(&mut self, slot: BlockSlot, len: usize) {
+    pub fn shrink(&mut self, slot: BatchSlot, len: usize) {
         debug_assert!((1..=self.rows[slot].len).contains(&len) && self.tail(slot).is_empty());
         self.set_len(slot, len);
     }
 
-    fn set_len(&mut self, slot: BlockSlot, len: usize) {
+    fn set_len(&mut self, slot: BatchSlot, len: usize) {
         let row = &mut self.rows[slot];
         self.used_len = self.used_len - row.len + len;
         row.len = len;
@@ -271,15 +271,15 @@ impl<'m, T> Arena<'m, T> {
         Some(gap)
     }
 
-    fn move_to(&mut self, slot: BlockSlot, start: usize) -> Range<usize> {
+    fn move_to(&mut self, slot: BatchSlot, start: usize) -> Range<usize> {
         let old = self.range_with_tail(slot);
-        shift(self.bytes, old, start);
+        copy_within(self.bytes, old, start);
         self.rows[slot].start = start;
         self.range_with_tail(slot)
     }
 
     /// Puts a region at the start of a gap.
-    fn link(&mut self, slot: BlockSlot, gap: ArenaGap) {
+    fn link(&mut self, slot: BatchSlot, gap: ArenaGap) {
         let start = self.gap(gap).start;
         let after = self.after(gap.0);
         self.rows[slot].start = start;
@@ -288,7 +288,7 @@ impl<'m, T> Arena<'m, T> {
         self.search_start = ArenaGap(Some(slot));
     }
 
-    fn unlink(&mut self, slot: BlockSlot) {
+    fn unlink(&mut self, slot: BatchSlot) {
         let RegionRow { before, after, .. } = self.rows[slot];
         self.make_adjacent(before, after);
         if self.search_start.0 == Some(slot) {
@@ -296,7 +296,7 @@ impl<'m, T> Arena<'m, T> {
         }
     }
 
-    fn make_adjacent(&mut self, before: Option<BlockSlot>, after: Option<BlockSlot>) {
+    fn make_adjacent(&mut self, before: Option<BatchSlot>, after: Option<BatchSlot>) {
         match before {
             Some(slot) => self.rows[slot].after = after,
             None => self.first = after,
@@ -307,17 +307,17 @@ impl<'m, T> Arena<'m, T> {
     }
 }
 
-impl<T> Index<BlockSlot> for Arena<'_, T> {
+impl<T> Index<BatchSlot> for Arena<'_, T> {
     type Output = T;
 
-    fn index(&self, slot: BlockSlot) -> &T {
+    fn index(&self, slot: BatchSlot) -> &T {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
         &self.rows[slot].value
     }
 }
 
-impl<T> IndexMut<BlockSlot> for Arena<'_, T> {
-    fn index_mut(&mut self, slot: BlockSlot) -> &mut T {
+impl<T> IndexMut<BatchSlot> for Arena<'_, T> {
+    fn index_mut(&mut self, slot: BatchSlot) -> &mut T {
         debug_assert!(self.rows[slot].len > 0, "region {slot:?} is not in use");
         &mut self.rows[slot].value
     }

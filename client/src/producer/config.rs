@@ -1,6 +1,6 @@
 //! The settings of a producer.
 
-use crate::cluster::MAX_NAME_LEN;
+use crate::cluster::MAX_TOPIC_NAME_LEN;
 use crate::config::Config;
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::{Error, Invalid, Resource};
@@ -98,7 +98,7 @@ impl<'a> ProducerConfig<'a> {
             return self.batch_size;
         }
         let framing =
-            MESSAGE_OVERHEAD + self.client.client_id.len() + TOPIC_OVERHEAD + MAX_NAME_LEN + PARTITION_OVERHEAD;
+            MESSAGE_OVERHEAD + self.client.client_id.len() + TOPIC_OVERHEAD + MAX_TOPIC_NAME_LEN + PARTITION_OVERHEAD;
         self.batch_size.min(self.request_limit().saturating_sub(framing))
     }
 

@@ -5,7 +5,7 @@ use super::outcome::Outcome;
 use super::pool::{BatchPool, BatchQueue};
 use crate::cluster::Context;
 use crate::error::Error;
-use crate::slot::BlockSlot;
+use crate::slot::BatchSlot;
 use core::fmt;
 use kafka_view::Records;
 
@@ -14,7 +14,7 @@ pub struct Delivery<'a, 'm> {
     pool: &'a mut BatchPool<'m>,
     queue: &'a mut BatchQueue,
     /// The first batch of the queue. The delivery covers the records of its front.
-    batch: BlockSlot,
+    batch: BatchSlot,
     topic: &'a str,
     outcome: Outcome,
     now: u64,
@@ -35,7 +35,7 @@ impl<'a, 'm> Delivery<'a, 'm> {
     }
 
     /// A queue's first batch and its outcome, if it has one.
-    pub(super) fn first_outcome(pool: &BatchPool<'_>, queue: &BatchQueue) -> Option<(BlockSlot, Outcome)> {
+    pub(super) fn first_outcome(pool: &BatchPool<'_>, queue: &BatchQueue) -> Option<(BatchSlot, Outcome)> {
         let batch = queue.first()?;
         Some((batch, pool[batch].outcome()?))
     }

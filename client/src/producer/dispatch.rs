@@ -5,16 +5,16 @@
 
 use super::accumulator::RecordAccumulator;
 use super::config::{Compression, MESSAGE_OVERHEAD, PARTITION_OVERHEAD, ProducerConfig, TOPIC_OVERHEAD};
-use super::encoded_batch::{BatchFront, EncodedBatch, ID_LEN, Numbers};
+use super::encoded_batch::{BatchFront, EncodedBatch, ID_LEN, ProducerFields};
 use super::expiry_clock::ExpiryClock;
 use super::pool::BatchPool;
 use super::producer_id::ProducerIdManager;
 use super::ready::DueLeader;
-use crate::cluster::{Brokers, Channel, Cluster, Lane, Ticket};
-use crate::connection::{Payload, Splice};
+use crate::cluster::{Brokers, Cluster, ConnectionKind, RequestSender, SentRequest};
+use crate::connection::{Splice, SplicedRecords};
 use crate::machine::{Machine, Socket};
 use crate::platform::SIZES;
-use crate::slot::{BlockSlot, PartitionSlot, SocketSlot, Table};
+use crate::slot::{BatchSlot, PartitionSlot, SocketSlot, Table};
 use core::ops::{ControlFlow, Range};
 use kafka_view::ApiKey;
 use kafka_view::compression::Codec;
@@ -44,7 +44,7 @@ pub(super) struct ProduceDispatcher<'m> {
 #[derive(Clone, Copy)]
 pub(super) struct ProducePayload {
     splices: [Splice; BATCHES_PER_REQUEST],
-    batches: [Option<BlockSlot>; BATCHES_PER_REQUEST],
+    batches: [Option<BatchSlot>; BATCHES_PER_REQUEST],
     /// The index of the request's region of the scratch. There can be fewer regions than sockets.
     scratch_region: usize,
 }
@@ -79,7 +79,7 @@ struct ProduceRequestBuilder {
 #[derive(Clone, Copy)]
 struct SealedBatch {
     partition: PartitionSlot,
-    batch: BlockSlot,
+    batch: BatchSlot,
     splice: Splice,
 }
 
@@ -98,8 +98,8 @@ impl<'m> ProduceDispatcher<'m> {
         if pool.take_has_moved() {
             self.relocate_splices(&cluster.brokers, pool);
         }
-        let splices = &self.payloads[cluster.brokers.links.slot(index)?].splices;
-        Some(cluster.socket(index)?.with_payload(Payload { bytes: [pool.bytes(), self.scratch], splices }))
+        let splices = &self.payloads[cluster.brokers.sockets.slot(index)?].splices;
+        Some(cluster.socket(index)?.with_payload(SplicedRecords { bytes: [pool.bytes(), self.scratch], splices }))
     }
 
     /// Updates the requests that are being written, after their batches have moved in the pool.
@@ -145,19 +145,19 @@ impl<'m> ProduceDispatcher<'m> {
         brokers: &mut Brokers<'_>,
         accumulator: &RecordAccumulator<'_>,
         leader: DueLeader,
-    ) -> Option<Channel> {
-        let socket = brokers.socket_to(leader.node, Lane::Data)?;
-        let connection = &brokers.links[socket].connection;
-        if connection.in_flight() >= accumulator.config().max_in_flight {
+    ) -> Option<RequestSender> {
+        let socket = brokers.socket_to(leader.node, ConnectionKind::Data)?;
+        let connection = &brokers.sockets[socket].connection;
+        if connection.in_flight_count() >= accumulator.config().max_in_flight {
             return None;
         }
-        let is_kept_busy = accumulator.window.is_queueing() && connection.in_flight() >= BUSY_IN_FLIGHT;
+        let is_kept_busy = accumulator.window.is_queueing() && connection.in_flight_count() >= BUSY_IN_FLIGHT;
         if is_kept_busy && accumulator.is_next_batch_open_below(leader, SMALL_BATCH_LEN) {
             return None;
         }
         let oldest_supported = *connection.versions(ApiKey::PRODUCE).start();
         let newest = oldest_supported.max(self.preferred_version).min(12);
-        Channel::open(&mut brokers.links, socket, ApiKey::PRODUCE, 3..=newest)
+        RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::PRODUCE, 3..=newest)
     }
 
     /// Claims a region of the scratch for a socket's next request. If all regions are in use, one becomes free once a
@@ -257,7 +257,7 @@ impl<'m> ProduceDispatcher<'m> {
         request: &mut ProduceRequestBuilder,
         sealed: &mut SealedBatch,
         compression: &Compression,
-        fields: &Numbers,
+        fields: &ProducerFields,
     ) -> ControlFlow<()> {
         let scratch_start = pool.bytes().len() + request.free_scratch.start;
         let region_len = pool.max_batch_len();
@@ -294,22 +294,22 @@ impl<'m> ProduceDispatcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
-        channel: Channel,
+        channel: RequestSender,
         batches: &[SealedBatch],
     ) {
         if batches.is_empty() {
             return;
         }
-        let ticket = self.encode_request(brokers, accumulator, channel, batches);
+        let sent_request = self.encode_request(brokers, accumulator, channel, batches);
         let snapshot = accumulator.window.snapshot(brokers.context.now());
         for sealed in batches {
-            if let Some(ticket) = ticket {
-                accumulator.pool[sealed.batch].on_sent(ticket, snapshot);
+            if let Some(sent_request) = sent_request {
+                accumulator.pool[sealed.batch].on_sent(sent_request, snapshot);
             }
             accumulator.ready.mark_changed(sealed.partition);
         }
-        if let Some(ticket) = ticket {
-            accumulator.ready.on_request_sent(ticket, batches.len());
+        if let Some(sent_request) = sent_request {
+            accumulator.ready.on_request_sent(sent_request, batches.len());
         }
     }
 
@@ -318,12 +318,12 @@ impl<'m> ProduceDispatcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &RecordAccumulator<'_>,
-        channel: Channel,
+        channel: RequestSender,
         batches: &[SealedBatch],
-    ) -> Option<Ticket> {
+    ) -> Option<SentRequest> {
         let metadata = &brokers.topics;
         let config = accumulator.config();
-        let payload = Payload { bytes: [accumulator.pool.bytes(), self.scratch], splices: &[] };
+        let payload = SplicedRecords { bytes: [accumulator.pool.bytes(), self.scratch], splices: &[] };
         let mut partitions = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
         for sealed in batches {
             let index = metadata[sealed.partition].index;
@@ -355,7 +355,7 @@ impl<'m> ProduceDispatcher<'m> {
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
         let len = batches.iter().map(|sealed| accumulator.pool[sealed.batch].encoded.front.len).sum();
         let extra_time_ms = accumulator.window.extra_time_ms(len);
-        channel.send_spliced(&mut brokers.links, &request, splices.get_mut(..batches.len())?, extra_time_ms)
+        channel.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
 
@@ -367,8 +367,9 @@ impl ProduceRequestBuilder {
         leader: DueLeader,
         scratch: Range<usize>,
     ) -> Self {
-        let is_other_busy = |other: &SocketSlot| *other != socket && brokers.links[*other].connection.in_flight() > 0;
-        let other_connections = brokers.links.slots().filter(is_other_busy).count();
+        let is_other_busy =
+            |other: &SocketSlot| *other != socket && brokers.sockets[*other].connection.in_flight_count() > 0;
+        let other_connections = brokers.sockets.slots().filter(is_other_busy).count();
         ProduceRequestBuilder {
             socket,
             leader,
@@ -388,7 +389,7 @@ impl ProduceRequestBuilder {
         accumulator: &RecordAccumulator<'_>,
         slot: PartitionSlot,
         clock: &ExpiryClock,
-    ) -> Option<BlockSlot> {
+    ) -> Option<BatchSlot> {
         let pool = &accumulator.pool;
         let sequencer = &accumulator.sequencers[slot];
         let has_other_leader = brokers.topics.partition(slot)?.leader != self.leader.node;
@@ -424,7 +425,7 @@ impl ProduceRequestBuilder {
 }
 
 fn sockets_writing_records(brokers: &Brokers<'_>) -> impl Iterator<Item = SocketSlot> {
-    brokers.links.slots().filter(|socket| brokers.links[*socket].connection.is_writing_records())
+    brokers.sockets.slots().filter(|socket| brokers.sockets[*socket].connection.is_writing_records())
 }
 
 /// Writes a compressed copy of a batch, and returns its length if it is shorter than the original. The original is kept, so
@@ -433,7 +434,7 @@ fn sockets_writing_records(brokers: &Brokers<'_>) -> impl Iterator<Item = Socket
 fn write_compressed_copy(
     compression: &Compression,
     batch: &EncodedBatch,
-    fields: &Numbers,
+    fields: &ProducerFields,
     original: &[u8],
     out: &mut [u8],
 ) -> Option<usize> {

@@ -5,7 +5,7 @@
 //!
 //! The library's builder is not used, because it needs a second buffer to remove records, and a full producer has none.
 
-use crate::bytes::shift;
+use crate::bytes::copy_within;
 use core::ops::Range;
 use kafka_view::compression::Codec;
 use kafka_view::records::{HEADER_LEN, ProduceHeader, RecordBatch, RecordPrefix};
@@ -38,14 +38,14 @@ impl BatchFront {
 
 /// The fields of a batch header by which a broker detects duplicates: producer ID, epoch and base sequence.
 #[derive(Clone, Copy)]
-pub(crate) struct Numbers {
+pub(crate) struct ProducerFields {
     pub producer_id: i64,
     pub epoch: i16,
     pub sequence: i32,
 }
 
-impl Numbers {
-    pub const NONE: Self = Numbers { producer_id: -1, epoch: -1, sequence: -1 };
+impl ProducerFields {
+    pub const NONE: Self = ProducerFields { producer_id: -1, epoch: -1, sequence: -1 };
 }
 
 /// The sequence number that follows `count` records. It wraps from `i32::MAX` to 0.
@@ -121,7 +121,7 @@ impl RecordFilter {
     pub fn keep(&mut self, memory: &mut [u8], entry: &BatchedRecord) {
         // The offset delta can only shrink, so the record's new start does not overwrite its content.
         self.kept.push(memory, usize::MAX, &entry.info);
-        shift(memory, entry.content.clone(), self.kept.front.len.wrapping_sub(entry.info.content_len));
+        copy_within(memory, entry.content.clone(), self.kept.front.len.wrapping_sub(entry.info.content_len));
     }
 
     pub fn finish(self) -> EncodedBatch {
@@ -172,7 +172,7 @@ impl EncodedBatch {
     /// Moves the IDs to the new end of the batch's memory, whose length changes from `from_len` to `to_len`.
     pub fn move_ids(&self, memory: &mut [u8], from_len: usize, to_len: usize) {
         let len = self.front.count * ID_LEN;
-        shift(memory, from_len.wrapping_sub(len)..from_len, to_len.wrapping_sub(len));
+        copy_within(memory, from_len.wrapping_sub(len)..from_len, to_len.wrapping_sub(len));
     }
 
     fn prefix(&self, record: &RecordInfo) -> Option<RecordPrefix> {
@@ -244,7 +244,7 @@ impl EncodedBatch {
     }
 
     /// Writes the header and the checksum of the front.
-    pub fn seal(&self, memory: &mut [u8], fields: &Numbers) {
+    pub fn seal(&self, memory: &mut [u8], fields: &ProducerFields) {
         let header = ProduceHeader {
             codec: self.finished_codec.unwrap_or(Codec::None),
             records_count: self.front.count,
@@ -281,7 +281,7 @@ fn set_record_id(memory: &mut [u8], index: usize, id: u32) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{bytes::Writer, producer::Record};
+    use crate::{bytes::SliceWriter, producer::Record};
     use kafka_view::records::{BatchSettings, Batches, NewRecord, RecordBatchBuilder, RecordHeader};
     use std::{vec, vec::Vec};
 
@@ -312,14 +312,14 @@ mod tests {
         for (record, NewRecord { timestamp, .. }) in records {
             let info = RecordInfo { id: record.id, timestamp: *timestamp, content_len: record.content_len() };
             let expected = batch.memory_len_with(&info);
-            record.write_content(&mut Writer::new(batch.push(&mut memory, usize::MAX, &info).unwrap()));
+            record.write_content(&mut SliceWriter::new(batch.push(&mut memory, usize::MAX, &info).unwrap()));
             assert_eq!(batch.memory_len(), expected);
         }
         (batch, memory)
     }
 
     fn assert_front(batch: &EncodedBatch, memory: &mut [u8], expected: &[(Record<'_>, NewRecord<'_>)]) {
-        batch.seal(memory, &Numbers::NONE);
+        batch.seal(memory, &ProducerFields::NONE);
         let view = Batches::new(&memory[..batch.front.len]).next().unwrap().unwrap();
         view.verify_crc().unwrap();
         assert_eq!(Some(view.max_timestamp()), expected.iter().map(|(_, record)| record.timestamp).max());
@@ -335,7 +335,7 @@ mod tests {
         let headers = [RecordHeader::new("a", Some(b"b")), RecordHeader::new("", None)];
         let records = records(&headers);
         let (batch, mut memory) = build(&records);
-        batch.seal(&mut memory, &Numbers { producer_id: 1, epoch: 2, sequence: 3 });
+        batch.seal(&mut memory, &ProducerFields { producer_id: 1, epoch: 2, sequence: 3 });
         let mut buffer = vec![0; memory.len()];
         let settings = BatchSettings { producer_id: 1, producer_epoch: 2, base_sequence: 3, ..Default::default() };
         let mut builder = RecordBatchBuilder::new(&mut buffer, settings).unwrap();

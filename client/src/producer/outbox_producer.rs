@@ -1,13 +1,13 @@
 //! The producer as an outbox uses it. The outbox chooses each record's partition, and stores the producer ID and epoch.
 //!
 //! The outbox fills at most one batch per partition, and seals those batches together as a *round*. A sealed batch is never
-//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`Failure`] that the outbox
+//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`BatchFailure`] that the outbox
 //! can only overcome by building other batches.
 
 use super::accumulator::{NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::ProduceDispatcher;
-use super::encoded_batch::{EncodedBatch, Numbers, RecordInfo, SINGLE_RECORD_OVERHEAD};
+use super::encoded_batch::{EncodedBatch, ProducerFields, RecordInfo, SINGLE_RECORD_OVERHEAD};
 use super::expiry_clock::{ExpiryClock, MIN_UNIX_MS};
 use super::memory::{Memory, ProducerParts};
 use super::outcome::Outcome;
@@ -19,10 +19,10 @@ use super::response::ProduceResponseReader;
 use super::sequence_state::{SequenceReset, SequenceState};
 use super::sequencer::Sequencer;
 use super::window::MIN_LEN;
-use crate::cluster::{Cluster, Coverage};
+use crate::cluster::{Cluster, PartitionScope};
 use crate::error::{Error, Invalid};
 use crate::machine::Socket;
-use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
+use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
 use kafka_view::ErrorCode;
 
@@ -43,7 +43,7 @@ pub(crate) struct OutboxProducer<'m> {
     /// The latest epoch that a round has used.
     sequence_state: SequenceState,
     /// The producer ID and epoch of the sealed batches.
-    sealed_with: Numbers,
+    sealed_with: ProducerFields,
     /// Whether a partition was given its slot after the latest metadata arrived, so that its leader is unknown.
     has_unknown_leaders: bool,
     /// The bytes of the records that have been added since there were last no batches.
@@ -52,48 +52,51 @@ pub(crate) struct OutboxProducer<'m> {
 
 /// Which limits apply when a record is added to a batch.
 #[derive(Clone, Copy)]
-pub(crate) enum Fit {
+pub(crate) enum BatchSizing {
     /// The batches are new. The memory, the settings, the brokers and the link limit their size, and the value their number.
     New(usize),
     /// The batches have been sent before and must be built alike, so only the memory limits them.
-    AsBefore,
+    Rebuilt,
     /// The batch is limited to the size of a probe, which any link carries.
     Probe,
 }
 
 /// A batch that has ended without being stored.
 #[derive(Clone, Copy)]
-pub(crate) struct Failure {
+pub(crate) struct BatchFailure {
     pub topic: TopicSlot,
     pub partition: i32,
     /// The number of its records.
-    pub count: usize,
+    pub record_count: usize,
     /// Whether an earlier attempt may have stored it.
     pub is_in_doubt: bool,
-    pub reason: Reason,
+    pub reason: BatchFailureReason,
 }
 
 /// Why a batch has ended without being stored.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Reason {
+pub(crate) enum BatchFailureReason {
     /// The broker has refused its records, or their size.
-    Records(Error),
+    RecordsRefused(Error),
     /// The batch is in doubt, and exceeds the send window.
     ExceedsWindow,
     /// The broker may have stored another batch with the same sequence numbers.
-    OutOfOrder,
+    OutOfOrderSequence,
     /// The broker no longer accepts its producer ID or epoch.
-    Producer,
+    ProducerIdRefused,
     /// The outbox has withdrawn the batch.
     Withdrawn,
 }
 
-impl Failure {
+impl BatchFailure {
     /// Whether its size is to blame, and not one of its records.
     pub fn is_too_large(&self) -> bool {
         matches!(
             self.reason,
-            Reason::Records(Error::Broker(_, ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE))
+            BatchFailureReason::RecordsRefused(Error::Broker(
+                _,
+                ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE
+            ))
         )
     }
 }
@@ -108,7 +111,7 @@ impl<'m> OutboxProducer<'m> {
     ) -> Result<(Self, &'m mut [u8]), Error> {
         let (parts, spare) = memory.divide(config, spare_len, entropy)?;
         let ProducerParts { mut cluster, partitioner, mut accumulator, dispatcher, responses } = parts;
-        cluster.brokers.topics.allow_sparse();
+        cluster.brokers.topics.allow_partial_topics();
         accumulator.keep_batches_whole();
         let producer = OutboxProducer {
             accumulator,
@@ -118,7 +121,7 @@ impl<'m> OutboxProducer<'m> {
             cluster,
             responses,
             sequence_state: SequenceState::NEW,
-            sealed_with: Numbers::NONE,
+            sealed_with: ProducerFields::NONE,
             has_unknown_leaders: false,
             added_len: 0,
         };
@@ -145,15 +148,15 @@ impl<'m> OutboxProducer<'m> {
 /// Filling the batches.
 impl OutboxProducer<'_> {
     /// Checks that the client's own limits will ever allow sending a record.
-    pub fn check(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
+    pub fn check_record(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
         if matches!(topic, "." | "..") {
             return Err(Invalid::TopicName.into());
         }
         self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
         self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
         // The topic gets a slot when its record is next. Evicting for it here could displace the topic that a round waits for.
-        match self.cluster.brokers.topics.add(topic, Coverage::Whole) {
-            Ok(slot) => self.cluster.brokers.topics.touch(slot, self.cluster.brokers.context.now()),
+        match self.cluster.brokers.topics.add(topic, PartitionScope::All) {
+            Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
             Err(Error::TooSmall { .. }) => {}
             Err(error) => return Err(error),
         }
@@ -161,10 +164,10 @@ impl OutboxProducer<'_> {
     }
 
     /// The slot of a topic. If need be, an idle topic is evicted for it.
-    pub fn topic(&mut self, name: &str) -> Result<TopicSlot, Error> {
+    pub fn topic_slot(&mut self, name: &str) -> Result<TopicSlot, Error> {
         let brokers = &mut self.cluster.brokers;
         let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
-        brokers.topics.touch(topic, brokers.context.now());
+        brokers.topics.mark_used(topic, brokers.context.now());
         Ok(topic)
     }
 
@@ -173,7 +176,7 @@ impl OutboxProducer<'_> {
     /// # Errors
     ///
     /// The metadata has an error for the topic, or has not arrived ([`Error::Full`]).
-    pub fn layout(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
+    pub fn partition_count_and_sticky_partition(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
         let brokers = &mut self.cluster.brokers;
         let has_made_room =
             brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.accumulator));
@@ -197,12 +200,21 @@ impl OutboxProducer<'_> {
     ///
     /// The record does not fit. The error is [`Error::Full`] if it would fit without the other records.
     #[inline(never)]
-    pub fn add(&mut self, topic: TopicSlot, index: i32, timestamp: i64, content: &[u8], fit: Fit) -> Result<(), Error> {
+    pub fn add_record(
+        &mut self,
+        topic: TopicSlot,
+        index: i32,
+        timestamp: i64,
+        content: &[u8],
+        fit: BatchSizing,
+    ) -> Result<(), Error> {
         let slot = self.partition_slot(topic, index)?;
         let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
         if self.is_empty() {
             self.added_len = 0;
-        } else if matches!(fit, Fit::New(_)) && self.added_len.saturating_add(content.len()) > self.max_added_len() {
+        } else if matches!(fit, BatchSizing::New(_))
+            && self.added_len.saturating_add(content.len()) > self.max_added_len()
+        {
             return Err(Error::Full);
         }
         let batch = match self.accumulator.sequencers[slot].queue.first() {
@@ -224,21 +236,21 @@ impl OutboxProducer<'_> {
     fn grow_batch(
         &mut self,
         slot: PartitionSlot,
-        batch: BlockSlot,
+        batch: BatchSlot,
         record: &RecordInfo,
-        fit: Fit,
+        fit: BatchSizing,
     ) -> Result<(), Error> {
         let wire_limit = match fit {
-            Fit::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
-            Fit::AsBefore => usize::MAX,
-            Fit::Probe => MIN_LEN,
+            BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
+            BatchSizing::Rebuilt => usize::MAX,
+            BatchSizing::Probe => MIN_LEN,
         };
         let is_compressed = self.config().compression.is_some();
         let pool = &mut self.accumulator.pool;
         // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
         // A batch that is built again may be larger, and is then sent uncompressed.
         let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
-        let max_len = if matches!(fit, Fit::New(_)) { max_new_len } else { pool.max_allocation_len() };
+        let max_len = if matches!(fit, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
         let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
         if !pool[batch].is_open() {
             return Err(Error::Full);
@@ -249,9 +261,9 @@ impl OutboxProducer<'_> {
     }
 
     /// Queues a new batch with room for one record.
-    fn start_batch(&mut self, slot: PartitionSlot, record: &RecordInfo, fit: Fit) -> Result<BlockSlot, Error> {
+    fn start_batch(&mut self, slot: PartitionSlot, record: &RecordInfo, fit: BatchSizing) -> Result<BatchSlot, Error> {
         let accumulator = &mut self.accumulator;
-        if matches!(fit, Fit::New(max_batches) if accumulator.pool.len() >= max_batches) {
+        if matches!(fit, BatchSizing::New(max_batches) if accumulator.pool.len() >= max_batches) {
             return Err(Error::Full);
         }
         let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
@@ -291,12 +303,12 @@ impl OutboxProducer<'_> {
 
 /// Sealing and freeing the batches.
 impl OutboxProducer<'_> {
-    pub fn has_id(&self) -> bool {
+    pub fn has_producer_id(&self) -> bool {
         self.producer_ids.current().is_some()
     }
 
     /// Seals the batches in an epoch that has never been used. Returns `None` if that has to wait for another producer ID.
-    pub fn seal(&mut self, now: Time) -> Option<Numbers> {
+    pub fn seal_in_new_epoch(&mut self, now: Time) -> Option<ProducerFields> {
         let clock = ExpiryClock::new(self.config(), now);
         self.close_batches(clock.append_time());
         self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
@@ -318,7 +330,13 @@ impl OutboxProducer<'_> {
 
     /// Seals batches that may have been sent before, with the same `numbers`. Those have been in use since the Unix time
     /// `started_at`, and since `started_uptime`, which is `None` after a restart.
-    pub fn seal_as_before(&mut self, numbers: Numbers, started_at: i64, started_uptime: Option<u64>, now: Time) {
+    pub fn seal_in_previous_epoch(
+        &mut self,
+        numbers: ProducerFields,
+        started_at: i64,
+        started_uptime: Option<u64>,
+        now: Time,
+    ) {
         let age_by_date_ms =
             now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
         let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(age_by_date_ms);
@@ -344,10 +362,10 @@ impl OutboxProducer<'_> {
     }
 
     /// Makes all partitions send their batches with this producer ID and epoch.
-    fn use_fields(&mut self, fields: Numbers) {
+    fn use_fields(&mut self, fields: ProducerFields) {
         self.sealed_with = fields;
         if self.has_unknown_leaders {
-            self.cluster.brokers.ask_for_leaders();
+            self.cluster.brokers.request_leaders_of_new_partitions();
         }
         for slot in self.cluster.brokers.topics.partition_slots() {
             let sequencer = &mut self.accumulator.sequencers[slot];
@@ -358,37 +376,37 @@ impl OutboxProducer<'_> {
     }
 
     /// Drops all batches, and reports each to `failed`.
-    pub fn clear(&mut self, failed: &mut dyn FnMut(&Failure)) {
-        self.clear_unless(None, failed);
+    pub fn withdraw_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
+        self.withdraw_batches_except(None, failed);
     }
 
     /// Like `clear`, but keeps the batches that are held up by the error `except_cause`.
-    pub fn clear_unless(&mut self, except_cause: Option<Error>, failed: &mut dyn FnMut(&Failure)) {
+    pub fn withdraw_batches_except(&mut self, except_cause: Option<Error>, failed: &mut dyn FnMut(&BatchFailure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
             if except_cause.is_some() && self.blocking_error(slot) == except_cause {
                 continue;
             }
             // The request may still need the batch's memory.
-            if let Some(ticket) = self.accumulator.pool[batch].ticket() {
-                self.cluster.brokers.links[ticket.socket()].connection.close();
+            if let Some(sent_request) = self.accumulator.pool[batch].sent_request() {
+                self.cluster.brokers.sockets[sent_request.socket()].connection.close();
             }
-            let failure = self.fail(slot, batch, Reason::Withdrawn);
+            let failure = self.fail(slot, batch, BatchFailureReason::Withdrawn);
             failed(&failure);
         }
         self.accumulator.ready.request_full_scan();
     }
 
     /// Frees a batch that has not been stored, and describes it.
-    fn fail(&mut self, slot: PartitionSlot, batch: BlockSlot, reason: Reason) -> Failure {
+    fn fail(&mut self, slot: PartitionSlot, batch: BatchSlot, reason: BatchFailureReason) -> BatchFailure {
         let partition = self.cluster.brokers.topics[slot];
         let count = self.accumulator.pool[batch].encoded.record_count();
         let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
         self.free(slot, batch);
-        Failure { topic: partition.topic, partition: partition.index, count, is_in_doubt, reason }
+        BatchFailure { topic: partition.topic, partition: partition.index, record_count: count, is_in_doubt, reason }
     }
 
-    fn free(&mut self, slot: PartitionSlot, batch: BlockSlot) {
+    fn free(&mut self, slot: PartitionSlot, batch: BatchSlot) {
         let pool = &mut self.accumulator.pool;
         if pool[batch].may_be_stored() {
             self.sequence_state.on_batch_repeated();
@@ -401,13 +419,13 @@ impl OutboxProducer<'_> {
 /// The parts of each step, in their order.
 impl OutboxProducer<'_> {
     /// Reads the responses. Returns whether a metadata refresh has ended, or a new producer ID has arrived.
-    pub fn begin(&mut self, now: Time) -> bool {
+    pub fn begin_step(&mut self, now: Time) -> bool {
         // No sequence state is lost with a topic, because all partitions share each round's epoch.
         self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
-        self.cluster.begin(now);
+        self.cluster.begin_step(now);
         let brokers = &mut self.cluster.brokers;
         let accumulator = &mut self.accumulator;
-        if brokers.is_replaced() {
+        if brokers.has_cluster_changed() {
             self.producer_ids.discard();
             self.sequence_state.on_cluster_replaced();
         }
@@ -415,17 +433,17 @@ impl OutboxProducer<'_> {
         if has_id || brokers.has_new_metadata() {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
-        for socket in brokers.links.slots() {
+        for socket in brokers.sockets.slots() {
             self.responses.receive(brokers, accumulator, socket);
         }
-        let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing();
+        let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing_metadata();
         self.has_unknown_leaders &= !has_refreshed;
         has_id || has_refreshed
     }
 
     /// Frees the batches that are stored or have failed, and queues the others again. Returns an error that holds one of the
     /// remaining batches up. A corrupt client frees no batch.
-    pub fn review(&mut self, failed: &mut dyn FnMut(&Failure)) -> Option<Error> {
+    pub fn free_finished_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) -> Option<Error> {
         let mut cause: Option<Error> = None;
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
@@ -441,7 +459,8 @@ impl OutboxProducer<'_> {
             }
             if let Some(error) = self.batch_error(slot, batch) {
                 if let Some(reason) = failure_reason(error) {
-                    if matches!(reason, Reason::OutOfOrder | Reason::Producer) {
+                    if matches!(reason, BatchFailureReason::OutOfOrderSequence | BatchFailureReason::ProducerIdRefused)
+                    {
                         self.sequence_state
                             .require_reset(SequenceReset::ProducerId, "the broker expects other numbers");
                     }
@@ -468,7 +487,7 @@ impl OutboxProducer<'_> {
     }
 
     /// The error for which the sequencer has given up a batch, or would now split or renumber it.
-    fn batch_error(&self, slot: PartitionSlot, batch: BlockSlot) -> Option<Error> {
+    fn batch_error(&self, slot: PartitionSlot, batch: BatchSlot) -> Option<Error> {
         let sequencer = &self.accumulator.sequencers[slot];
         let batch = &self.accumulator.pool[batch];
         match batch.outcome() {
@@ -479,13 +498,13 @@ impl OutboxProducer<'_> {
     }
 
     /// Frees the batches in doubt that exceed the send window.
-    fn fail_oversized(&mut self, failed: &mut dyn FnMut(&Failure)) {
+    fn fail_oversized(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let RecordAccumulator { sequencers, pool, window, ready, .. } = &mut self.accumulator;
             let Some(batch) = sequencers[slot].queue.first() else { continue };
             if pool[batch].is_queued() && pool[batch].needs_probe(window.len()) {
                 ready.request_full_scan();
-                let failure = self.fail(slot, batch, Reason::ExceedsWindow);
+                let failure = self.fail(slot, batch, BatchFailureReason::ExceedsWindow);
                 failed(&failure);
             }
         }
@@ -538,13 +557,13 @@ impl OutboxProducer<'_> {
     }
 
     /// Asks for a producer ID, unless there is one.
-    pub fn request_id(&mut self) {
+    pub fn request_producer_id(&mut self) {
         self.producer_ids.send(&mut self.cluster.brokers);
     }
 }
 
 /// Why an error ends a batch, or `None` if the same batch may succeed later.
-fn failure_reason(error: Error) -> Option<Reason> {
+fn failure_reason(error: Error) -> Option<BatchFailureReason> {
     use ErrorCode as E;
     match error {
         Error::Broker(
@@ -554,12 +573,12 @@ fn failure_reason(error: Error) -> Option<Reason> {
             | E::INVALID_RECORD
             | E::INVALID_TIMESTAMP
             | E::INVALID_TOPIC_EXCEPTION,
-        ) => Some(Reason::Records(error)),
-        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(Reason::OutOfOrder),
+        ) => Some(BatchFailureReason::RecordsRefused(error)),
+        Error::Broker(_, E::OUT_OF_ORDER_SEQUENCE_NUMBER) => Some(BatchFailureReason::OutOfOrderSequence),
         Error::Broker(
             _,
             E::UNKNOWN_PRODUCER_ID | E::INVALID_PRODUCER_EPOCH | E::INVALID_PRODUCER_ID_MAPPING | E::PRODUCER_FENCED,
-        ) => Some(Reason::Producer),
+        ) => Some(BatchFailureReason::ProducerIdRefused),
         _ => None,
     }
 }
@@ -567,7 +586,7 @@ fn failure_reason(error: Error) -> Option<Reason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::Ticket;
+    use crate::cluster::SentRequest;
     use crate::slot::SocketSlot;
 
     #[test]
@@ -576,19 +595,19 @@ mod tests {
             let config = ProducerConfig::new("broker");
             let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(1, 6, 500)]);
             let (mut producer, _) = OutboxProducer::new(&config, &mut memory, 0, [0; 32]).unwrap();
-            let topic = producer.topic("t").unwrap();
-            producer.add(topic, 0, 0, &[1, 1, 0], Fit::AsBefore).unwrap();
+            let topic = producer.topic_slot("t").unwrap();
+            producer.add_record(topic, 0, 0, &[1, 1, 0], BatchSizing::Rebuilt).unwrap();
             producer.close_batches(None);
             let snapshot = producer.accumulator.window.snapshot(0);
             producer.accumulator.pool.for_each(&|batch| {
-                batch.on_sent(Ticket::new(SocketSlot::FIRST, 0), snapshot);
+                batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), snapshot);
                 batch.on_stored(Some(0));
             });
 
             if is_corrupt {
                 producer.cluster.brokers.context.corrupt();
             }
-            let cause = producer.review(&mut |_| panic!("no batch has failed"));
+            let cause = producer.free_finished_batches(&mut |_| panic!("no batch has failed"));
             assert_eq!(cause, is_corrupt.then_some(Error::Internal));
             assert_eq!(producer.is_empty(), !is_corrupt);
         }

@@ -12,9 +12,9 @@ use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::sequencer::Sequencer;
 use super::sticky::StickyPartitioner;
-use crate::cluster::{Brokers, Coverage, TopicState, Topics};
+use crate::cluster::{Brokers, ClientTopicState, PartitionScope, TopicCache};
 use crate::error::{Error, Invalid};
-use crate::slot::{BlockSlot, PartitionSlot, Table, TopicSlot, slots};
+use crate::slot::{BatchSlot, PartitionSlot, Table, TopicSlot, slots};
 use kafka_view::records::partition_for_key;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -81,7 +81,7 @@ impl<'m> Partitioner<'m> {
         if partition.is_some_and(i32::is_negative) {
             return Err(Invalid::Partition.into());
         }
-        let topic = match brokers.topics.add(topic_name, Coverage::Whole) {
+        let topic = match brokers.topics.add(topic_name, PartitionScope::All) {
             Ok(topic) => topic,
             Err(_) => brokers.topics.add_evicting(topic_name, &mut self.queues(accumulator))?,
         };
@@ -146,7 +146,7 @@ impl<'m> Partitioner<'m> {
 
     /// The open batch that a record may join, and the limit for that batch's size.
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub fn open_batch(&self, accumulator: &RecordAccumulator<'_>, to: RecordDestination) -> Option<(BlockSlot, usize)> {
+    pub fn open_batch(&self, accumulator: &RecordAccumulator<'_>, to: RecordDestination) -> Option<(BatchSlot, usize)> {
         let batch = match to.slot {
             Some(slot) => accumulator.sequencers[slot].queue.last()?,
             None => self.joinable_unassigned_batch(&accumulator.pool, to)?,
@@ -156,7 +156,7 @@ impl<'m> Partitioner<'m> {
 
     /// The newest unassigned batch for the same partition. A record may only overtake batches that are certainly for other
     /// partitions.
-    fn joinable_unassigned_batch(&self, pool: &BatchPool<'_>, to: RecordDestination) -> Option<BlockSlot> {
+    fn joinable_unassigned_batch(&self, pool: &BatchPool<'_>, to: RecordDestination) -> Option<BatchSlot> {
         let mut joinable = None;
         for (slot, batch) in pool.iter(self.topics[to.topic].unassigned.first()) {
             if batch.partition() == to.partition {
@@ -178,7 +178,7 @@ impl<'m> Partitioner<'m> {
         mut to: RecordDestination,
         record: &RecordInfo,
         append: &AppendContext,
-    ) -> Result<BlockSlot, Error> {
+    ) -> Result<BatchSlot, Error> {
         loop {
             if let Some((batch, limit)) = self.open_batch(accumulator, to) {
                 let has_room = accumulator.grow_or_close(brokers, to.slot, batch, limit, record, append)?;
@@ -214,8 +214,8 @@ impl<'m> Partitioner<'m> {
         encoded: EncodedBatch,
         len: usize,
         append: &AppendContext,
-    ) -> Result<BlockSlot, Error> {
-        brokers.topics.touch(to.topic, append.now);
+    ) -> Result<BatchSlot, Error> {
+        brokers.topics.mark_used(to.topic, append.now);
         let mut batch = ProducerBatch::new(encoded, append.now);
         batch.set_partition(to.partition);
         if let Some(source) = append.source {
@@ -226,7 +226,7 @@ impl<'m> Partitioner<'m> {
         match to.slot {
             Some(partition) => accumulator.enqueue(partition, slot),
             None => {
-                brokers.refresh();
+                brokers.request_metadata_refresh();
                 self.may_have_unassigned = true;
                 accumulator.pool.push(self.unassigned(to.topic), slot);
                 accumulator.request_step_by(batch.queued_at());
@@ -246,7 +246,7 @@ impl<'m> Partitioner<'m> {
     /// Forgets the topics that have had no batch for a while. Call it before a step asks for metadata.
     pub fn forget_idle_topics(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, now: u64) {
         let max_idle_ms = brokers.context.config().topic_idle_ms();
-        brokers.topics.forget_idle(now, max_idle_ms, &mut self.queues(accumulator));
+        brokers.topics.evict_idle_topics(now, max_idle_ms, &mut self.queues(accumulator));
     }
 
     /// Keeps an evicted partition that comes back from reusing its sequence numbers. Call it before any partition starts an
@@ -265,13 +265,13 @@ pub(super) struct ProducerQueues<'a, 'm, 'p> {
     accumulator: &'a mut RecordAccumulator<'p>,
 }
 
-impl TopicState for ProducerQueues<'_, '_, '_> {
-    fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool {
+impl ClientTopicState for ProducerQueues<'_, '_, '_> {
+    fn is_idle(&self, topics: &TopicCache<'_>, topic: TopicSlot) -> bool {
         self.partitioner.topics[topic].unassigned.is_empty()
             && topics.partitions_of(topic).all(|(slot, _)| self.accumulator.sequencers[slot].queue.is_empty())
     }
 
-    fn forget(&mut self, partition: PartitionSlot) {
+    fn on_partition_evicted(&mut self, partition: PartitionSlot) {
         self.partitioner.has_evicted_partition = true;
         self.accumulator.sequencers[partition] = Sequencer::NEW;
         // The slot may still be in its former leader's queue.

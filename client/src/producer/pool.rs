@@ -8,7 +8,7 @@ use super::encoded_batch::{EncodedBatch, RecordInfo};
 use super::overflow::OverflowBatch;
 use super::producer_batch::ProducerBatch;
 use crate::error::{Error, Resource};
-use crate::slot::{BlockSlot, Table};
+use crate::slot::{BatchSlot, Table};
 use core::ops::{Index, IndexMut, Range};
 
 /// An open batch may always keep this fraction of its length as slack.
@@ -47,8 +47,8 @@ impl AllocationPolicy {
 /// A linked list of batches, in the order in which they were accepted.
 #[derive(Clone, Copy)]
 pub(super) struct BatchQueue {
-    first: Option<BlockSlot>,
-    last: Option<BlockSlot>,
+    first: Option<BatchSlot>,
+    last: Option<BatchSlot>,
 }
 
 impl BatchQueue {
@@ -58,17 +58,17 @@ impl BatchQueue {
         self.first.is_none()
     }
 
-    pub fn first(&self) -> Option<BlockSlot> {
+    pub fn first(&self) -> Option<BatchSlot> {
         self.first
     }
 
-    pub fn last(&self) -> Option<BlockSlot> {
+    pub fn last(&self) -> Option<BatchSlot> {
         self.last
     }
 }
 
 impl<'m> BatchPool<'m> {
-    pub fn new(rows: Table<'m, BlockSlot, BatchRow>, bytes: &'m mut [u8], max_batch_len: usize) -> Self {
+    pub fn new(rows: Table<'m, BatchSlot, BatchRow>, bytes: &'m mut [u8], max_batch_len: usize) -> Self {
         BatchPool {
             arena: Arena::new(rows, bytes),
             max_batch_len,
@@ -140,7 +140,7 @@ impl<'m> BatchPool<'m> {
     }
 
     /// Where a batch lies in the [bytes](Self::bytes), until the next allocation.
-    pub fn range(&self, slot: BlockSlot) -> Range<usize> {
+    pub fn range(&self, slot: BatchSlot) -> Range<usize> {
         self.arena.range(slot)
     }
 
@@ -149,11 +149,11 @@ impl<'m> BatchPool<'m> {
         self.arena.take_has_moved()
     }
 
-    pub fn memory(&self, slot: BlockSlot) -> &[u8] {
+    pub fn memory(&self, slot: BatchSlot) -> &[u8] {
         self.bytes().get(self.range(slot)).unwrap_or_default()
     }
 
-    pub fn with_memory(&mut self, slot: BlockSlot) -> (&mut ProducerBatch, &mut [u8]) {
+    pub fn with_memory(&mut self, slot: BatchSlot) -> (&mut ProducerBatch, &mut [u8]) {
         self.arena.with_bytes(slot)
     }
 
@@ -174,7 +174,7 @@ impl<'m> BatchPool<'m> {
         batch: &ProducerBatch,
         len: usize,
         policy: AllocationPolicy,
-    ) -> Result<BlockSlot, Error> {
+    ) -> Result<BatchSlot, Error> {
         self.check_can_ever_fit(len)?;
         if self.len() + policy.reserved_batches >= self.capacity() {
             return Err(Error::Full);
@@ -189,7 +189,7 @@ impl<'m> BatchPool<'m> {
     /// Grows an open batch to the `len` bytes that it needs with one more record, and adds slack up to `max_len`.
     pub fn grow(
         &mut self,
-        slot: BlockSlot,
+        slot: BatchSlot,
         record: &RecordInfo,
         len: usize,
         max_len: usize,
@@ -245,7 +245,7 @@ impl<'m> BatchPool<'m> {
     }
 
     /// Gives back the bytes of an unsent batch beyond its records and some `slack`.
-    pub fn shrink(&mut self, slot: BlockSlot, slack: usize) {
+    pub fn shrink(&mut self, slot: BatchSlot, slack: usize) {
         let (batch, memory) = self.with_memory(slot);
         let len = memory.len().min(batch.encoded.memory_len() + slack);
         batch.encoded.move_ids(memory, memory.len(), len);
@@ -253,7 +253,7 @@ impl<'m> BatchPool<'m> {
     }
 
     /// Makes a queued batch accept no more records, and frees its slack.
-    pub fn close(&mut self, slot: BlockSlot) {
+    pub fn close(&mut self, slot: BatchSlot) {
         if self[slot].is_open() {
             self.shrink(slot, 0);
         }
@@ -265,7 +265,7 @@ impl<'m> BatchPool<'m> {
         self.arena.is_cheap_to_compact()
     }
 
-    pub fn free(&mut self, slot: BlockSlot) {
+    pub fn free(&mut self, slot: BatchSlot) {
         debug_assert!(self.next(slot).is_none(), "the batch should be in no queue");
         self.arena.remove(slot);
         // An outbox relies on an empty pool accepting the same records as a new one.
@@ -274,7 +274,7 @@ impl<'m> BatchPool<'m> {
 
     // The batches of all queues
 
-    fn slots(&self) -> impl Iterator<Item = BlockSlot> {
+    fn slots(&self) -> impl Iterator<Item = BatchSlot> {
         core::iter::successors(self.arena.after(None), |slot| self.arena.after(Some(*slot)))
     }
 
@@ -308,7 +308,7 @@ impl<'m> BatchPool<'m> {
         }
     }
 
-    pub fn give_up(&mut self, slot: BlockSlot, error: Error) {
+    pub fn give_up(&mut self, slot: BatchSlot, error: Error) {
         let (batch, memory) = self.with_memory(slot);
         batch.give_up(memory, error);
     }
@@ -316,12 +316,12 @@ impl<'m> BatchPool<'m> {
     // Queues
 
     /// The batch after this one in its queue.
-    pub fn next(&self, slot: BlockSlot) -> Option<BlockSlot> {
+    pub fn next(&self, slot: BatchSlot) -> Option<BatchSlot> {
         self.arena[slot].next
     }
 
     /// A batch and those after it in its queue.
-    pub fn iter(&self, mut next: Option<BlockSlot>) -> impl Iterator<Item = (BlockSlot, &ProducerBatch)> {
+    pub fn iter(&self, mut next: Option<BatchSlot>) -> impl Iterator<Item = (BatchSlot, &ProducerBatch)> {
         core::iter::from_fn(move || {
             let slot = next?;
             let batch = &self[slot];
@@ -330,7 +330,7 @@ impl<'m> BatchPool<'m> {
         })
     }
 
-    pub fn push(&mut self, queue: &mut BatchQueue, slot: BlockSlot) {
+    pub fn push(&mut self, queue: &mut BatchQueue, slot: BatchSlot) {
         debug_assert!(!self.has_overflow(queue), "the batch would overtake the overflow");
         match queue.last {
             Some(last) => self.arena[last].next = Some(slot),
@@ -375,11 +375,11 @@ impl<'m> BatchPool<'m> {
 
 /// The [overflow](super::overflow) after the last batch of a queue.
 impl BatchPool<'_> {
-    fn overflow(&self, slot: BlockSlot) -> &[u8] {
+    fn overflow(&self, slot: BatchSlot) -> &[u8] {
         self.bytes().get(self.arena.tail(slot)).unwrap_or_default()
     }
 
-    fn overflow_mut(&mut self, slot: BlockSlot) -> &mut [u8] {
+    fn overflow_mut(&mut self, slot: BatchSlot) -> &mut [u8] {
         let tail = self.arena.tail(slot);
         self.bytes_mut().get_mut(tail).unwrap_or_default()
     }
@@ -388,19 +388,19 @@ impl BatchPool<'_> {
         queue.last.is_some_and(|last| !self.arena.tail(last).is_empty())
     }
 
-    pub fn last_overflow_batch(&self, slot: BlockSlot) -> Option<OverflowBatch> {
+    pub fn last_overflow_batch(&self, slot: BatchSlot) -> Option<OverflowBatch> {
         OverflowBatch::last(self.overflow(slot))
     }
 
     /// A batch that has no memory yet, at the end of the overflow of `slot`.
-    pub fn new_overflow_batch(&self, slot: BlockSlot, encoded: EncodedBatch, queued_at: u64) -> OverflowBatch {
+    pub fn new_overflow_batch(&self, slot: BatchSlot, encoded: EncodedBatch, queued_at: u64) -> OverflowBatch {
         OverflowBatch { encoded, queued_at, start: self.overflow(slot).len(), len: 0 }
     }
 
     /// Grows the last overflow batch, or a new one, to at least `len` bytes.
     pub fn grow_overflow_batch(
         &mut self,
-        slot: BlockSlot,
+        slot: BatchSlot,
         mut overflow_batch: OverflowBatch,
         len: usize,
         policy: AllocationPolicy,
@@ -424,7 +424,7 @@ impl BatchPool<'_> {
     }
 
     /// Adds a record to the last overflow batch of `slot`, or else to the batch itself. Returns the place for its content.
-    pub fn push_record(&mut self, slot: BlockSlot, record: &RecordInfo) -> Option<&mut [u8]> {
+    pub fn push_record(&mut self, slot: BatchSlot, record: &RecordInfo) -> Option<&mut [u8]> {
         let Some(mut overflow_batch) = self.last_overflow_batch(slot) else {
             let (batch, memory) = self.with_memory(slot);
             return batch.encoded.push(memory, usize::MAX, record);
@@ -436,16 +436,16 @@ impl BatchPool<'_> {
     }
 }
 
-impl Index<BlockSlot> for BatchPool<'_> {
+impl Index<BatchSlot> for BatchPool<'_> {
     type Output = ProducerBatch;
 
-    fn index(&self, slot: BlockSlot) -> &ProducerBatch {
+    fn index(&self, slot: BatchSlot) -> &ProducerBatch {
         &self.arena[slot]
     }
 }
 
-impl IndexMut<BlockSlot> for BatchPool<'_> {
-    fn index_mut(&mut self, slot: BlockSlot) -> &mut ProducerBatch {
+impl IndexMut<BatchSlot> for BatchPool<'_> {
+    fn index_mut(&mut self, slot: BatchSlot) -> &mut ProducerBatch {
         &mut self.arena[slot]
     }
 }
@@ -464,7 +464,7 @@ mod tests {
     const BATCH: ProducerBatch = ProducerBatch::new(EncodedBatch::new(0), 0);
 
     /// Adds a record of 100 bytes whose ID is its place in the batch.
-    fn add(pool: &mut BatchPool<'_>, slot: BlockSlot) -> Result<(), Error> {
+    fn add(pool: &mut BatchPool<'_>, slot: BatchSlot) -> Result<(), Error> {
         let record = RecordInfo { id: pool[slot].encoded.front.count as u32, timestamp: 0, content_len: 100 };
         pool.grow(
             slot,

@@ -3,12 +3,12 @@
 //! A batch is *open* while it accepts records, *queued* until it is sent, then in flight, and finally done. It is *in doubt*
 //! if an attempt may have stored it. The sequencer decides on the transitions, and states the rules for them.
 
-use super::encoded_batch::{EncodedBatch, Numbers, sequence_after};
+use super::encoded_batch::{EncodedBatch, ProducerFields, sequence_after};
 use super::outcome::Outcome;
 use super::window::{MIN_LEN, SendSnapshot};
-use crate::cluster::Ticket;
+use crate::cluster::SentRequest;
 use crate::error::Error;
-use crate::slot::BlockSlot;
+use crate::slot::BatchSlot;
 use core::num::NonZeroU32;
 
 /// A batch with its delivery state. Its bytes are in the pool.
@@ -17,7 +17,7 @@ pub(super) struct ProducerBatch {
     state: ProducerBatchState,
     pub encoded: EncodedBatch,
     /// The batch after this one in its queue. Only the pool changes it.
-    pub next: Option<BlockSlot>,
+    pub next: Option<BatchSlot>,
     partition: Option<NonNegativeI32>,
     /// The first sequence number in the partition's current epoch. Held-back records continue after the front.
     sequence: Option<NonNegativeI32>,
@@ -87,7 +87,7 @@ enum ProducerBatchState {
     Flushed,
     /// The batch accepts no more records, and waits to be sent.
     Closed,
-    InFlight(Ticket, SendSnapshot),
+    InFlight(SentRequest, SendSnapshot),
     /// The broker no longer recognizes the batch, so only the acknowledgement of a later one can confirm it.
     AwaitingSuccessor,
     Done(Outcome),
@@ -215,7 +215,7 @@ impl ProducerBatch {
 
     /// Whether the batch is in doubt or in flight.
     pub fn may_be_stored(&self) -> bool {
-        self.is_in_doubt() || self.ticket().is_some()
+        self.is_in_doubt() || self.sent_request().is_some()
     }
 
     /// Notes that the numbered batch may have been stored before a restart.
@@ -281,33 +281,33 @@ impl ProducerBatch {
 
     // In flight
 
-    pub fn ticket(&self) -> Option<Ticket> {
-        if let ProducerBatchState::InFlight(ticket, _) = self.state { Some(ticket) } else { None }
+    pub fn sent_request(&self) -> Option<SentRequest> {
+        if let ProducerBatchState::InFlight(sent_request, _) = self.state { Some(sent_request) } else { None }
     }
 
     pub fn send_snapshot(&self) -> Option<SendSnapshot> {
         if let ProducerBatchState::InFlight(_, snapshot) = self.state { Some(snapshot) } else { None }
     }
 
-    pub fn on_sent(&mut self, ticket: Ticket, snapshot: SendSnapshot) {
+    pub fn on_sent(&mut self, sent_request: SentRequest, snapshot: SendSnapshot) {
         debug_assert!(
             matches!(self.state, ProducerBatchState::Closed) && self.sequence.is_some(),
             "the batch should be sealed"
         );
-        self.state = ProducerBatchState::InFlight(ticket, snapshot);
+        self.state = ProducerBatchState::InFlight(sent_request, snapshot);
         if self.probe == ProbeState::RuledOut {
             self.probe = ProbeState::Allowed;
         }
     }
 
     pub fn on_stored(&mut self, base_offset: Option<i64>) {
-        debug_assert!(self.ticket().is_some());
+        debug_assert!(self.sent_request().is_some());
         self.state = ProducerBatchState::Done(Outcome::Stored { base_offset });
     }
 
     /// Queues the batch again after an attempt that has certainly not stored it.
     pub fn on_attempt_refused(&mut self) {
-        debug_assert!(self.ticket().is_some());
+        debug_assert!(self.sent_request().is_some());
         self.state = ProducerBatchState::Closed;
     }
 
@@ -354,7 +354,7 @@ impl ProducerBatch {
     /// Ends the batch as refused, or as unknown if it is in flight or in doubt.
     pub fn give_up(&mut self, memory: &mut [u8], error: Error) {
         debug_assert!(self.outcome().is_none(), "a batch has one outcome");
-        if self.ticket().is_some() {
+        if self.sent_request().is_some() {
             self.on_attempt_in_doubt();
         }
         if self.doubt == DoubtScope::All {
@@ -367,7 +367,7 @@ impl ProducerBatch {
         } else {
             Outcome::Refused(error)
         });
-        self.encoded.seal(memory, &Numbers::NONE);
+        self.encoded.seal(memory, &ProducerFields::NONE);
     }
 
     pub fn outcome(&self) -> Option<Outcome> {
@@ -402,7 +402,7 @@ impl ProducerBatch {
 
     /// Queues the batch again after its outcome. It keeps its sequence numbers, and stays in doubt if it was.
     pub fn requeue_unchanged(&mut self) {
-        debug_assert!(self.sequence.is_some() && self.ticket().is_none());
+        debug_assert!(self.sequence.is_some() && self.sent_request().is_none());
         self.state = ProducerBatchState::Closed;
         self.needs_backoff = true;
     }
@@ -427,7 +427,7 @@ mod tests {
         batch.close();
         batch.set_sequence(0, None);
         for may_be_stored in attempts {
-            batch.on_sent(Ticket::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
+            batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
             match may_be_stored {
                 Some(true) => batch.on_attempt_in_doubt(),
                 Some(false) => batch.on_attempt_refused(),

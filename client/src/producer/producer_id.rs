@@ -2,8 +2,8 @@
 //!
 //! All partitions share the ID, but each partition bumps its own epoch, without asking a broker (KIP-360).
 
-use super::encoded_batch::Numbers;
-use crate::cluster::{Brokers, Call, Channel, Refusal, Ticket};
+use super::encoded_batch::ProducerFields;
+use crate::cluster::{BrokerError, Brokers, RequestSender, RetryingRequest, SentRequest};
 use crate::error::{Error, ProtocolError};
 use core::task::Poll;
 use kafka_view::messages::init_producer_id::InitProducerIdRequest;
@@ -14,7 +14,7 @@ const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 /// The current producer ID, and the request for a new one.
 pub(super) struct ProducerIdManager {
     state: ProducerIdState,
-    call: Call,
+    call: RetryingRequest,
     /// The first epoch that no partition has used with the current ID. `None` means that an evicted partition needs a new ID.
     first_unused_epoch: Option<i16>,
 }
@@ -39,7 +39,7 @@ impl ProducerIdManager {
     pub const fn new(is_idempotent: bool) -> Self {
         ProducerIdManager {
             state: if is_idempotent { ProducerIdState::Wanted } else { ProducerIdState::NotIdempotent },
-            call: Call::NEW,
+            call: RetryingRequest::NEW,
             first_unused_epoch: None,
         }
     }
@@ -48,7 +48,7 @@ impl ProducerIdManager {
     pub const fn known(id: i64) -> Self {
         ProducerIdManager {
             state: ProducerIdState::Known(ProducerIdAndEpoch { id, first_epoch: 0 }),
-            call: Call::NEW,
+            call: RetryingRequest::NEW,
             first_unused_epoch: Some(0),
         }
     }
@@ -70,7 +70,7 @@ impl ProducerIdManager {
     }
 
     /// Notes which epoch a batch has used, and whether the batch's partition has repeated a batch in doubt.
-    pub fn on_batch_sent(&mut self, fields: &Numbers, has_repeated: bool) {
+    pub fn on_batch_sent(&mut self, fields: &ProducerFields, has_repeated: bool) {
         if self.current().is_some_and(|current| current.id == fields.producer_id) {
             // The first attempt of a repeated batch may still arrive, and only its partition's `SequenceState` guards against that.
             let next = fields.epoch.checked_add(1).filter(|_| !has_repeated);
@@ -89,15 +89,15 @@ impl ProducerIdManager {
 
     /// Asks for an ID if one is wanted.
     pub fn send(&mut self, brokers: &mut Brokers<'_>) {
-        if matches!(self.state, ProducerIdState::Wanted) && self.call.poll_due(&mut brokers.context).is_ready() {
-            self.call.start(send_init_producer_id(brokers));
+        if matches!(self.state, ProducerIdState::Wanted) && self.call.poll_can_send(&mut brokers.context).is_ready() {
+            self.call.start_attempt(send_init_producer_id(brokers));
         }
     }
 
     /// Reads the response, if it has arrived. Returns whether it brought a new ID.
     pub fn receive(&mut self, brokers: &mut Brokers<'_>) -> bool {
-        let answer = self.call.poll(|ticket| {
-            ticket.poll_whole::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
+        let answer = self.call.poll_attempt(|sent_request| {
+            sent_request.poll_whole_response::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
                 (
                     response.error_code,
                     ProducerIdAndEpoch { id: response.producer_id, first_epoch: response.producer_epoch },
@@ -116,19 +116,19 @@ impl ProducerIdManager {
             }
             Ok((ErrorCode::NONE, _)) => {
                 let error = Error::from(ProtocolError::Malformed(API));
-                warn_if!(brokers.take_warning(socket, error), "{}: {}", brokers.describe(socket), error);
-                brokers.context.report(error);
+                warn_if!(brokers.admit_broker_warning(socket, error), "{}: {}", brokers.peer_name(socket), error);
+                brokers.context.report_error(error);
             }
-            Ok((code, _)) => Refusal::new(API, code).report(brokers, socket),
+            Ok((code, _)) => BrokerError::new(API, code).report(brokers, socket),
             Err(_) => {}
         }
-        self.call.retry_anywhere(brokers);
+        self.call.back_off_or_change_broker(brokers);
         false
     }
 }
 
-fn send_init_producer_id(brokers: &mut Brokers<'_>) -> Option<Ticket> {
-    let socket = brokers.any_socket()?;
-    let channel = Channel::open(&mut brokers.links, socket, API, 0..=4)?;
-    channel.send(&mut brokers.links, &InitProducerIdRequest::idempotent(), 0)
+fn send_init_producer_id(brokers: &mut Brokers<'_>) -> Option<SentRequest> {
+    let socket = brokers.least_loaded_socket()?;
+    let channel = RequestSender::for_api(&mut brokers.sockets, socket, API, 0..=4)?;
+    channel.send(&mut brokers.sockets, &InitProducerIdRequest::idempotent(), 0)
 }

@@ -4,7 +4,7 @@
 //! 2 KB of flash, so it scans its few partitions in each step instead. Only this file knows the difference.
 
 use super::ready_queues::ReadyQueues;
-use crate::cluster::{Brokers, Context, Ticket};
+use crate::cluster::{Brokers, Context, SentRequest};
 use crate::platform::HostOnly;
 use crate::slot::{PartitionSlot, Slot};
 use crate::time::NEVER;
@@ -57,7 +57,7 @@ impl<'m> ReadyPartitions<'m> {
 
     /// Returns whether this step is a full scan. If so, the scan has to request all later scans again.
     pub fn take_full_scan(&mut self, brokers: &Brokers<'_>) -> bool {
-        self.queues.get_mut().is_none_or(|queues| queues.take_full_scan(&brokers.links, brokers.context.now()))
+        self.queues.get_mut().is_none_or(|queues| queues.take_full_scan(&brokers.sockets, brokers.context.now()))
     }
 
     // Changes and outcomes
@@ -126,7 +126,7 @@ impl<'m> ReadyPartitions<'m> {
         due_at: impl Fn(PartitionSlot) -> Option<u64>,
     ) -> Option<DueLeader> {
         let start = previous.map_or(0, |previous| previous.position + 1);
-        let end = self.queues.get().map_or(brokers.topics.partition_len(), ReadyQueues::leader_count);
+        let end = self.queues.get().map_or(brokers.topics.partition_slot_count(), ReadyQueues::leader_count);
         for position in start..end {
             let waiting = match self.queues.get() {
                 Some(queues) => queues.waiting_leader(position),
@@ -151,7 +151,7 @@ impl<'m> ReadyPartitions<'m> {
     /// Starts a walk through a leader's partitions. No partition starves if a request cannot hold all of them, because a
     /// queue keeps their order, and a scan starts at a random slot.
     pub fn partitions_for(&self, brokers: &mut Brokers<'_>, leader: DueLeader) -> LeaderPartitions {
-        let slot_count = brokers.topics.partition_len();
+        let slot_count = brokers.topics.partition_slot_count();
         let start = match self.queues.get() {
             Some(_) => 0,
             None => (brokers.context.random() as usize).checked_rem(slot_count).unwrap_or(0),
@@ -180,22 +180,22 @@ impl<'m> ReadyPartitions<'m> {
     pub fn on_nothing_to_send(&mut self, slot: PartitionSlot, context: &mut Context<'_>) {
         if let Some(queues) = self.queues.get_mut() {
             queues.changed.insert(slot);
-            context.wake();
+            context.wake_now();
         }
     }
 
     // Requests in flight
 
-    pub fn on_request_sent(&mut self, ticket: Ticket, batches: usize) {
+    pub fn on_request_sent(&mut self, sent_request: SentRequest, batches: usize) {
         if let Some(queues) = self.queues.get_mut() {
-            queues.on_request_sent(ticket, batches);
+            queues.on_request_sent(sent_request, batches);
         }
     }
 
     /// Notes that a response has answered the batch of one partition.
-    pub fn on_batch_answered(&mut self, ticket: Ticket, slot: PartitionSlot, now: u64) {
+    pub fn on_batch_answered(&mut self, sent_request: SentRequest, slot: PartitionSlot, now: u64) {
         if let Some(queues) = self.queues.get_mut() {
-            queues.on_batch_answered(ticket, slot, now);
+            queues.on_batch_answered(sent_request, slot, now);
         }
     }
 

@@ -4,7 +4,7 @@
 //! next step checks each changed partition, and records whether it has an outcome to deliver or a batch for its leader.
 //! Rare events, such as a lost request, new metadata or a timeout, cause a *full scan*, which checks every partition.
 
-use crate::cluster::{Links, Ticket};
+use crate::cluster::{SentRequest, SocketPool};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
 use crate::slot::{
@@ -42,7 +42,7 @@ struct LeaderQueue {
 /// A Produce request that has been sent. If it ends with unanswered batches, a full scan has to find those batches.
 #[derive(Clone, Copy)]
 struct InFlightProduce {
-    ticket: Ticket,
+    sent_request: SentRequest,
     unanswered_batches: usize,
 }
 
@@ -108,7 +108,7 @@ impl<'m> ReadyQueues<'m> {
     }
 
     /// Returns whether this step is a full scan. If so, the scan has to request all later scans again.
-    pub fn take_full_scan(&mut self, links: &Links<'_>, now: u64) -> bool {
+    pub fn take_full_scan(&mut self, links: &SocketPool<'_>, now: u64) -> bool {
         self.remove_ended_requests(links);
         let is_due = self.full_scan_at <= now;
         if is_due {
@@ -211,18 +211,18 @@ impl<'m> ReadyQueues<'m> {
 
     // Requests in flight
 
-    pub fn on_request_sent(&mut self, ticket: Ticket, batches: usize) {
-        let vacant = self.in_flight[ticket.socket()].iter_mut().find(|entry| entry.is_none());
+    pub fn on_request_sent(&mut self, sent_request: SentRequest, batches: usize) {
+        let vacant = self.in_flight[sent_request.socket()].iter_mut().find(|entry| entry.is_none());
         debug_assert!(vacant.is_some(), "each step removes the requests that have ended");
         if let Some(entry) = vacant {
-            *entry = Some(InFlightProduce { ticket, unanswered_batches: batches });
+            *entry = Some(InFlightProduce { sent_request, unanswered_batches: batches });
         }
     }
 
     /// Notes that a response has answered the batch of one partition.
-    pub fn on_batch_answered(&mut self, ticket: Ticket, slot: PartitionSlot, now: u64) {
-        for request in self.in_flight[ticket.socket()].iter_mut().flatten() {
-            if request.ticket == ticket {
+    pub fn on_batch_answered(&mut self, sent_request: SentRequest, slot: PartitionSlot, now: u64) {
+        for request in self.in_flight[sent_request.socket()].iter_mut().flatten() {
+            if request.sent_request == sent_request {
                 request.unanswered_batches -= 1;
             }
         }
@@ -231,10 +231,10 @@ impl<'m> ReadyQueues<'m> {
     }
 
     /// Forgets the requests that have ended, and requests a full scan if one of them left a batch unanswered.
-    fn remove_ended_requests(&mut self, links: &Links<'_>) {
+    fn remove_ended_requests(&mut self, links: &SocketPool<'_>) {
         for socket in self.in_flight.slots() {
             for entry in &mut self.in_flight[socket] {
-                let Some(request) = entry.take_if(|request| request.ticket.is_over(links)) else { continue };
+                let Some(request) = entry.take_if(|request| request.sent_request.has_ended(links)) else { continue };
                 if request.unanswered_batches > 0 {
                     self.full_scan_at = 0;
                 }

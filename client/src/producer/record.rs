@@ -1,6 +1,6 @@
 //! A record to send, and its encoding.
 
-use crate::bytes::Writer;
+use crate::bytes::SliceWriter;
 use core::fmt;
 use kafka_view::records::RecordHeader;
 
@@ -64,13 +64,13 @@ impl<'a> Record<'a> {
 
     /// The length of key, value and headers on the wire.
     pub(crate) fn content_len(&self) -> usize {
-        let mut counter = Writer::new(&mut []);
+        let mut counter = SliceWriter::new(&mut []);
         self.write_content(&mut counter);
         counter.len()
     }
 
     #[cfg_attr(target_pointer_width = "64", inline(always))]
-    pub(crate) fn write_content(&self, out: &mut Writer<'_>) {
+    pub(crate) fn write_content(&self, out: &mut SliceWriter<'_>) {
         write_field(self.key, out);
         write_field(self.value, out);
         out.varint(self.headers.len() as i64);
@@ -88,7 +88,7 @@ impl fmt::Debug for Record<'_> {
 }
 
 #[cfg_attr(target_pointer_width = "64", inline(always))]
-fn write_field(field: Option<&[u8]>, out: &mut Writer<'_>) {
+fn write_field(field: Option<&[u8]>, out: &mut SliceWriter<'_>) {
     out.varint(field.map_or(-1, |bytes| bytes.len() as i64));
     if let Some(bytes) = field {
         out.bytes(bytes);

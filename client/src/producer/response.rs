@@ -6,7 +6,7 @@
 use super::accumulator::{ProducePartitionResult, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::BATCHES_PER_REQUEST;
-use crate::cluster::{Arriving, Brokers, Ticket};
+use crate::cluster::{ArrivingResponse, Brokers, SentRequest};
 use crate::connection::response_events;
 use crate::error::{Error, ProtocolError};
 use crate::platform::HostOnly;
@@ -42,7 +42,7 @@ type PartialProduceResponses<'m> = Table<'m, SocketSlot, Option<PartialProduceRe
 
 /// How far the latest chunked response on a socket has been read.
 pub(super) struct PartialProduceResponse {
-    ticket: Ticket,
+    sent_request: SentRequest,
     topic: Option<TopicSlot>,
     /// The result for the current partition, until its error message has arrived too.
     pending_result: Option<ProducePartitionResult>,
@@ -72,18 +72,19 @@ impl<'m> ProduceResponseReader<'m> {
     /// Reads what has arrived on a socket. A batch that a response leaves out counts as lost afterwards.
     #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, socket: SocketSlot) {
-        while let Some((ticket, version)) = Ticket::oldest(&brokers.links, socket, API) {
+        while let Some((sent_request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
             let result = match self.chunked.get_mut() {
-                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => {
-                    ticket.poll(brokers, |brokers, arriving| reader.read(brokers, accumulator, ticket, arriving))
-                }
-                _ => read_whole(brokers, accumulator, ticket),
+                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => sent_request
+                    .poll_response(brokers, |brokers, arriving| {
+                        reader.read(brokers, accumulator, sent_request, arriving)
+                    }),
+                _ => read_whole(brokers, accumulator, sent_request),
             };
             match result {
                 Poll::Pending => return,
                 Poll::Ready(Ok(())) => {}
                 // The connection reports the error in the next step, but the lost batches need their cause in this one.
-                Poll::Ready(Err(error)) => brokers.context.report(error),
+                Poll::Ready(Err(error)) => brokers.context.report_error(error),
             }
         }
     }
@@ -95,24 +96,24 @@ impl ChunkedProduceReader<'_> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
-        ticket: Ticket,
-        arriving: Arriving,
+        sent_request: SentRequest,
+        arriving: ArrivingResponse,
     ) -> Poll<Result<(), Error>> {
-        let response = match &mut self.responses[ticket.socket()] {
-            Some(response) if response.ticket == ticket => response,
+        let response = match &mut self.responses[sent_request.socket()] {
+            Some(response) if response.sent_request == sent_request => response,
             outdated => {
                 let events = response_events(arriving.len, arriving.version).ok_or(ProtocolError::Malformed(API))?;
-                outdated.insert(PartialProduceResponse { ticket, topic: None, pending_result: None, events })
+                outdated.insert(PartialProduceResponse { sent_request, topic: None, pending_result: None, events })
             }
         };
         loop {
-            match &response.events.next_part(brokers.links[ticket.socket()].connection.window()) {
+            match &response.events.next_part(brokers.sockets[sent_request.socket()].connection.window()) {
                 Ok((Next::Event(Event::ProduceResponse(part)), _)) => {
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-                    ticket.throttle(brokers, throttle_time_ms);
+                    sent_request.apply_throttle(brokers, throttle_time_ms);
                 }
                 Ok((Next::Event(Event::TopicProduceResponse(part)), _)) => {
-                    response.topic = part.name().and_then(|name| brokers.topics.find(name.as_bytes()));
+                    response.topic = part.name().and_then(|name| brokers.topics.find_by_name(name.as_bytes()));
                 }
                 Ok((Next::Event(Event::PartitionProduceResponse(part)), _)) => {
                     if let (Some(index), Some(code), Some(base_offset)) =
@@ -134,12 +135,12 @@ impl ChunkedProduceReader<'_> {
                         self.error_message.clear();
                         let _ = self.error_message.extend_from_slice(truncated);
                     }
-                    accumulator.on_partition_result(brokers, ticket, &result);
+                    accumulator.on_partition_result(brokers, sent_request, &result);
                 }
                 Ok((Next::End, _)) => return Poll::Ready(Ok(())),
                 Ok((Next::More, _)) => return Poll::Pending,
                 Ok(_) => {}
-                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+                Err(error) => return Poll::Ready(Err(Error::from_read_error(API, error))),
             }
         }
     }
@@ -149,12 +150,12 @@ impl ChunkedProduceReader<'_> {
 fn read_whole(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
-    ticket: Ticket,
+    sent_request: SentRequest,
 ) -> Poll<Result<(), Error>> {
     let mut results = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
-    let status = ticket.poll_whole::<ProduceRequest<'_>, _>(brokers, |response, metadata| {
+    let status = sent_request.poll_whole_response::<ProduceRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.responses {
-            let topic_slot = metadata.topics.find(topic.name.as_bytes());
+            let topic_slot = metadata.topics.find_by_name(topic.name.as_bytes());
             for partition in topic.partition_responses {
                 // There is room for all partitions that were sent.
                 let _ = results.push(ProducePartitionResult {
@@ -167,7 +168,7 @@ fn read_whole(
         }
     });
     for result in &results {
-        accumulator.on_partition_result(brokers, ticket, result);
+        accumulator.on_partition_result(brokers, sent_request, result);
     }
     status
 }

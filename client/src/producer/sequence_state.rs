@@ -2,7 +2,7 @@
 //!
 //! Sequence numbers are never reused within an epoch. To start again at 0, the partition bumps its epoch or gets a new ID.
 
-use super::encoded_batch::{Numbers, sequence_after};
+use super::encoded_batch::{ProducerFields, sequence_after};
 use super::producer_id::ProducerIdManager;
 
 /// What the next new batch of a partition is numbered with.
@@ -35,8 +35,8 @@ impl SequenceState {
     };
 
     /// The state for the ID, epoch and sequence number that an outbox has chosen.
-    pub fn starting_at(fields: Numbers) -> Self {
-        let Numbers { producer_id, epoch, sequence } = fields;
+    pub fn starting_at(fields: ProducerFields) -> Self {
+        let ProducerFields { producer_id, epoch, sequence } = fields;
         SequenceState { producer_id, epoch, sequence, pending_reset: None, has_repeated: false }
     }
 
@@ -85,9 +85,9 @@ impl SequenceState {
     }
 
     /// The header fields for a batch of this epoch that starts at `sequence`.
-    pub fn producer_fields(&self, sequence: i32) -> Numbers {
+    pub fn producer_fields(&self, sequence: i32) -> ProducerFields {
         let SequenceState { producer_id, epoch, .. } = *self;
-        Numbers { producer_id, epoch, sequence: if producer_id < 0 { -1 } else { sequence } }
+        ProducerFields { producer_id, epoch, sequence: if producer_id < 0 { -1 } else { sequence } }
     }
 
     pub fn on_batch_repeated(&mut self) {
@@ -141,6 +141,9 @@ mod tests {
     fn without_idempotence_all_numbers_are_minus_one() {
         let mut sequence_state = SequenceState::NEW;
         assert!(sequence_state.try_reset(&mut ProducerIdManager::new(false)));
-        assert!(matches!(sequence_state.producer_fields(7), Numbers { producer_id: -1, epoch: -1, sequence: -1 }));
+        assert!(matches!(
+            sequence_state.producer_fields(7),
+            ProducerFields { producer_id: -1, epoch: -1, sequence: -1 }
+        ));
     }
 }

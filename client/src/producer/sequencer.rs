@@ -20,17 +20,17 @@
 //!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both.
 
 use super::config::Acks;
-use super::encoded_batch::Numbers;
+use super::encoded_batch::ProducerFields;
 use super::expiry_clock::ExpiryClock;
 use super::pool::{BatchPool, BatchQueue};
 use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::sequence_state::{SequenceReset, SequenceState};
 use super::window::MIN_LEN;
-use crate::cluster::{Backoff, Refusal, Ticket};
+use crate::cluster::{Backoff, BrokerError, SentRequest};
 use crate::connection::MAX_IN_FLIGHT;
 use crate::error::Error;
-use crate::slot::{BlockSlot, SocketSlot};
+use crate::slot::{BatchSlot, SocketSlot};
 use kafka_view::{ApiKey, ErrorAction, ErrorCode};
 
 /// Each stored batch raises a lowered batch size by this fraction, because the topic's limit may have been raised. If it
@@ -41,7 +41,7 @@ const GROWTH_DIVISOR: usize = 64;
 #[derive(Clone, Copy)]
 pub(super) enum AttemptFailure {
     /// The broker has answered with an error.
-    Refused(Refusal),
+    Refused(BrokerError),
     /// The response is lost, for this reason.
     Lost(Error),
 }
@@ -87,7 +87,7 @@ impl Sequencer {
 
     /// The oldest batch that is neither stored nor awaits its successor.
     #[cfg_attr(target_os = "none", inline(never))]
-    pub fn head(&self, pool: &BatchPool<'_>) -> Option<BlockSlot> {
+    pub fn head(&self, pool: &BatchPool<'_>) -> Option<BatchSlot> {
         let mut batches = pool.iter(self.queue.first());
         batches.find(|(_, batch)| !batch.is_stored() && !batch.awaits_successor()).map(|(slot, _)| slot)
     }
@@ -98,27 +98,29 @@ impl Sequencer {
     }
 
     /// The head, unless it has an outcome that the application has yet to take.
-    pub fn pending_head(&self, pool: &BatchPool<'_>) -> Option<BlockSlot> {
+    pub fn pending_head(&self, pool: &BatchPool<'_>) -> Option<BatchSlot> {
         self.head(pool).filter(|head| pool[*head].outcome().is_none())
     }
 
     /// The head, if it is queued and nothing is in flight.
-    pub fn idle_head(&self, pool: &BatchPool<'_>) -> Option<BlockSlot> {
+    pub fn idle_head(&self, pool: &BatchPool<'_>) -> Option<BatchSlot> {
         self.head(pool).filter(|head| pool[*head].is_queued() && self.socket_in_use(pool).is_none())
     }
 
     /// The socket of the batches in flight. Sending a later batch on another socket could reorder them.
     pub fn socket_in_use(&self, pool: &BatchPool<'_>) -> Option<SocketSlot> {
-        find_sent(pool, self.head(pool), &|batch| batch.ticket().is_some())?.ticket().map(Ticket::socket)
+        find_sent(pool, self.head(pool), &|batch| batch.sent_request().is_some())?
+            .sent_request()
+            .map(SentRequest::socket)
     }
 
     /// Whether the broker must know the producer, whichever numbered batch from `first` on it stored last.
-    fn is_remembered(pool: &BatchPool<'_>, first: BlockSlot, clock: &ExpiryClock) -> bool {
+    fn is_remembered(pool: &BatchPool<'_>, first: BatchSlot, clock: &ExpiryClock) -> bool {
         find_sent(pool, Some(first), &|batch| clock.has_expired(batch)).is_none()
     }
 
     /// Whether the idle head can be sent without the risk of a duplicate or of reordering.
-    pub fn is_safe_to_send(pool: &BatchPool<'_>, head: BlockSlot, clock: &ExpiryClock) -> bool {
+    pub fn is_safe_to_send(pool: &BatchPool<'_>, head: BatchSlot, clock: &ExpiryClock) -> bool {
         let is_numbered = pool[head].sequence().is_some();
         if pool[head].is_in_doubt() {
             is_numbered && Self::is_remembered(pool, head, clock)
@@ -130,7 +132,7 @@ impl Sequencer {
 
     /// Shortens the idle head to a probe if it is in doubt and exceeds `limit`, unless the probe's own timestamps are too old
     /// to repeat it.
-    pub fn probe_if_above(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot, limit: usize, clock: &ExpiryClock) {
+    pub fn probe_if_above(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, limit: usize, clock: &ExpiryClock) {
         let (batch, memory) = pool.with_memory(head);
         if !batch.needs_probe(limit) {
             return;
@@ -150,7 +152,7 @@ impl Sequencer {
 
     /// Gives up the batches that await the idle head, once the broker may have forgotten the producer and would accept the
     /// head after a gap. Returns whether there were any.
-    pub fn expire_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot, clock: &ExpiryClock) -> bool {
+    pub fn expire_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, clock: &ExpiryClock) -> bool {
         if !clock.is_expired(self.last_batch_timestamp) {
             return false;
         }
@@ -158,7 +160,7 @@ impl Sequencer {
     }
 
     /// Ends the batches that await the head as unknown. Returns whether there were any.
-    fn give_up_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot) -> bool {
+    fn give_up_predecessors(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) -> bool {
         let has_predecessors = self.oldest_awaiting(pool, head).is_some();
         while let Some(slot) = self.oldest_awaiting(pool, head) {
             self.sequence_state.require_reset(SequenceReset::Epoch, "a batch that was given up may leave a gap");
@@ -168,7 +170,7 @@ impl Sequencer {
     }
 
     /// The oldest batch that awaits the acknowledgement of `successor`.
-    fn oldest_awaiting(&self, pool: &BatchPool<'_>, successor: BlockSlot) -> Option<BlockSlot> {
+    fn oldest_awaiting(&self, pool: &BatchPool<'_>, successor: BatchSlot) -> Option<BatchSlot> {
         let mut earlier = pool.iter(self.queue.first()).take_while(|(slot, _)| *slot != successor);
         earlier.find(|(_, batch)| batch.awaits_successor()).map(|(slot, _)| slot)
     }
@@ -177,7 +179,7 @@ impl Sequencer {
     pub fn reset_sequence_if_needed(
         &mut self,
         pool: &mut BatchPool<'_>,
-        head: BlockSlot,
+        head: BatchSlot,
         producer_ids: &mut ProducerIdManager,
         clock: &ExpiryClock,
     ) {
@@ -208,7 +210,7 @@ impl Sequencer {
     }
 
     /// Clears the doubts about later batches if the head leaves a gap for certain. A broker refuses every batch after a gap.
-    fn clear_doubts_after_gap(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot) {
+    fn clear_doubts_after_gap(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) {
         let batch = &pool[head];
         let is_gap = batch.sequence().is_some() && batch.is_queued() && !batch.is_in_doubt();
         // A broker that forgot the producer too early lets a later batch pass, and then expects other numbers.
@@ -232,7 +234,7 @@ impl Sequencer {
     }
 
     /// Uses the producer ID, epoch and sequence number that an outbox has chosen.
-    pub fn use_fields(&mut self, fields: Numbers) {
+    pub fn use_fields(&mut self, fields: ProducerFields) {
         self.sequence_state = SequenceState::starting_at(fields);
     }
 
@@ -248,7 +250,7 @@ impl Sequencer {
     }
 
     /// The batch that may be sent next.
-    pub fn next_sendable(&self, pool: &BatchPool<'_>, max_in_flight: usize, clock: &ExpiryClock) -> Option<BlockSlot> {
+    pub fn next_sendable(&self, pool: &BatchPool<'_>, max_in_flight: usize, clock: &ExpiryClock) -> Option<BatchSlot> {
         let head = self.head(pool)?;
         if self.idle_head(pool).is_some() {
             return (!self.sequence_state.needs_reset() || pool[head].is_in_doubt()).then_some(head);
@@ -257,8 +259,9 @@ impl Sequencer {
         {
             return None;
         }
-        let is_fully_sent =
-            |batch: &ProducerBatch| batch.is_stored() || (batch.ticket().is_some() && batch.encoded.held_back == 0);
+        let is_fully_sent = |batch: &ProducerBatch| {
+            batch.is_stored() || (batch.sent_request().is_some() && batch.encoded.held_back == 0)
+        };
         let (slot, batch) = pool.iter(Some(head)).take(max_in_flight).find(|(_, batch)| !is_fully_sent(batch))?;
         // Splitting may leave older timestamps in front, and a batch in doubt from an earlier epoch cannot be repeated.
         let can_be_pipelined = if batch.is_in_doubt() {
@@ -277,7 +280,7 @@ impl Sequencer {
         memory: &[u8],
         limit: usize,
         clock: &ExpiryClock,
-    ) -> Numbers {
+    ) -> ProducerFields {
         if batch.is_in_doubt() {
             self.sequence_state.on_batch_repeated();
         } else {
@@ -294,7 +297,7 @@ impl Sequencer {
         self.sequence_state.producer_fields(sequence)
     }
 
-    pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BlockSlot, base_offset: Option<i64>) {
+    pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: Option<i64>) {
         let is_head = self.head(pool) == Some(slot);
         pool[slot].on_stored(base_offset);
         self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / GROWTH_DIVISOR + 1);
@@ -304,7 +307,7 @@ impl Sequencer {
     }
 
     /// Handles an acknowledgement that covers all earlier batches.
-    fn confirm_up_to(&mut self, pool: &mut BatchPool<'_>, stored: BlockSlot) {
+    fn confirm_up_to(&mut self, pool: &mut BatchPool<'_>, stored: BatchSlot) {
         while let Some(slot) = self.oldest_awaiting(pool, stored) {
             pool[slot].confirm();
         }
@@ -320,7 +323,7 @@ impl Sequencer {
     }
 
     /// Lets the next batch decide the outcome of a head that the broker does not recognize. Returns whether that is possible.
-    fn defer_to_successor(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot) -> bool {
+    fn defer_to_successor(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot) -> bool {
         let batch = pool[head];
         let Some(next) = pool.next(head).filter(|next| batch.can_be_confirmed_by(&pool[*next])) else { return false };
         // After a batch was given up, the error may be for the gap that it left.
@@ -338,7 +341,7 @@ impl Sequencer {
     }
 
     /// Queues a batch again after a failed attempt. If it is the head, this also decides how the partition goes on.
-    pub fn on_failure(&mut self, pool: &mut BatchPool<'_>, slot: BlockSlot, failure: AttemptFailure, acks: Acks) {
+    pub fn on_failure(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, failure: AttemptFailure, acks: Acks) {
         let is_head = self.head(pool) == Some(slot);
         let batch = &mut pool[slot];
         match failure {
@@ -367,7 +370,7 @@ impl Sequencer {
     }
 
     /// Splits, renumbers or gives up a head that the broker would refuse again as it is.
-    fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot, refusal: Refusal) {
+    fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, refusal: BrokerError) {
         let error = refusal.error();
         let (batch, memory) = pool.with_memory(head);
         match refusal.action {
@@ -399,7 +402,7 @@ impl Sequencer {
     }
 
     /// Ends the head as refused or unknown, together with the batches that await it.
-    pub fn give_up(&mut self, pool: &mut BatchPool<'_>, head: BlockSlot, error: Error) {
+    pub fn give_up(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, error: Error) {
         if pool[head].sequence().is_some() {
             self.sequence_state.require_reset(SequenceReset::Epoch, "a batch that was given up leaves a gap");
         }
@@ -414,14 +417,14 @@ impl Sequencer {
 #[cfg_attr(not(target_os = "none"), inline(always))]
 fn find_sent<'p>(
     pool: &'p BatchPool<'_>,
-    head: Option<BlockSlot>,
+    head: Option<BatchSlot>,
     matches: &dyn Fn(&ProducerBatch) -> bool,
 ) -> Option<&'p ProducerBatch> {
     pool.iter(head).take(MAX_IN_FLIGHT).map(|(_, batch)| batch).find(|batch| matches(batch))
 }
 
 /// Changes the batches from `head` on that can have been sent.
-fn for_each_sent(pool: &mut BatchPool<'_>, head: BlockSlot, change: &dyn Fn(&mut ProducerBatch)) {
+fn for_each_sent(pool: &mut BatchPool<'_>, head: BatchSlot, change: &dyn Fn(&mut ProducerBatch)) {
     let mut next = Some(head);
     for _ in 0..MAX_IN_FLIGHT {
         let Some(slot) = next else { break };
@@ -493,7 +496,7 @@ mod tests {
     }
 
     /// Queues three batches of one record.
-    fn sequencer(pool: &mut BatchPool<'_>) -> (Sequencer, [BlockSlot; 3]) {
+    fn sequencer(pool: &mut BatchPool<'_>) -> (Sequencer, [BatchSlot; 3]) {
         let mut sequencer = Sequencer::NEW;
         let slots = [(); 3].map(|()| {
             let slot = pool
@@ -516,7 +519,7 @@ mod tests {
         pool.close(slot);
         let (batch, memory) = pool.with_memory(slot);
         let fields = sequencer.assign_sequence(batch, memory, usize::MAX, &clock(NOW));
-        batch.on_sent(Ticket::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
+        batch.on_sent(SentRequest::new(SocketSlot::FIRST, 0), SendWindow::new(0).snapshot(0));
         Some((fields.epoch, fields.sequence))
     }
 
@@ -559,7 +562,7 @@ mod tests {
                 sequencer.on_failure(
                     pool,
                     second,
-                    AttemptFailure::Refused(Refusal::new(ApiKey::PRODUCE, code)),
+                    AttemptFailure::Refused(BrokerError::new(ApiKey::PRODUCE, code)),
                     Acks::All,
                 );
                 send(&mut sequencer, pool);
@@ -573,7 +576,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            let refusal = Refusal::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+            let refusal = BrokerError::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
             sequencer.on_failure(pool, first, AttemptFailure::Refused(refusal), Acks::All);
             assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
         });

@@ -12,13 +12,13 @@ use super::pool::BatchPool;
 use super::producer_id::ProducerIdManager;
 use super::record::Record;
 use super::response::ProduceResponseReader;
-use crate::bytes::Writer;
+use crate::bytes::SliceWriter;
 use crate::cluster::{Brokers, Cluster};
 use crate::connection::LoginFailure;
 use crate::error::{Error, Invalid};
 use crate::machine::{Machine, Socket};
-use crate::slot::BlockSlot;
-use crate::time::{LATE_MS, Time};
+use crate::slot::BatchSlot;
+use crate::time::{LATE_CALL_THRESHOLD_MS, Time};
 use core::fmt;
 use kafka_view::Str;
 use kafka_view::compression::Codec;
@@ -49,7 +49,7 @@ impl<'m> Producer<'m> {
     ) -> Result<Self, Error> {
         let (parts, _) = memory.divide(config, 0, entropy)?;
         let ProducerParts { mut cluster, partitioner, accumulator, dispatcher, responses } = parts;
-        cluster.brokers.topics.allow_sparse();
+        cluster.brokers.topics.allow_partial_topics();
         let producer_ids = ProducerIdManager::new(config.idempotent);
         Ok(Producer { is_awaited: false, accumulator, partitioner, dispatcher, producer_ids, cluster, responses })
     }
@@ -68,7 +68,7 @@ impl<'m> Producer<'m> {
         let Producer { cluster, accumulator, partitioner, .. } = self;
         let brokers = &mut cluster.brokers;
         // In an outage, the queued batches may have left no slot for records that wait for metadata.
-        if accumulator.pool.is_empty() || !brokers.is_refreshing() {
+        if accumulator.pool.is_empty() || !brokers.is_refreshing_metadata() {
             brokers.expire_partition_counts(now.uptime());
         }
         let to = partitioner.destination(brokers, accumulator, record.topic, record.partition, record.key)?;
@@ -90,7 +90,7 @@ impl<'m> Producer<'m> {
         )?;
         let place = accumulator.pool.push_record(batch, &info);
         debug_assert!(place.is_some(), "the room was made for this record");
-        record.write_content(&mut Writer::new(place.unwrap_or_default()));
+        record.write_content(&mut SliceWriter::new(place.unwrap_or_default()));
         Ok(())
     }
 
@@ -183,22 +183,22 @@ impl<'m> Producer<'m> {
     }
 
     /// Whether a step should come before the next record: after each full batch, and once per millisecond.
-    pub(crate) fn is_due(&self, now: Time) -> bool {
+    pub(crate) fn is_step_due(&self, now: Time) -> bool {
         now.uptime() >= self.accumulator.next_step_at() || now.uptime() != self.cluster.brokers.context.now()
     }
 
     /// Says whether a `flush` is waiting. A late step is then caused by the network, and not by the application.
-    pub(crate) fn set_awaited(&mut self, is_awaited: bool) {
+    pub(crate) fn set_flush_waiting(&mut self, is_awaited: bool) {
         self.is_awaited = is_awaited;
     }
 
     /// A number that changes whenever there may be room after [`Error::Full`].
-    pub(crate) fn dequeued(&self) -> usize {
+    pub(crate) fn dequeued_batch_count(&self) -> usize {
         self.accumulator.pool.dequeued_count()
     }
 
     /// An uptime by which all batches reach their delivery timeout.
-    pub(crate) fn expires_at(&self) -> u64 {
+    pub(crate) fn last_delivery_deadline(&self) -> u64 {
         self.accumulator.last_delivery_deadline(self.cluster.brokers.context.now())
     }
 }
@@ -207,7 +207,9 @@ impl Producer<'_> {
     /// Restarts each batch's delivery timeout, once, if the application has not driven the producer for half of that time.
     fn restart_delivery_timeouts(&mut self, now: u64) {
         let half_timeout = u64::from(self.accumulator.config().delivery_timeout_ms.unwrap_or(u32::MAX) / 2);
-        if !self.is_awaited && now.saturating_sub(self.accumulator.next_step_at()) > half_timeout.max(LATE_MS) {
+        if !self.is_awaited
+            && now.saturating_sub(self.accumulator.next_step_at()) > half_timeout.max(LATE_CALL_THRESHOLD_MS)
+        {
             self.accumulator.pool.for_each(&|batch| batch.restart_timeout_once(now));
             self.accumulator.ready.request_full_scan_by(now);
         }
@@ -227,14 +229,14 @@ fn count_records(batch: &RecordBatch<'_>) -> Option<usize> {
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn try_append(
     pool: &mut BatchPool<'_>,
-    batch: BlockSlot,
+    batch: BatchSlot,
     limit: usize,
     info: &RecordInfo,
     record: &Record<'_>,
 ) -> bool {
     let (batch, memory) = pool.with_memory(batch);
     let Some(place) = batch.encoded.push(memory, limit, info) else { return false };
-    record.write_content(&mut Writer::new(place));
+    record.write_content(&mut SliceWriter::new(place));
     true
 }
 
@@ -243,10 +245,10 @@ impl<'m> Machine<'m> for Producer<'m> {
     fn advance(&mut self, now: Time) -> u64 {
         self.restart_delivery_timeouts(now.uptime());
         self.partitioner.forget_idle_topics(&mut self.cluster.brokers, &mut self.accumulator, now.uptime());
-        self.cluster.begin(now);
+        self.cluster.begin_step(now);
         let brokers = &mut self.cluster.brokers;
         let accumulator = &mut self.accumulator;
-        if brokers.is_replaced() {
+        if brokers.has_cluster_changed() {
             self.producer_ids.discard();
             accumulator.on_cluster_replaced();
         }
@@ -256,7 +258,7 @@ impl<'m> Machine<'m> for Producer<'m> {
         if has_new_id || brokers.has_new_metadata() {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
-        for socket in brokers.links.slots() {
+        for socket in brokers.sockets.slots() {
             self.responses.receive(brokers, accumulator, socket);
         }
         if !accumulator.pool.is_empty() {
@@ -265,7 +267,7 @@ impl<'m> Machine<'m> for Producer<'m> {
             self.producer_ids.send(brokers);
             self.dispatcher.send(brokers, accumulator, &mut self.producer_ids, &clock);
         }
-        let next_step_at = self.cluster.end();
+        let next_step_at = self.cluster.end_step();
         self.accumulator.set_next_step_at(next_step_at);
         next_step_at
     }

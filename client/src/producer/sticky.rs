@@ -4,8 +4,8 @@
 //! leader stay open longest, so switching only when a batch closes would give that leader the most records (KIP-794).
 
 use super::accumulator::RecordAccumulator;
-use crate::cluster::{Brokers, Lane};
-use crate::slot::{BlockSlot, PartitionSlot, TopicSlot};
+use crate::cluster::{Brokers, ConnectionKind};
+use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 
 /// How long after lingering a batch may wait for its outcome before its partition counts as slow.
 const SLOW_MS: u64 = 1000;
@@ -116,7 +116,7 @@ impl StickyPartitioner {
             accumulator,
             first_candidate,
             // The first choice ignores the connection, or a whole fleet would stay with its bootstrap broker.
-            avoids_reconnects: brokers.links.len() == 1 && previous.is_some(),
+            avoids_reconnects: brokers.sockets.len() == 1 && previous.is_some(),
             are_batch_slots_scarce: count >= pool.capacity() && pool.len() >= pool.capacity() / 2,
         };
         if let Some(best) = ranking.best_partition(topic, count) {
@@ -196,7 +196,7 @@ impl PartitionRanking<'_, '_, '_> {
         let health = PartitionHealth::of(brokers, accumulator, slot);
         // A silent leader must not get a scarce batch slot for each of its partitions, so they share their load.
         let load = if self.are_batch_slots_scarce && health == PartitionHealth::Good {
-            let siblings = brokers.topics.led_by(partition.leader);
+            let siblings = brokers.topics.partitions_led_by(partition.leader);
             let closed_batches = siblings.map(|(slot, _)| PartitionLoad::of(accumulator, slot).closed_batches).sum();
             PartitionLoad { closed_batches, needs_new_batch: false }
         } else {
@@ -205,7 +205,8 @@ impl PartitionRanking<'_, '_, '_> {
         PartitionCost {
             lacks_batch_slot: is_pool_full && accumulator.sequencers[slot].queue.is_empty(),
             health,
-            needs_reconnect: self.avoids_reconnects && brokers.links.to_node(partition.leader, Lane::Data).is_none(),
+            needs_reconnect: self.avoids_reconnects
+                && brokers.sockets.find_open_to_node(partition.leader, ConnectionKind::Data).is_none(),
             load,
             distance: (partition.index as usize).wrapping_sub(self.first_candidate),
         }
@@ -234,12 +235,12 @@ impl PartitionHealth {
             return Self::Failing;
         }
         // With one socket, switching would make the leaders take turns, and so make all of them slow.
-        if brokers.links.len() == 1 {
+        if brokers.sockets.len() == 1 {
             return Self::Good;
         }
         let pool = &accumulator.pool;
         let linger_ms = u64::from(accumulator.config().linger_ms);
-        let age_ms = |batch: BlockSlot| brokers.context.now().saturating_sub(pool[batch].queued_at());
+        let age_ms = |batch: BatchSlot| brokers.context.now().saturating_sub(pool[batch].queued_at());
         if age_ms(oldest) > linger_ms + SLOW_MS {
             return Self::Slow;
         }

@@ -2,7 +2,7 @@
 //!
 //! The types that hold secrets implement neither `Debug` nor `defmt::Format`.
 
-use crate::bytes::Writer;
+use crate::bytes::SliceWriter;
 use crate::error::AuthError;
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, string::String};
@@ -63,7 +63,7 @@ impl<T: TokenSource + Send + ?Sized + 'static> TokenSource for alloc::sync::Arc<
 
 /// The function that implements a mechanism. It reads the broker's challenge, and writes the answer.
 pub(super) type SaslRespondFn =
-    fn(&SaslCredentials<'_>, &mut Exchange, &[u8], &mut Writer<'_>) -> Result<Step, AuthError>;
+    fn(&SaslCredentials<'_>, &mut SaslExchange, &[u8], &mut SliceWriter<'_>) -> Result<SaslProgress, AuthError>;
 
 /// A user name and password, or a source of tokens. Each mechanism uses one of the two.
 #[derive(Clone, Copy)]
@@ -75,7 +75,7 @@ pub(super) struct SaslCredentials<'a> {
 
 /// Whether a login goes on after a challenge.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Step {
+pub(crate) enum SaslProgress {
     /// An answer was written.
     Send,
     /// The login has succeeded.
@@ -84,7 +84,7 @@ pub(crate) enum Step {
 
 /// The state of a connection's logins.
 #[cfg_attr(not(feature = "scram"), expect(dead_code))]
-pub(crate) struct Exchange {
+pub(crate) struct SaslExchange {
     /// The number of messages sent in this login.
     pub(super) messages_sent: u8,
     /// The number of logins that were started. With `seed`, it determines the SCRAM nonce.
@@ -94,13 +94,13 @@ pub(crate) struct Exchange {
     pub(super) server_signature: [u8; 64],
 }
 
-impl Exchange {
+impl SaslExchange {
     pub const fn new(seed: [u8; 16]) -> Self {
-        Exchange { messages_sent: 0, login_count: 0, seed, server_signature: [0; 64] }
+        SaslExchange { messages_sent: 0, login_count: 0, seed, server_signature: [0; 64] }
     }
 
     /// Starts a login or a re-authentication, which gets a new nonce.
-    pub fn restart(&mut self) {
+    pub fn start_login(&mut self) {
         self.messages_sent = 0;
         self.login_count = self.login_count.wrapping_add(1);
     }

@@ -1,29 +1,29 @@
 //! OAUTHBEARER (RFC 7628). The client sends its token in one message, and an empty answer means success.
 
-use super::exchange::{Exchange, SaslCredentials, Step};
-use crate::bytes::Writer;
+use super::exchange::{SaslCredentials, SaslExchange, SaslProgress};
+use crate::bytes::SliceWriter;
 use crate::error::AuthError;
 
 const SEPARATOR: u8 = 1;
 
 pub(super) fn respond(
     credentials: &SaslCredentials<'_>,
-    exchange: &mut Exchange,
+    exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut Writer<'_>,
-) -> Result<Step, AuthError> {
+    out: &mut SliceWriter<'_>,
+) -> Result<SaslProgress, AuthError> {
     match (exchange.messages_sent, challenge) {
         (0, _) => write_token(credentials, out)?,
-        (1, []) => return Ok(Step::Done),
+        (1, []) => return Ok(SaslProgress::Done),
         // A challenge describes an error. The broker fails the login once the client has acknowledged it.
         (1, _) => {}
         _ => return Err(AuthError::Rejected),
     }
     out.byte(SEPARATOR);
-    Ok(Step::Send)
+    Ok(SaslProgress::Send)
 }
 
-fn write_token(credentials: &SaslCredentials<'_>, out: &mut Writer<'_>) -> Result<(), AuthError> {
+fn write_token(credentials: &SaslCredentials<'_>, out: &mut SliceWriter<'_>) -> Result<(), AuthError> {
     let source = credentials.token.ok_or(AuthError::Credentials)?;
     let mut result = Err(AuthError::Credentials);
     out.bytes(b"n,,\x01auth=Bearer ");
@@ -37,7 +37,7 @@ fn write_token(credentials: &SaslCredentials<'_>, out: &mut Writer<'_>) -> Resul
 }
 
 /// Writes `text` and the byte that ends it. Fails if the text is empty, or could inject another field.
-fn write_field(text: &str, end: u8, out: &mut Writer<'_>) -> Result<(), AuthError> {
+fn write_field(text: &str, end: u8, out: &mut SliceWriter<'_>) -> Result<(), AuthError> {
     if text.is_empty() || text.bytes().any(|byte| byte == SEPARATOR || byte == end) {
         return Err(AuthError::Credentials);
     }

@@ -1,17 +1,17 @@
 //! PLAIN (RFC 4616). The client sends the user name and the password in one message, each after a NUL byte.
 
-use super::exchange::{Exchange, SaslCredentials, Step};
-use crate::bytes::Writer;
+use super::exchange::{SaslCredentials, SaslExchange, SaslProgress};
+use crate::bytes::SliceWriter;
 use crate::error::AuthError;
 
 pub(super) fn respond(
     credentials: &SaslCredentials<'_>,
-    exchange: &mut Exchange,
+    exchange: &mut SaslExchange,
     _challenge: &[u8],
-    out: &mut Writer<'_>,
-) -> Result<Step, AuthError> {
+    out: &mut SliceWriter<'_>,
+) -> Result<SaslProgress, AuthError> {
     if exchange.messages_sent > 0 {
-        return Ok(Step::Done);
+        return Ok(SaslProgress::Done);
     }
     for part in &[credentials.user, credentials.password] {
         if part.is_empty() || part.bytes().any(|byte| byte == 0) {
@@ -20,5 +20,5 @@ pub(super) fn respond(
         out.byte(0);
         out.bytes(part.as_bytes());
     }
-    Ok(Step::Send)
+    Ok(SaslProgress::Send)
 }

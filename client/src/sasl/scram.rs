@@ -3,8 +3,8 @@
 //! The messages are client-first, server-first, client-final with the client's proof, and server-final with the server's
 //! signature. Between them, only the expected signature is kept: the nonce is derived again from the connection's seed.
 
-use super::exchange::{Exchange, SaslCredentials, SaslRespondFn, Step};
-use crate::bytes::{Writer, copy, decimal};
+use super::exchange::{SaslCredentials, SaslExchange, SaslProgress, SaslRespondFn};
+use crate::bytes::{SliceWriter, copy, parse_decimal};
 use crate::error::AuthError;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -36,10 +36,10 @@ impl<M: KeyInit + FixedOutput + Clone + Sync> ScramHmac for M {}
 
 fn respond<H: Digest, M: ScramHmac>(
     credentials: &SaslCredentials<'_>,
-    exchange: &mut Exchange,
+    exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut Writer<'_>,
-) -> Result<Step, AuthError> {
+    out: &mut SliceWriter<'_>,
+) -> Result<SaslProgress, AuthError> {
     let random = sign::<M>(&exchange.seed, &exchange.login_count.to_be_bytes())?;
     let mut text = [0; MAX_BASE64_LEN];
     let nonce = encode_base64(random.get(..18).unwrap_or_default(), &mut text)?;
@@ -49,10 +49,10 @@ fn respond<H: Digest, M: ScramHmac>(
 fn respond_with_nonce<H: Digest, M: ScramHmac>(
     credentials: &SaslCredentials<'_>,
     nonce: &[u8],
-    exchange: &mut Exchange,
+    exchange: &mut SaslExchange,
     challenge: &[u8],
-    out: &mut Writer<'_>,
-) -> Result<Step, AuthError> {
+    out: &mut SliceWriter<'_>,
+) -> Result<SaslProgress, AuthError> {
     match exchange.messages_sent {
         0 if credentials.user.is_empty() => return Err(AuthError::Credentials),
         0 => {
@@ -67,7 +67,7 @@ fn respond_with_nonce<H: Digest, M: ScramHmac>(
             );
         }
     }
-    Ok(Step::Send)
+    Ok(SaslProgress::Send)
 }
 
 /// Writes the client's first message, without its header.
@@ -89,7 +89,7 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     credentials: &SaslCredentials<'_>,
     nonce: &[u8],
     challenge: &[u8],
-    out: &mut Writer<'_>,
+    out: &mut SliceWriter<'_>,
 ) -> Result<Output<M>, AuthError> {
     let mut attributes = challenge.split(|byte| *byte == b',');
     let mut next =
@@ -100,7 +100,7 @@ fn write_client_final<H: Digest, M: ScramHmac>(
     if !both_nonces.starts_with(nonce) {
         return Err(AuthError::Challenge);
     }
-    let iterations = decimal(iterations).ok_or(AuthError::Challenge)?;
+    let iterations = parse_decimal(iterations).ok_or(AuthError::Challenge)?;
     if !ITERATIONS.contains(&iterations) {
         return Err(AuthError::Iterations(iterations));
     }
@@ -132,9 +132,11 @@ fn write_client_final<H: Digest, M: ScramHmac>(
 }
 
 /// Checks the server's final message. Each signature gets one attempt, so the comparison's timing reveals nothing.
-fn verify_server_final(signature: &[u8], message: &[u8]) -> Result<Step, AuthError> {
+fn verify_server_final(signature: &[u8], message: &[u8]) -> Result<SaslProgress, AuthError> {
     match message.split(|byte| *byte == b',').next() {
-        Some([b'v', b'=', text @ ..]) if text == encode_base64(signature, &mut [0; MAX_BASE64_LEN])? => Ok(Step::Done),
+        Some([b'v', b'=', text @ ..]) if text == encode_base64(signature, &mut [0; MAX_BASE64_LEN])? => {
+            Ok(SaslProgress::Done)
+        }
         Some([b'e', b'=', ..]) => Err(AuthError::Rejected),
         _ => Err(AuthError::ServerSignature),
     }
@@ -214,11 +216,11 @@ mod tests {
     #[test]
     fn each_login_has_another_nonce() {
         let mut messages = std::collections::BTreeSet::new();
-        for mut exchange in [Exchange::new([0; 16]), Exchange::new([1; 16])] {
+        for mut exchange in [SaslExchange::new([0; 16]), SaslExchange::new([1; 16])] {
             for _ in 0..3 {
                 let mut message = [0; 64];
-                exchange.restart();
-                Sasl::scram_sha_256("u", "p").respond(&mut exchange, &[], &mut Writer::new(&mut message)).unwrap();
+                exchange.start_login();
+                Sasl::scram_sha_256("u", "p").respond(&mut exchange, &[], &mut SliceWriter::new(&mut message)).unwrap();
                 assert!(messages.insert(message));
             }
         }

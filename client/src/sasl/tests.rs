@@ -6,12 +6,12 @@ use std::{format, string::String, vec::Vec};
 
 /// Returns the client's messages in a login that has to end with the last challenge.
 pub(super) fn converse(sasl: Sasl<'_>, challenges: &[&str]) -> Result<Vec<String>, AuthError> {
-    let mut exchange = Exchange::new([0; 16]);
+    let mut exchange = SaslExchange::new([0; 16]);
     let mut sent = Vec::new();
     for challenge in [""].iter().chain(challenges) {
         let mut buffer = [0; 256];
-        let mut out = Writer::new(&mut buffer);
-        if sasl.respond(&mut exchange, challenge.as_bytes(), &mut out)? == Step::Send {
+        let mut out = SliceWriter::new(&mut buffer);
+        if sasl.respond(&mut exchange, challenge.as_bytes(), &mut out)? == SaslProgress::Send {
             let len = out.len();
             sent.push(String::from_utf8(buffer[..len].to_vec()).unwrap());
         }

@@ -9,7 +9,7 @@
 
 use super::config::HOST_RECORD_LIMIT;
 use super::job_time::{JobHistory, JobTimeEstimator, TICK_US};
-use crate::fetched::signed;
+use crate::fetched::saturating_i32;
 use kafka_view::messages::share_fetch::ShareAcquireMode;
 
 /// The largest batch that other clients write by default, before compression.
@@ -95,7 +95,7 @@ impl AcquisitionSizer {
     /// Lowers the limit so that the jobs for the records of all sessions take half a lock at most.
     fn cap_slow_start_limit(&mut self, job_ms: u32, budget: &AcquisitionBudget) {
         let fit_in_time = (budget.lock_ms / 2).checked_div(job_ms.saturating_mul(budget.sessions)).unwrap_or(u32::MAX);
-        let fit_in_table = signed(budget.free_ranges).unsigned_abs();
+        let fit_in_table = saturating_i32(budget.free_ranges).unsigned_abs();
         self.slow_start_limit = self.slow_start_limit.min(fit_in_time).min(fit_in_table).min(budget.max_records).max(1);
     }
 
@@ -130,7 +130,7 @@ impl AcquisitionSizer {
 
 /// The byte limit of a response that should fit into a record buffer of `buffer_len` bytes.
 pub(super) fn max_buffered_bytes(max_response_bytes: u32, buffer_len: usize) -> u32 {
-    max_response_bytes.min(signed(buffer_len).unsigned_abs()).max(1)
+    max_response_bytes.min(saturating_i32(buffer_len).unsigned_abs()).max(1)
 }
 
 /// The number of records to ask for, if those records and one more batch fit into the budget.

@@ -10,9 +10,9 @@ use super::matching::{self, BufferFront, OffsetAction};
 use super::ranges::AcquiredRange;
 use super::receipt::{Acknowledged, LOCK_EXPIRED, Receipt, SESSION_LOST};
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, Topics};
+use crate::cluster::{Brokers, TopicCache};
 use crate::error::Error;
-use crate::fetched::{ConsumeError, Position, Problem, Unreadable};
+use crate::fetched::{ConsumeError, FetchPosition, PartitionError, Unreadable};
 use crate::slot::PartitionSlot;
 use core::ops::Deref;
 use core::task::Poll;
@@ -84,7 +84,7 @@ impl ShareRecordCollector {
         if app.is_closing() {
             return Poll::Pending;
         }
-        while let Some(slot) = sessions.fetcher.field.buffer.front() {
+        while let Some(slot) = sessions.fetcher.reader.buffer.front() {
             match self.process_next_offset(brokers, sessions, app, slot, BufferFront::OwnRecord) {
                 MatchProgress::RecordReady => return Poll::Ready(()),
                 MatchProgress::Continue => {}
@@ -135,7 +135,7 @@ impl ShareRecordCollector {
     ) {
         self.next_unreadable = start_job(brokers, sessions, app, slot, last);
         if let Some(receipt) = &self.next_unreadable {
-            let problem = Problem::Unreadable(cause, *receipt.offsets().end());
+            let problem = PartitionError::Unreadable(cause, *receipt.offsets().end());
             sessions.fetcher.next_error.set(receipt.error(&brokers.topics, problem));
         }
         // Otherwise this step would acquire more records, whose locks would run during the job.
@@ -145,14 +145,14 @@ impl ShareRecordCollector {
     /// Drops the first unread range of a partition, and reports it to the application as a release that has failed.
     fn report_expired(
         &mut self,
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         sessions: &mut ShareSessions<'_>,
         slot: PartitionSlot,
     ) -> MatchProgress {
         if self.failed_ack.is_some() {
             return MatchProgress::Blocked;
         }
-        warn!("{}: locks have expired before their records were polled", topics.describe(slot));
+        warn!("{}: locks have expired before their records were polled", topics.partition_name(slot));
         let receipt = take_offsets(topics, sessions, slot, i64::MAX);
         self.failed_ack =
             receipt.map(|receipt| FailedAck { receipt, kind: AcknowledgeType::RELEASE, error: LOCK_EXPIRED });
@@ -176,7 +176,7 @@ impl ShareRecordCollector {
             return Err(sessions.fetcher.next_error.take(&brokers.context));
         };
         let offset = *receipt.offsets().start();
-        match sessions.fetcher.field.buffer.pop(offset) {
+        match sessions.fetcher.reader.buffer.pop(offset) {
             Ok((record, _)) => {
                 app.job_time.on_record_taken(receipt.slot(), &record);
                 Ok(Acquired {
@@ -188,9 +188,9 @@ impl ShareRecordCollector {
                 })
             }
             Err((cause, _)) => {
-                sessions.fetcher.cursors[receipt.slot()].restart(Position::at(offset));
+                sessions.fetcher.cursors[receipt.slot()].seek(FetchPosition::at(offset));
                 self.unreadable = Some(receipt);
-                Err(receipt.error(&brokers.topics, Problem::Unreadable(cause, offset)))
+                Err(receipt.error(&brokers.topics, PartitionError::Unreadable(cause, offset)))
             }
         }
     }
@@ -237,7 +237,7 @@ impl ShareRecordCollector {
 
     pub fn take_ack_result<'a>(
         &mut self,
-        topics: &'a Topics<'_>,
+        topics: &'a TopicCache<'_>,
         sessions: &mut ShareSessions<'_>,
     ) -> Option<Acknowledged<'a>> {
         if let Some(FailedAck { receipt, kind, error }) = self.failed_ack.take() {
@@ -263,8 +263,8 @@ fn acknowledged(topic: &str, partition: i32, ack: AckResult) -> Acknowledged<'_>
 
 /// The partition and the acquired offset of the record at the front of the buffer, unless an error comes first.
 fn next_buffered_offset(sessions: &mut ShareSessions<'_>) -> Option<(PartitionSlot, i64)> {
-    let slot = sessions.fetcher.field.buffer.front()?;
-    if !sessions.fetcher.next_error.is_none() {
+    let slot = sessions.fetcher.reader.buffer.front()?;
+    if !sessions.fetcher.next_error.is_empty() {
         return None;
     }
     Some((slot, sessions.first_unread_range(slot)?.first))
@@ -322,7 +322,7 @@ fn start_job(
 /// Removes the offsets of a partition's first unread range, through `last` at most, and returns their receipt.
 #[cfg_attr(target_pointer_width = "64", inline(always))]
 fn take_offsets(
-    topics: &Topics<'_>,
+    topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,
     slot: PartitionSlot,
     last: i64,

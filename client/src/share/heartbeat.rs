@@ -2,7 +2,7 @@
 
 use super::config::ShareConfig;
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, Channel, Ticket, Topics};
+use crate::cluster::{Brokers, RequestSender, SentRequest, TopicCache};
 use crate::coordination::{AssignmentStatus, HeartbeatOutcome, MAX_TOPICS, MemberChange, Membership, MembershipIntent};
 use crate::error::Error;
 use crate::slot::SocketSlot;
@@ -37,7 +37,7 @@ pub(super) fn advance(
 /// Applies the assignment of a response, if it has one. Returns the status of the assignment that the member has then.
 fn apply_assignment(
     sessions: &mut ShareSessions<'_>,
-    topics: &mut Topics<'_>,
+    topics: &mut TopicCache<'_>,
     assignment: Option<&AssignmentView<'_>>,
 ) -> Result<AssignmentStatus, Error> {
     if let Some(assignment) = assignment {
@@ -55,8 +55,8 @@ fn send(
     config: &ShareConfig<'_>,
     member_id: Str<'_>,
     member_epoch: i32,
-) -> Option<Ticket> {
-    let channel = Channel::open(&mut brokers.links, socket, ApiKey::SHARE_GROUP_HEARTBEAT, 1..=1)?;
+) -> Option<SentRequest> {
+    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::SHARE_GROUP_HEARTBEAT, 1..=1)?;
     let mut topics = [Str::default(); MAX_TOPICS];
     for (entry, name) in topics.iter_mut().zip(config.topics) {
         *entry = (*name).into();
@@ -69,5 +69,5 @@ fn send(
         subscribed_topic_names: Some(topics.get(..config.topics.len())?.into()),
         ..Default::default()
     };
-    channel.send(&mut brokers.links, &request, 0)
+    channel.send(&mut brokers.sockets, &request, 0)
 }

@@ -17,7 +17,7 @@ pub(super) const NO_RECORDS: i32 = -1;
 pub(super) fn wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = sessions.config();
     let has_group = true;
-    let wait_ms = brokers.idle_wait_if_ready(socket, config.idle_wait_ms, has_group)?;
+    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, has_group)?;
     let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
         && sessions.supports_idle_polls(socket)
         && sessions
@@ -28,7 +28,7 @@ pub(super) fn wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socke
 
 /// Notes that a step has found no response to the idle poll on a socket.
 pub(super) fn on_no_response(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, socket: SocketSlot) {
-    let wait_ms = brokers.idle_wait_ms(sessions.config().idle_wait_ms);
+    let wait_ms = brokers.capped_idle_wait_ms(sessions.config().idle_wait_ms);
     let halfway = sessions.sockets[socket].sent_at() + u64::from(wait_ms / 2);
     let is_past_halfway = brokers.context.poll_timer(halfway).is_ready();
     if is_past_halfway && brokers.context.now() < earliest_expiry(brokers, sessions, socket) {
@@ -48,6 +48,6 @@ pub(super) fn may_have_found_records(brokers: &Brokers<'_>, sessions: &ShareSess
 /// The earliest time at which the broker's wait for the idle poll on a socket can expire.
 pub(super) fn earliest_expiry(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> u64 {
     // The clocks of both sides are rounded, and run at slightly different rates.
-    let wait_ms = brokers.idle_wait_ms(sessions.config().idle_wait_ms);
+    let wait_ms = brokers.capped_idle_wait_ms(sessions.config().idle_wait_ms);
     sessions.sockets[socket].sent_at() + u64::from(wait_ms - wait_ms / 256)
 }

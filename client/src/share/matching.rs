@@ -7,8 +7,8 @@ use super::application::ApplicationState;
 use super::locks::LockState;
 use super::ranges::AcquiredRange;
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, Topics};
-use crate::fetched::{Position, Unreadable};
+use crate::cluster::{Brokers, TopicCache};
+use crate::fetched::{FetchPosition, Unreadable};
 use crate::slot::PartitionSlot;
 use kafka_view::share::AcknowledgeType;
 
@@ -51,15 +51,15 @@ pub(super) fn next_action(
 ) -> OffsetAction {
     let fetcher = &mut sessions.fetcher;
     // An error comes first, and a response may be adding ranges or records to the partition.
-    if !fetcher.next_error.is_none() || fetcher.cursors[slot].is_waiting() {
+    if !fetcher.next_error.is_empty() || fetcher.cursors[slot].is_awaiting_response() {
         return OffsetAction::Wait;
     }
-    if let Some(problem) = fetcher.cursors[slot].take_refusal() {
-        fetcher.next_error.set(problem.at(&brokers.topics, slot, -1));
+    if let Some(problem) = fetcher.cursors[slot].take_error_code() {
+        fetcher.next_error.set(problem.as_consume_error(&brokers.topics, slot, -1));
         return OffsetAction::Wait;
     }
     let Some(range) = sessions.first_unread_range(slot) else {
-        sessions.fetcher.field.buffer.discard(slot);
+        sessions.fetcher.reader.buffer.discard(slot);
         return if front == BufferFront::OwnRecord { OffsetAction::MatchAgain } else { OffsetAction::Wait };
     };
     let partition = &sessions.partitions[slot];
@@ -83,7 +83,7 @@ pub(super) fn next_action(
 
 /// Compares the next record in the buffer with the next acquired offset.
 fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, acquired: i64) -> OffsetAction {
-    let buffer = &mut sessions.fetcher.field.buffer;
+    let buffer = &mut sessions.fetcher.reader.buffer;
     match buffer.peek_offset() {
         Some(buffered) if buffered == acquired => return OffsetAction::HandOver,
         Some(buffered) if buffered > acquired => return action_for_gap(sessions, slot, buffered),
@@ -95,13 +95,13 @@ fn match_buffered_record(sessions: &mut ShareSessions<'_>, slot: PartitionSlot, 
         }
         None => {}
     }
-    sessions.fetcher.seek(slot, Position::at(acquired));
+    sessions.fetcher.seek(slot, FetchPosition::at(acquired));
     OffsetAction::ReportUnreadable { last: acquired, cause: Unreadable::Inconsistent }
 }
 
 /// Decides on the first offset of a range, for which the buffer has no record.
 fn action_for_missing_record(
-    topics: &Topics<'_>,
+    topics: &TopicCache<'_>,
     sessions: &mut ShareSessions<'_>,
     app: &ApplicationState,
     slot: PartitionSlot,
@@ -113,24 +113,24 @@ fn action_for_missing_record(
     if read_until > range.first {
         return action_for_gap(sessions, slot, read_until);
     }
-    if let Some((cause, last)) = cursor.failure().filter(|(_, last)| *last >= range.first) {
+    if let Some((cause, last)) = cursor.unreadable().filter(|(_, last)| *last >= range.first) {
         // Like a record, the error waits for the end of the current job, when its lock is checked again.
         return if app.wants_records() { OffsetAction::ReportUnreadable { last, cause } } else { OffsetAction::Wait };
     }
-    let is_deleted = cursor.take_problem().is_some();
+    let is_deleted = cursor.take_error_unless_unreadable().is_some();
     if is_deleted || (has_moved && !range.is_redelivered()) {
         // The redelivered records after a deleted one may still exist.
         let last = if range.is_redelivered() { range.first } else { i64::MAX };
         return OffsetAction::Skip { last, kind: AcknowledgeType::RELEASE };
     }
-    cursor.restart(Position::at(range.first)); // a Fetch reads the record
+    cursor.seek(FetchPosition::at(range.first)); // a Fetch reads the record
     OffsetAction::Wait
 }
 
 /// Decides on the acquired offsets below `next_record`, which have no record.
 fn action_for_gap(sessions: &ShareSessions<'_>, slot: PartitionSlot, next_record: i64) -> OffsetAction {
     let last = next_record - 1;
-    match sessions.fetcher.cursors[slot].failure() {
+    match sessions.fetcher.cursors[slot].unreadable() {
         // No checksum covers a base offset. If batches contradict each other, acknowledging a gap could hide records for good.
         Some((cause @ Unreadable::Inconsistent, _)) => OffsetAction::ReportUnreadable { last, cause },
         _ => OffsetAction::Skip { last, kind: AcknowledgeType::GAP },

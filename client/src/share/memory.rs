@@ -8,7 +8,7 @@ use super::session::ShareSession;
 use super::sessions::ShareSessions;
 use crate::cluster::{self, Cluster};
 use crate::error::{Error, Resource};
-use crate::fetched::{Cursor, Fetcher, HeapExtras, Layout};
+use crate::fetched::{ConsumerBufferLayout, FetchCursor, Fetcher, HeapDecompressor};
 #[cfg(feature = "alloc")]
 use crate::limits;
 use crate::slot::{ReadyLink, ReadySet, Reserved, TableStorage};
@@ -31,11 +31,11 @@ pub struct Memory<
     const BROKERS: usize = 4,
 > {
     cluster: cluster::Memory<'m, B, SOCKETS, PARTITIONS, TOPICS, BROKERS>,
-    cursors: TableStorage<Cursor, PARTITIONS>,
+    cursors: TableStorage<FetchCursor, PARTITIONS>,
     partitions: TableStorage<SharePartition, PARTITIONS>,
     active_partitions: TableStorage<ReadyLink, PARTITIONS>,
     sessions: TableStorage<ShareSession, SOCKETS>,
-    extras: HeapExtras<'m>,
+    extras: HeapDecompressor<'m>,
     /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Other
     /// memories keep the table in their bytes.
     heap_ranges: Option<Reserved<u8>>,
@@ -46,11 +46,11 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
     pub fn new(bytes: B) -> Self {
         Memory {
             cluster: cluster::Memory::new(bytes),
-            cursors: TableStorage::filled(Cursor::NEW),
+            cursors: TableStorage::filled(FetchCursor::NEW),
             partitions: TableStorage::from_fn(SharePartition::new),
             active_partitions: TableStorage::filled(ReadyLink::NONE),
             sessions: TableStorage::from_fn(|| ShareSession::NONE),
-            extras: HeapExtras::default(),
+            extras: HeapDecompressor::default(),
             heap_ranges: None,
         }
     }
@@ -68,15 +68,15 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let extras = HeapExtras::new(len);
-        let extra_window_len = extras.window_len();
+        let extras = HeapDecompressor::new(len);
+        let extra_window_len = extras.extra_window_len();
         let heap_ranges = crate::platform::IS_HOST.then(|| Reserved::new(0));
         let extra_ranges_len = if heap_ranges.is_some() { 0 } else { extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE };
         let bytes = alloc::vec![0; len.saturating_add(8 * (extra_window_len + extra_ranges_len))];
         let mut memory = alloc::boxed::Box::new(Memory { extras, heap_ranges, ..Self::new(bytes) });
         memory.sessions.reserve(limits::SOCKETS, || ShareSession::NONE);
         memory.cluster.reserve();
-        memory.cursors.reserve(limits::PARTITIONS, || Cursor::NEW);
+        memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, SharePartition::new);
         memory.active_partitions.reserve(limits::PARTITIONS, || ReadyLink::NONE);
         memory
@@ -111,7 +111,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Cluster<'m>, ShareSessions<'m>), Error> {
         let client = &config.client;
-        let extra_window_len = self.extras.window_len();
+        let extra_window_len = self.extras.extra_window_len();
         let spare_ranges = S * (extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE / RANGE_ROW_LEN);
         let ranges_len = |sockets: usize| {
             config
@@ -127,7 +127,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         let partitions = SharePartitions::new(self.partitions.table(invalid_slot)?, active_partitions);
         let sessions = self.sessions.table(invalid_slot)?;
         let reserved_len = if self.heap_ranges.is_some() { 0 } else { ranges_len(S) };
-        let mut layout = Layout::new(client, window_len, S, reserved_len, core.bytes)?;
+        let mut layout = ConsumerBufferLayout::new(client, window_len, S, reserved_len, core.bytes)?;
         if let Some(bytes) = &mut self.heap_ranges {
             let len = ranges_len(sessions.capacity());
             *bytes = Reserved::zeroed(len).ok_or(Resource::Memory.needs(len))?;
@@ -141,7 +141,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             config.group,
             self.cursors.table(invalid_slot)?,
             layout.records,
-            self.extras.codecs(),
+            self.extras.decompressor(),
         );
         let ranges = AcquiredRangeTable::new(layout.reserved);
         Ok((cluster, ShareSessions::new(config, partitions, sessions, ranges, fetcher)))

@@ -6,9 +6,9 @@
 use super::receipt::{LOCK_EXPIRED, Receipt, SESSION_LOST};
 use super::sessions::ShareSessions;
 use super::state::ShareConsumer;
-use crate::cluster::{Brokers, Channel, Lane, Ticket};
+use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
 use crate::error::{Error, Invalid, ProtocolError};
-use crate::fetched::{BY_ID, ConsumeError, Problem, Unreadable};
+use crate::fetched::{ConsumeError, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, PartitionError, Unreadable};
 use crate::machine::{Machine, Socket};
 use crate::time::Time;
 use core::fmt;
@@ -54,7 +54,7 @@ pub struct PieceReader<'a, 'm, F> {
 #[derive(Clone, Copy)]
 enum PieceFetchState {
     Unsent,
-    Sent(Ticket),
+    Sent(SentRequest),
     Done(Result<(), PieceFailure>),
 }
 
@@ -104,9 +104,9 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
         Some(result.map_err(|failure| match failure {
             PieceFailure::Client(error) => error.into(),
             PieceFailure::Unreadable(cause) => {
-                self.receipt.error(topics, Problem::Unreadable(cause, self.search.offset))
+                self.receipt.error(topics, PartitionError::Unreadable(cause, self.search.offset))
             }
-            PieceFailure::Empty => self.receipt.error(topics, Problem::OutOfRange),
+            PieceFailure::Empty => self.receipt.error(topics, PartitionError::OutOfRange),
         }))
     }
 }
@@ -114,8 +114,8 @@ impl<'a, 'm, F: FnMut(Piece<'_>)> PieceReader<'a, 'm, F> {
 impl<F> PieceReader<'_, '_, F> {
     /// Ends the attempt, and skips what is left of its response.
     fn abandon(&mut self) {
-        if let PieceFetchState::Sent(ticket) = self.state {
-            ticket.abandon(&mut self.consumer.brokers().links);
+        if let PieceFetchState::Sent(sent_request) = self.state {
+            sent_request.abandon(&mut self.consumer.brokers().sockets);
         }
         self.state = PieceFetchState::failed(SESSION_LOST);
     }
@@ -126,7 +126,7 @@ impl<'m, F: FnMut(Piece<'_>)> Machine<'m> for PieceReader<'_, 'm, F> {
         let wake_at = self.consumer.step(now, |brokers, sessions| {
             self.state = match self.state {
                 PieceFetchState::Unsent => self.search.send(brokers, sessions, &self.receipt),
-                PieceFetchState::Sent(ticket) => self.search.receive(brokers, sessions, ticket),
+                PieceFetchState::Sent(sent_request) => self.search.receive(brokers, sessions, sent_request),
                 done @ PieceFetchState::Done(_) => done,
             };
         });
@@ -169,11 +169,19 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
             [FetchPartition { partition, fetch_offset: self.offset, partition_max_bytes: 1, ..Default::default() }];
         let topics = [FetchTopic { topic_id, partitions: (&partitions).into(), ..Default::default() }];
         let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
-        let socket = session.connection().and_then(|connection| brokers.socket_to(connection.node, Lane::Data));
-        let channel = socket.and_then(|socket| Channel::open(&mut brokers.links, socket, API, BY_ID..=BY_ID));
+        let socket =
+            session.connection().and_then(|connection| brokers.socket_to(connection.node, ConnectionKind::Data));
+        let channel = socket.and_then(|socket| {
+            RequestSender::for_api(
+                &mut brokers.sockets,
+                socket,
+                API,
+                FIRST_FETCH_VERSION_WITH_TOPIC_IDS..=FIRST_FETCH_VERSION_WITH_TOPIC_IDS,
+            )
+        });
         let Some(channel) = channel else { return PieceFetchState::Unsent };
-        match channel.send(&mut brokers.links, &request, 0) {
-            Some(ticket) => PieceFetchState::Sent(ticket),
+        match channel.send(&mut brokers.sockets, &request, 0) {
+            Some(sent_request) => PieceFetchState::Sent(sent_request),
             None => PieceFetchState::Unsent,
         }
     }
@@ -182,23 +190,24 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
     ) -> PieceFetchState {
-        let result = ticket.poll(brokers, |brokers, arriving| {
-            let (events, codecs) = ready!(sessions.fetcher.poll_lend(&brokers.links, ticket, arriving));
+        let result = sent_request.poll_response(brokers, |brokers, arriving| {
+            let (events, codecs) =
+                ready!(sessions.fetcher.poll_lend_decoders(&brokers.sockets, sent_request, arriving));
             let events = events.ok_or(ProtocolError::Malformed(API))?;
             let mut result = Poll::Pending;
-            let window = brokers.links[ticket.socket()].connection.window();
+            let window = brokers.sockets[sent_request.socket()].connection.window();
             match codecs {
                 Some(codecs) => codecs.lend(&mut |codecs| result = self.read(events, window, Some(codecs))),
                 None => result = self.read(events, window, None),
             }
             let result = ready!(result);
-            ticket.throttle(brokers, self.throttle_time_ms);
+            sent_request.apply_throttle(brokers, self.throttle_time_ms);
             Poll::Ready(Ok(result))
         });
         match result {
-            Poll::Pending => PieceFetchState::Sent(ticket),
+            Poll::Pending => PieceFetchState::Sent(sent_request),
             Poll::Ready(Ok(Err(PieceFailure::Empty))) if self.throttle_time_ms > 0 => PieceFetchState::Unsent,
             Poll::Ready(Ok(result)) => PieceFetchState::Done(result),
             // The session ends with its connection.
@@ -242,7 +251,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
                 Ok(Next::Records(Err(error))) => break PieceFailure::Unreadable(Unreadable::Batch(*error)),
                 Ok(Next::End) => break PieceFailure::Empty,
                 Ok(_) => {}
-                Err(error) => break PieceFailure::Client(Error::reading(API, error)),
+                Err(error) => break PieceFailure::Client(Error::from_read_error(API, error)),
             }
             if let Some(code) = code.filter(|code| *code != ErrorCode::NONE) {
                 break PieceFailure::Client(Error::Broker(API, code));

@@ -1,9 +1,9 @@
 //! The receipt with which the application acknowledges a record, and the result that it gets back.
 
 use super::ranges::AcquiredRange;
-use crate::cluster::Topics;
+use crate::cluster::TopicCache;
 use crate::error::{Error, ProtocolError};
-use crate::fetched::{ConsumeError, Problem};
+use crate::fetched::{ConsumeError, PartitionError};
 use crate::slot::{PartitionSlot, TopicSlot};
 use core::ops::RangeInclusive;
 use kafka_view::share::AcknowledgeType;
@@ -39,7 +39,12 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    pub(super) fn new(topics: &Topics<'_>, slot: PartitionSlot, session_generation: u32, range: AcquiredRange) -> Self {
+    pub(super) fn new(
+        topics: &TopicCache<'_>,
+        slot: PartitionSlot,
+        session_generation: u32,
+        range: AcquiredRange,
+    ) -> Self {
         let metadata = &topics[slot];
         Receipt {
             slot,
@@ -75,13 +80,13 @@ impl Receipt {
     }
 
     /// The name of the topic. It is empty if the receipt comes from another consumer, which has more topics.
-    pub(super) fn topic<'t>(&self, topics: &'t Topics<'_>) -> &'t str {
+    pub(super) fn topic<'t>(&self, topics: &'t TopicCache<'_>) -> &'t str {
         topics.checked_name(self.topic)
     }
 
     /// The error for a problem at the receipt's first offset.
-    pub(super) fn error(&self, topics: &Topics<'_>, problem: Problem) -> ConsumeError {
-        problem.of(topics, self.topic, self.partition, self.first_offset)
+    pub(super) fn error(&self, topics: &TopicCache<'_>, problem: PartitionError) -> ConsumeError {
+        problem.as_consume_error_by_index(topics, self.topic, self.partition, self.first_offset)
     }
 }
 

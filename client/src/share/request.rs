@@ -11,8 +11,8 @@ use super::locks::LockState;
 use super::next_request;
 use super::session::{IdlePollState, ShareRequestKind};
 use super::sessions::ShareSessions;
-use crate::cluster::{Brokers, Channel, Lane, Ticket};
-use crate::fetched::{FETCH_PARTITION_LEN, Limits, REQUEST_LEN, Selection, signed};
+use crate::cluster::{Brokers, ConnectionKind, RequestSender, SentRequest};
+use crate::fetched::{FETCH_PARTITION_LEN, FetchLimits, PartitionSelection, REQUEST_OVERHEAD_LEN, saturating_i32};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use kafka_view::messages::share_acknowledge::{AcknowledgePartition, AcknowledgeTopic, ShareAcknowledgeRequest};
 use kafka_view::messages::share_fetch::{
@@ -28,7 +28,8 @@ const ACK_RANGE_LEN: usize = 19;
 const ACK_RESULT_LEN: usize = 160;
 
 /// The bytes of a request with the full queue of one partition, which cannot be split, without client ID and group.
-pub(super) const MIN_REQUEST_LEN: usize = REQUEST_LEN + SHARE_FETCH_PARTITION_LEN + MAX_ACK_RANGES * ACK_RANGE_LEN;
+pub(super) const MIN_REQUEST_LEN: usize =
+    REQUEST_OVERHEAD_LEN + SHARE_FETCH_PARTITION_LEN + MAX_ACK_RANGES * ACK_RANGE_LEN;
 
 /// Sends the request that the session on a socket needs, if it needs one and has none in flight.
 pub(super) fn send_next<'m>(
@@ -40,14 +41,14 @@ pub(super) fn send_next<'m>(
 ) {
     let session = &sessions.sockets[socket];
     if session.idle_poll().is_some() && (app.is_closing() || has_updates_for_broker(brokers, sessions, socket)) {
-        brokers.links.interrupt(socket);
+        brokers.sockets.interrupt_idle_poll(socket);
     }
     let Some(connection) = session.connection() else { return };
     if session.request().is_some() {
         return;
     }
     let Some(kind) = next_request::choose(brokers, sessions, app, socket) else { return };
-    if brokers.socket_to(connection.node, Lane::Data).is_some() {
+    if brokers.socket_to(connection.node, ConnectionKind::Data).is_some() {
         ShareRequestSender { brokers, sessions, app, member_id, socket }.send(kind);
     }
 }
@@ -72,23 +73,25 @@ impl ShareRequestSender<'_, '_> {
         if idle_wait_ms.is_some() {
             kind = ShareRequestKind::IdlePoll(IdlePollState::Sent);
         }
-        let ticket = match kind {
+        let sent_request = match kind {
             ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
                 self.send_share_fetch(&selection, idle_wait_ms)
             }
             ShareRequestKind::Acknowledge | ShareRequestKind::Close => self.send_share_acknowledge(&selection, kind),
             ShareRequestKind::Refetch => self.send_refetch(&selection),
         };
-        if let Some(ticket) = ticket {
-            self.sessions.sockets[self.socket].on_request_sent(ticket, kind);
+        if let Some(sent_request) = sent_request {
+            self.sessions.sockets[self.socket].on_request_sent(sent_request, kind);
         }
     }
 
     /// The partitions that a request has to name, as far as they fit into it.
-    fn select_partitions(&self, kind: ShareRequestKind) -> Selection {
+    fn select_partitions(&self, kind: ShareRequestKind) -> PartitionSelection {
         let candidates = self.sessions.partitions.active_slots();
-        let budget = self.sessions.fetcher.budget();
-        Selection::among(&self.brokers.topics, candidates, budget, &|slot| self.partition_len(kind, slot))
+        let budget = self.sessions.fetcher.topics_budget();
+        PartitionSelection::from_candidates(&self.brokers.topics, candidates, budget, &|slot| {
+            self.partition_len(kind, slot)
+        })
     }
 
     /// The bytes to reserve for a partition in a request, or 0 if the request does not name the partition.
@@ -114,7 +117,7 @@ impl ShareRequestSender<'_, '_> {
     }
 
     /// What to send if a ShareFetch has room for only `selection` of the partitions that it has to name.
-    fn replacement_for_partial_fetch(&self, selection: &Selection) -> ShareRequestKind {
+    fn replacement_for_partial_fetch(&self, selection: &PartitionSelection) -> ShareRequestKind {
         let mut kind = ShareRequestKind::Acquire;
         for slot in self.sessions.partitions.active_slots() {
             let partition = &self.sessions.partitions[slot];
@@ -141,13 +144,13 @@ impl ShareRequestSender<'_, '_> {
 
     /// The byte limit of a response that should fit into the record buffer.
     fn max_buffered_bytes(&self) -> u32 {
-        max_buffered_bytes(self.sessions.max_response_bytes(), self.sessions.fetcher.field.buffer.capacity())
+        max_buffered_bytes(self.sessions.max_response_bytes(), self.sessions.fetcher.reader.buffer.capacity())
     }
 
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
         // A broker sends a whole batch, which the link may never carry. Each attempt uses up a delivery of its records.
-        if self.sessions.allowance.keeps_breaking() {
+        if self.sessions.allowance.is_breaking_repeatedly() {
             return AcquisitionLimits::strict(1, self.max_buffered_bytes());
         }
         self.sessions.first_socket_to_acquire = self.socket.index() + 1;
@@ -156,14 +159,14 @@ impl ShareRequestSender<'_, '_> {
             sessions: self.sessions.open_count(),
             max_records: self.sessions.config().strict_record_limit(),
             free_ranges: self.sessions.free_range_rows(self.socket).len(),
-            buffer_len: self.sessions.fetcher.field.buffer.capacity(),
+            buffer_len: self.sessions.fetcher.reader.buffer.capacity(),
             max_response_bytes: self.sessions.max_response_bytes(),
         };
         self.app.sizer.next_limits(&mut self.app.job_time, &budget)
     }
 
     /// Notes that a ShareFetch adds or removes the selected partitions, and carries their acknowledgements.
-    fn mark_share_fetch_as_sent(&mut self, selection: &Selection) {
+    fn mark_share_fetch_as_sent(&mut self, selection: &PartitionSelection) {
         let mut adds_partitions = false;
         for &slot in selection.slots() {
             let should_be_in_session = self.sessions.should_be_in_broker_session(self.brokers, slot);
@@ -177,8 +180,8 @@ impl ShareRequestSender<'_, '_> {
 
     /// Acquires records, or sends an idle poll for `idle_wait_ms`. It also acknowledges, and updates the session's partitions.
     #[inline(never)]
-    fn send_share_fetch(&mut self, selection: &Selection, idle_wait_ms: Option<u32>) -> Option<Ticket> {
-        let channel = Channel::open(&mut self.brokers.links, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
+    fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
+        let channel = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
         let is_idle_poll = idle_wait_ms.is_some();
         let limits = if is_idle_poll {
             AcquisitionLimits::strict(1, self.max_buffered_bytes())
@@ -194,9 +197,9 @@ impl ShareRequestSender<'_, '_> {
         // Each partition has its own topic entry, because two partitions of a recreated topic can differ in their topic ID.
         let metadata = &self.brokers.topics;
         let partitions = &self.sessions.partitions;
-        let mut partition_entries = Selection::room::<FetchPartition<'_>>();
-        let mut topic_entries = Selection::room::<FetchTopic<'_>>();
-        let topics = selection.singly(
+        let mut partition_entries = PartitionSelection::entry_array::<FetchPartition<'_>>();
+        let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
+        let topics = selection.build_topic_per_partition(
             (&mut partition_entries, &mut topic_entries),
             |entry, slot| {
                 entry.partition_index = metadata[slot].index;
@@ -209,12 +212,13 @@ impl ShareRequestSender<'_, '_> {
         );
 
         let is_removed = |slot| !partitions[slot].is_in_broker_session() && selection.slots().contains(&slot);
-        let budget = self.sessions.fetcher.budget();
-        let removed =
-            Selection::among(metadata, partitions.active_slots(), budget, &|slot| usize::from(is_removed(slot)));
-        let mut forgotten_indexes = Selection::room::<i32>();
-        let mut forgotten_entries = Selection::room::<ForgottenTopic<'_>>();
-        let forgotten_topics = removed.singly(
+        let budget = self.sessions.fetcher.topics_budget();
+        let removed = PartitionSelection::from_candidates(metadata, partitions.active_slots(), budget, &|slot| {
+            usize::from(is_removed(slot))
+        });
+        let mut forgotten_indexes = PartitionSelection::entry_array::<i32>();
+        let mut forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
+        let forgotten_topics = removed.build_topic_per_partition(
             (&mut forgotten_indexes, &mut forgotten_entries),
             |index, slot| *index = metadata[slot].index,
             |entry, slot, only_partition| {
@@ -230,27 +234,27 @@ impl ShareRequestSender<'_, '_> {
             group_id: Some(config.group.into()),
             member_id: Some(self.member_id),
             share_session_epoch,
-            max_wait_ms: signed(idle_wait_ms.unwrap_or(max_wait_ms)),
+            max_wait_ms: saturating_i32(idle_wait_ms.unwrap_or(max_wait_ms)),
             min_bytes: 1,
-            max_bytes: signed(limits.bytes),
-            max_records: if is_idle_poll { NO_RECORDS } else { signed(limits.records) },
-            batch_size: signed(limits.records),
+            max_bytes: saturating_i32(limits.bytes),
+            max_records: if is_idle_poll { NO_RECORDS } else { saturating_i32(limits.records) },
+            batch_size: saturating_i32(limits.records),
             share_acquire_mode: limits.mode.0,
             topics: topics.into(),
             forgotten_topics_data: forgotten_topics.into(),
             ..Default::default()
         };
-        let ticket = channel.send(&mut self.brokers.links, &request, max_wait_ms)?;
+        let sent_request = channel.send(&mut self.brokers.sockets, &request, max_wait_ms)?;
         if is_idle_poll {
-            ticket.mark_idle(&mut self.brokers.links);
+            sent_request.mark_as_idle_poll(&mut self.brokers.sockets);
         }
-        Some(ticket)
+        Some(sent_request)
     }
 
     /// Notes that a ShareAcknowledge carries the acknowledgements of the selected partitions. A partition without any was
     /// selected to renew the locks of its unread records. Returns whether the request renews a lock.
-    fn mark_share_acknowledge_as_sent(&mut self, selection: &Selection) -> bool {
-        let renewed_until = self.brokers.context.after(self.sessions.lock_ms());
+    fn mark_share_acknowledge_as_sent(&mut self, selection: &PartitionSelection) -> bool {
+        let renewed_until = self.brokers.context.time_after_ms(self.sessions.lock_ms());
         let mut has_renewal = false;
         for &slot in selection.slots() {
             let partition = &mut self.sessions.partitions[slot];
@@ -272,15 +276,19 @@ impl ShareRequestSender<'_, '_> {
 
     /// Acknowledges, renews the locks of unread records, or closes the session.
     #[inline(never)]
-    fn send_share_acknowledge(&mut self, selection: &Selection, kind: ShareRequestKind) -> Option<Ticket> {
-        let channel = Channel::open(&mut self.brokers.links, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;
+    fn send_share_acknowledge(
+        &mut self,
+        selection: &PartitionSelection,
+        kind: ShareRequestKind,
+    ) -> Option<SentRequest> {
+        let channel = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;
         let is_renew_ack = self.mark_share_acknowledge_as_sent(selection);
         let epoch = self.sessions.sockets[self.socket].next_epoch(self.brokers.context.now());
         let metadata = &self.brokers.topics;
         let partitions = &self.sessions.partitions;
-        let mut partition_entries = Selection::room::<AcknowledgePartition<'_>>();
-        let mut topic_entries = Selection::room::<AcknowledgeTopic<'_>>();
-        let topics = selection.singly(
+        let mut partition_entries = PartitionSelection::entry_array::<AcknowledgePartition<'_>>();
+        let mut topic_entries = PartitionSelection::entry_array::<AcknowledgeTopic<'_>>();
+        let topics = selection.build_topic_per_partition(
             (&mut partition_entries, &mut topic_entries),
             |entry, slot| {
                 entry.partition_index = metadata[slot].index;
@@ -299,13 +307,13 @@ impl ShareRequestSender<'_, '_> {
             topics: topics.into(),
             ..Default::default()
         };
-        channel.send(&mut self.brokers.links, &request, 0)
+        channel.send(&mut self.brokers.sockets, &request, 0)
     }
 
     /// Fetches acquired records that did not fit into the record buffer.
-    fn send_refetch(&mut self, selection: &Selection) -> Option<Ticket> {
+    fn send_refetch(&mut self, selection: &PartitionSelection) -> Option<SentRequest> {
         self.app.sizer.on_buffer_overflow();
-        let limits = Limits {
+        let limits = FetchLimits {
             max_wait_ms: self.sessions.config().max_wait_ms,
             idle_wait_ms: None,
             min_bytes: 1,

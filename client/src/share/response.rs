@@ -9,7 +9,7 @@ use super::receipt::{MALFORMED, SESSION_LOST, error_code_to_result};
 use super::session::ShareRequestKind;
 use super::sessions::ShareSessions;
 use super::share_fetch_reader::{RESPONSES_PER_LOCK, ShareFetchReader};
-use crate::cluster::{Brokers, Refusal, Ticket};
+use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::error::Error;
 use crate::slot::SocketSlot;
 use core::task::Poll;
@@ -25,18 +25,20 @@ pub(super) fn receive(
     app: &ApplicationState,
     socket: SocketSlot,
 ) {
-    let Some((ticket, kind)) = sessions.sockets[socket].request() else { return };
-    let response_len = ticket.response_len(&brokers.links);
+    let Some((sent_request, kind)) = sessions.sockets[socket].request() else { return };
+    let response_len = sent_request.response_len(&brokers.sockets);
     let is_idle_poll = matches!(kind, ShareRequestKind::IdlePoll(_));
     if is_idle_poll && response_len.is_none() {
         idle_poll::on_no_response(brokers, sessions, socket);
     }
     let polled = match kind {
         ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
-            reader.poll_response(brokers, sessions, app, ticket)
+            reader.poll_response(brokers, sessions, app, sent_request)
         }
-        ShareRequestKind::Acknowledge | ShareRequestKind::Close => poll_share_acknowledge(brokers, sessions, ticket),
-        ShareRequestKind::Refetch => return receive_refetch(brokers, sessions, ticket),
+        ShareRequestKind::Acknowledge | ShareRequestKind::Close => {
+            poll_share_acknowledge(brokers, sessions, sent_request)
+        }
+        ShareRequestKind::Refetch => return receive_refetch(brokers, sessions, sent_request),
     };
     let Poll::Ready(mut outcome) = polled else { return };
 
@@ -47,15 +49,16 @@ pub(super) fn receive(
         update_response_limit(sessions, socket, outcome, acquired_len, brokers.context.now());
     }
     if let Some(code) = outcome.ok().filter(|code| !code.is_ok()) {
-        Refusal::new(ApiKey::SHARE_FETCH, code).report(brokers, socket);
-        brokers.refresh(); // a topic may have been deleted
+        BrokerError::new(ApiKey::SHARE_FETCH, code).report(brokers, socket);
+        brokers.request_metadata_refresh(); // a topic may have been deleted
     }
     // A response may break off among the ranges of a partition.
-    let unfinished = sessions.partitions.active_slots().find(|slot| sessions.fetcher.cursors[*slot].waits_for(socket));
+    let unfinished =
+        sessions.partitions.active_slots().find(|slot| sessions.fetcher.cursors[*slot].is_awaiting_response_on(socket));
     if let Some(slot) = unfinished {
         reader.finish_partition(sessions, slot);
     }
-    sessions.fetcher.release(brokers, ticket);
+    sessions.fetcher.release_buffer(brokers, sent_request);
     match outcome.and_then(error_code_to_result) {
         Err(error) => sessions.end_session(&mut brokers.context, socket, error),
         Ok(()) if kind == ShareRequestKind::Close => sessions.end_session(&mut brokers.context, socket, SESSION_LOST),
@@ -92,10 +95,10 @@ fn update_response_limit(
 ) {
     let sent_at = sessions.sockets[socket].sent_at();
     match (outcome, acquired_len) {
-        (Err(_), _) => sessions.allowance.lost(sent_at, now),
+        (Err(_), _) => sessions.allowance.on_request_lost(sent_at, now),
         (Ok(ErrorCode::NONE), Some(len)) => {
             let target_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
-            sessions.allowance.answered(len, sent_at, now, target_ms);
+            sessions.allowance.on_response(len, sent_at, now, target_ms);
         }
         _ => {}
     }
@@ -105,13 +108,17 @@ fn update_response_limit(
 fn poll_share_acknowledge(
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
-    ticket: Ticket,
+    sent_request: SentRequest,
 ) -> Poll<Result<ErrorCode, Error>> {
-    ticket.poll_whole::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, known| {
         for topic in response.responses {
             for partition in topic.partitions {
-                let slot =
-                    sessions.find_partition(known.topics, ticket.socket(), &topic.topic_id, partition.partition_index);
+                let slot = sessions.find_partition(
+                    known.topics,
+                    sent_request.socket(),
+                    &topic.topic_id,
+                    partition.partition_index,
+                );
                 if let Some(slot) = slot {
                     sessions.on_ack_result(slot, error_code_to_result(partition.error_code));
                 }
@@ -123,19 +130,19 @@ fn poll_share_acknowledge(
 
 /// Reads a Fetch response. If it has no records, as under a quota that never admits the batch, its partitions back off so
 /// that the other partitions can continue.
-fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, ticket: Ticket) {
+fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, sent_request: SentRequest) {
     let can_wait_for_room = false;
-    let polled = sessions.fetcher.poll_fetch(brokers, ticket, None, can_wait_for_room);
+    let polled = sessions.fetcher.poll_fetch(brokers, sent_request, None, can_wait_for_room);
     if polled.is_pending() {
         return;
     }
-    sessions.sockets[ticket.socket()].on_request_finished();
+    sessions.sockets[sent_request.socket()].on_request_finished();
     if sessions.fetcher.has_fetched_records() {
         return;
     }
-    let retry_at = brokers.context.after(sessions.config().client.max_backoff_ms);
+    let retry_at = brokers.context.time_after_ms(sessions.config().client.max_backoff_ms);
     for slot in sessions.partitions.active_slots() {
-        if sessions.partitions[slot].is_attached_to(ticket.socket()) && sessions.should_refetch(brokers, slot) {
+        if sessions.partitions[slot].is_attached_to(sent_request.socket()) && sessions.should_refetch(brokers, slot) {
             sessions.fetcher.cursors[slot].backoff.pause_until(retry_at);
             brokers.context.wake_at(retry_at);
         }
@@ -147,7 +154,7 @@ fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, s
     let session = &mut sessions.sockets[socket];
     // If the socket went to another broker now, each new session would start with the same partitions.
     if session.request_kind() == Some(ShareRequestKind::Acquire) && session.has_more_partitions_to_add {
-        brokers.links[socket].extend_turn(brokers.context.now());
+        brokers.sockets[socket].extend_turn(brokers.context.now());
     }
     session.on_request_finished();
     let mut active = sessions.partitions.active_cursor();
@@ -159,10 +166,10 @@ fn finish_request(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, s
         partition.on_ack_result(Err(MALFORMED)); // has an effect only if the response has left out the partition's result
         if let Some(Err(error)) = partition.acks.result() {
             warn_if!(
-                brokers.take_warning(socket, error),
+                brokers.admit_broker_warning(socket, error),
                 "{}: acknowledgements for {}: {}",
-                brokers.describe(socket),
-                brokers.topics.describe(slot),
+                brokers.peer_name(socket),
+                brokers.topics.partition_name(slot),
                 error
             );
         }

@@ -2,7 +2,7 @@
 //!
 //! A session has at most one request in flight, and each request has the next epoch. The session ends with its connection.
 
-use crate::cluster::Ticket;
+use crate::cluster::SentRequest;
 
 /// The client's side of the share session with one broker.
 #[derive(Clone, Copy)]
@@ -11,7 +11,7 @@ pub(super) struct ShareSession {
     connection: Option<SessionConnection>,
     /// The epoch of the next request.
     epoch: i32,
-    request: Option<(Ticket, ShareRequestKind)>,
+    request: Option<(SentRequest, ShareRequestKind)>,
     can_renew: bool,
     /// Whether another broker was waiting for the socket when records were last acquired.
     pub is_socket_contended: bool,
@@ -103,7 +103,7 @@ impl ShareSession {
     }
 
     /// The request in flight.
-    pub fn request(&self) -> Option<(Ticket, ShareRequestKind)> {
+    pub fn request(&self) -> Option<(SentRequest, ShareRequestKind)> {
         self.request
     }
 
@@ -111,13 +111,13 @@ impl ShareSession {
         self.request.map(|(_, kind)| kind)
     }
 
-    pub fn on_request_sent(&mut self, ticket: Ticket, kind: ShareRequestKind) {
+    pub fn on_request_sent(&mut self, sent_request: SentRequest, kind: ShareRequestKind) {
         debug_assert!(self.request.is_none() && self.is_open(), "a session has one request at a time");
-        self.request = Some((ticket, kind));
+        self.request = Some((sent_request, kind));
     }
 
     pub fn set_request_kind(&mut self, kind: ShareRequestKind) {
-        self.request = self.request.map(|(ticket, _)| (ticket, kind));
+        self.request = self.request.map(|(sent_request, _)| (sent_request, kind));
     }
 
     /// The state of the request in flight, if that request is an idle poll.

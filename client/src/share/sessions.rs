@@ -11,9 +11,9 @@ use super::partitions::SharePartitions;
 use super::ranges::{AcquiredRange, AcquiredRangeTable, RangeRows};
 use super::receipt::{Receipt, SESSION_LOST};
 use super::session::{SessionConnection, ShareRequestKind, ShareSession};
-use crate::cluster::{Brokers, Context, Lane, Topics};
+use crate::cluster::{Brokers, ConnectionKind, Context, TopicCache};
 use crate::error::{Error, Resource};
-use crate::fetched::{Allowance, Fetcher};
+use crate::fetched::{Fetcher, LinkFetchSizer};
 use crate::slot::{PartitionSlot, SocketSlot, Table, TopicSlot};
 use kafka_view::Uuid;
 use kafka_view::messages::share_group_heartbeat::AssignmentView;
@@ -31,7 +31,7 @@ pub(super) struct ShareSessions<'m> {
     are_idle_polls_disabled: bool,
     /// The index of the socket that may acquire first, so that brokers take turns. It follows the one that acquired last.
     pub first_socket_to_acquire: usize,
-    pub allowance: Allowance,
+    pub allowance: LinkFetchSizer,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -51,7 +51,7 @@ impl<'m> ShareSessions<'m> {
             lock_ms: 0,
             are_idle_polls_disabled: false,
             first_socket_to_acquire: 0,
-            allowance: Allowance::NEW,
+            allowance: LinkFetchSizer::NEW,
             fetcher,
         }
     }
@@ -71,16 +71,16 @@ impl<'m> ShareSessions<'m> {
 
     /// The most bytes that the settings and the link allow for one response.
     pub fn max_response_bytes(&self) -> u32 {
-        self.config.max_bytes.min(self.allowance.limit(self.fetcher.field.batch_len()))
+        self.config.max_bytes.min(self.allowance.limit(self.fetcher.reader.latest_batch_len()))
     }
 
     pub fn has_buffered_records(&mut self) -> bool {
-        self.fetcher.field.buffer.front().is_some()
+        self.fetcher.reader.buffer.front().is_some()
     }
 
     /// Whether the first buffered record can be handed over. That needs the acquired offsets, which follow the records.
     pub fn has_record_to_hand_over(&mut self) -> bool {
-        self.fetcher.field.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_waiting())
+        self.fetcher.reader.buffer.front().is_some_and(|slot| !self.fetcher.cursors[slot].is_awaiting_response())
     }
 }
 
@@ -116,7 +116,7 @@ impl ShareSessions<'_> {
                 None => !partition.is_assigned(),
             };
             let is_idle =
-                is_in_right_session && partition.is_idle() && fetcher.cursors[slot].is_free(brokers.context.now());
+                is_in_right_session && partition.is_idle() && fetcher.cursors[slot].can_fetch(brokers.context.now());
             if !is_idle {
                 return true;
             }
@@ -148,12 +148,12 @@ impl ShareSessions<'_> {
     }
 
     /// Marks the assigned partitions. Returns `false` if some have to wait for metadata, or for the slots of revoked ones.
-    pub fn assign(&mut self, topics: &mut Topics<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
+    pub fn assign(&mut self, topics: &mut TopicCache<'_>, assignment: &AssignmentView<'_>) -> Result<bool, Error> {
         let mut count = 0;
         let mut is_complete = true;
         self.revoke_all();
         for assigned in assignment.topic_partitions {
-            let topic = topics.find_id(assigned.topic_id);
+            let topic = topics.find_by_id(assigned.topic_id);
             for index in assigned.partitions {
                 count += 1;
                 match topic.and_then(|topic| self.find_or_add_slot(topics, topic, index)) {
@@ -169,9 +169,9 @@ impl ShareSessions<'_> {
     }
 
     /// Finds the slot of a partition, or adds one, or reuses a revoked partition's slot.
-    fn find_or_add_slot(&mut self, topics: &mut Topics<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
+    fn find_or_add_slot(&mut self, topics: &mut TopicCache<'_>, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
         if let Ok(slot) = topics.add_partition(topic, index) {
-            self.partitions.set_len(topics.partition_len());
+            self.partitions.set_len(topics.partition_slot_count());
             return Some(slot);
         }
         if index < 0 {
@@ -188,7 +188,7 @@ impl ShareSessions<'_> {
     /// Finds a partition of the session on a socket.
     pub fn find_partition(
         &self,
-        topics: &Topics<'_>,
+        topics: &TopicCache<'_>,
         socket: SocketSlot,
         topic_id: &Uuid,
         index: i32,
@@ -197,7 +197,7 @@ impl ShareSessions<'_> {
             let partition = &self.partitions[*slot];
             topics[*slot].index == index && partition.is_attached_to(socket) && partition.topic_id() == *topic_id
         };
-        let from_metadata = topics.find_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
+        let from_metadata = topics.find_by_id(*topic_id).and_then(|topic| topics.find_partition(topic, index));
         // The metadata may have another ID for the topic by now.
         from_metadata.filter(is_match).or_else(|| self.partitions.all_slots().find(is_match))
     }
@@ -208,7 +208,7 @@ impl ShareSessions<'_> {
     }
 
     /// Whether the partition's session is with its leader, and the topic has not been recreated.
-    pub fn is_attached_to_leader(&self, topics: &Topics<'_>, slot: PartitionSlot) -> bool {
+    pub fn is_attached_to_leader(&self, topics: &TopicCache<'_>, slot: PartitionSlot) -> bool {
         is_attached_to_leader(topics, &self.sockets, slot, &self.partitions[slot])
     }
 
@@ -262,7 +262,7 @@ impl ShareSessions<'_> {
             !partition.is_in_broker_session() && partition.acks.is_flushed() && session.request().is_none();
         if !is_needed && can_detach {
             partition.detach();
-            brokers.context.wake();
+            brokers.context.wake_now();
         }
     }
 
@@ -272,8 +272,8 @@ impl ShareSessions<'_> {
             return;
         }
         let metadata = brokers.topics[slot];
-        let Some(socket) = brokers.socket_to(metadata.leader, Lane::Data) else { return };
-        let generation = brokers.links[socket].connection.generation();
+        let Some(socket) = brokers.socket_to(metadata.leader, ConnectionKind::Data) else { return };
+        let generation = brokers.sockets[socket].connection.generation();
         self.sockets[socket].open(SessionConnection { node: metadata.leader, generation });
         self.partitions[slot].attach(socket, brokers.topics.id(metadata.topic));
     }
@@ -295,7 +295,7 @@ impl ShareSessions<'_> {
     pub fn should_refetch(&self, brokers: &Brokers<'_>, slot: PartitionSlot) -> bool {
         let cursor = &self.fetcher.cursors[slot];
         self.first_unread_range(slot).is_some_and(|range| range.first == cursor.position().offset)
-            && cursor.is_free(brokers.context.now())
+            && cursor.can_fetch(brokers.context.now())
             && self.is_attached_to_leader(&brokers.topics, slot)
     }
 
@@ -304,7 +304,7 @@ impl ShareSessions<'_> {
         let partition = &self.partitions[slot];
         let Some(range) = self.first_unread_range(slot) else { return };
         let Some(socket) = partition.socket() else { return };
-        if !partition.locks.should_check_expiry() || self.fetcher.cursors[slot].is_waiting() {
+        if !partition.locks.should_check_expiry() || self.fetcher.cursors[slot].is_awaiting_response() {
             return;
         }
         let expires_at = partition.locks.expires_at();
@@ -377,8 +377,8 @@ impl ShareSessions<'_> {
         if session.request().is_some() {
             return;
         }
-        let is_connected = brokers.links.to_node(connection.node, Lane::Data) == Some(socket)
-            && brokers.links[socket].connection.generation() == connection.generation;
+        let is_connected = brokers.sockets.find_open_to_node(connection.node, ConnectionKind::Data) == Some(socket)
+            && brokers.sockets[socket].connection.generation() == connection.generation;
         let has_nothing_to_close = app.is_closing() && !session.has_sent_request();
         if !is_connected || has_nothing_to_close {
             self.end_session(&mut brokers.context, socket, SESSION_LOST);
@@ -396,7 +396,7 @@ impl ShareSessions<'_> {
                 partition.on_ack_result(Err(cause));
                 partition.detach();
                 context.back_off(&mut self.fetcher.cursors[slot].backoff);
-                context.wake();
+                context.wake_now();
             }
         }
     }
@@ -404,19 +404,20 @@ impl ShareSessions<'_> {
     /// Keeps the connection on a socket open, and the socket with its broker, while the session has locked records.
     pub fn keep_connection_while_locked(&self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         let has_locked_records = self.has_locked_records(socket, brokers.context.now());
-        let link = &mut brokers.links[socket];
+        let link = &mut brokers.sockets[socket];
         if has_locked_records {
             let receipts_expire_at = self.sockets[socket].receipts_expire_at();
             for partition in self.active_partitions_on(socket) {
                 link.connection.keep_open_until(receipts_expire_at.max(partition.locks.expires_at()));
             }
         }
-        link.pin(has_locked_records);
+        link.set_pinned(has_locked_records);
     }
 
     /// Whether the next job has to wait, because it would delay a session's renewal or the acknowledgements of earlier jobs.
     pub fn should_delay_next_job(&self, brokers: &Brokers<'_>, app: &ApplicationState, socket: SocketSlot) -> bool {
-        let mut has_unsent = self.sockets[socket].request().is_some() && brokers.links[socket].connection.is_writing();
+        let mut has_unsent =
+            self.sockets[socket].request().is_some() && brokers.sockets[socket].connection.is_writing();
         for partition in self.active_partitions_on(socket) {
             if partition.locks.is_awaiting_renewal() {
                 return true;
@@ -428,7 +429,7 @@ impl ShareSessions<'_> {
 }
 
 fn is_attached_to_leader(
-    topics: &Topics<'_>,
+    topics: &TopicCache<'_>,
     sockets: &Table<'_, SocketSlot, ShareSession>,
     slot: PartitionSlot,
     partition: &SharePartition,
@@ -445,7 +446,7 @@ mod tests {
     use super::super::locks::{AcquisitionLocks, LockState};
     use super::super::memory::Memory;
     use super::*;
-    use crate::cluster::Coverage;
+    use crate::cluster::PartitionScope;
     use kafka_view::share::AcknowledgeType;
 
     const SOCKET: SocketSlot = SocketSlot::FIRST;
@@ -455,7 +456,7 @@ mod tests {
         let config = ShareConfig::new("bootstrap", "group", &["t"]);
         let mut memory = Memory::<_>::new(std::vec![0; config.memory_len(2, 1000)]);
         let (mut cluster, mut sessions) = memory.divide(&config, [0; 32]).unwrap();
-        let topic = cluster.brokers.topics.add("t", Coverage::Chosen).unwrap();
+        let topic = cluster.brokers.topics.add("t", PartitionScope::Selected).unwrap();
         let slot = sessions.find_or_add_slot(&mut cluster.brokers.topics, topic, 0).unwrap();
         sessions.activate(slot);
         sessions.set_lock_ms(1000);

@@ -11,10 +11,10 @@ use super::ranges::{AcquiredRange, RangeRows};
 use super::receipt::{MALFORMED, error_code_to_result};
 use super::sessions::ShareSessions;
 use super::slow_response::SlowResponseDetector;
-use crate::cluster::{Arriving, Backoff, Brokers, Refusal, Ticket};
+use crate::cluster::{ArrivingResponse, Backoff, BrokerError, Brokers, SentRequest};
 use crate::connection::response_events;
 use crate::error::{Error, Resource};
-use crate::fetched::{INITIAL_LEN, Position};
+use crate::fetched::{FetchPosition, INITIAL_FETCH_LEN};
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
@@ -82,16 +82,16 @@ impl ShareFetchReader {
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
         app: &ApplicationState,
-        ticket: Ticket,
+        sent_request: SentRequest,
     ) -> Poll<Result<ErrorCode, Error>> {
-        let socket = ticket.socket();
-        ticket.poll(brokers, |brokers, arriving| {
+        let socket = sent_request.socket();
+        sent_request.poll_response(brokers, |brokers, arriving| {
             ready!(poll_room_for_whole_batches(brokers, sessions, app, socket));
-            let is_new_response = ready!(sessions.fetcher.poll_claim(&brokers.links, ticket));
+            let is_new_response = ready!(sessions.fetcher.poll_claim_buffer(&brokers.sockets, sent_request));
             if is_new_response {
                 self.start_response(brokers, sessions, socket, arriving);
             }
-            let result = self.read_events(brokers, sessions, ticket);
+            let result = self.read_events(brokers, sessions, sent_request);
             if result.is_pending() {
                 self.check_transfer_rate(brokers, sessions, app, socket, arriving)?;
             }
@@ -104,7 +104,7 @@ impl ShareFetchReader {
         brokers: &Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
         socket: SocketSlot,
-        arriving: Arriving,
+        arriving: ArrivingResponse,
     ) {
         sessions.sockets[socket].is_awaiting_whole_batches = false;
         self.summary = ShareFetchSummary::EMPTY;
@@ -120,14 +120,14 @@ impl ShareFetchReader {
         sessions: &ShareSessions<'_>,
         app: &ApplicationState,
         socket: SocketSlot,
-        arriving: Arriving,
+        arriving: ArrivingResponse,
     ) -> Result<(), Error> {
         let period_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
-        let smallest_response_len = sessions.fetcher.field.batch_len().max(INITIAL_LEN) as usize;
+        let smallest_response_len = sessions.fetcher.reader.latest_batch_len().max(INITIAL_FETCH_LEN) as usize;
         if arriving.len / 2 <= smallest_response_len || period_ms == 0 {
             return Ok(());
         }
-        let unread_len = brokers.links[socket].connection.unread_len();
+        let unread_len = brokers.sockets[socket].connection.unread_response_len();
         let now = brokers.context.now();
         let is_too_slow =
             self.slow_response.check_too_slow(&app.job_time, unread_len, now, period_ms, self.locked_until);
@@ -138,32 +138,32 @@ impl ShareFetchReader {
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
-        ticket: Ticket,
+        sent_request: SentRequest,
     ) -> Poll<Result<ErrorCode, Error>> {
-        let socket = ticket.socket();
+        let socket = sent_request.socket();
         let can_wait_for_room = false;
         loop {
-            ready!(sessions.fetcher.poll_records(&mut brokers.links, socket, None, can_wait_for_room));
-            let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.links[socket].connection.window());
+            ready!(sessions.fetcher.poll_records(&mut brokers.sockets, socket, None, can_wait_for_room));
+            let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.sockets[socket].connection.window());
             let (event, records_len) = match &next {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),
                 Ok((Next::End, _)) => return Poll::Ready(Ok(self.finish_response(brokers, sessions, socket))),
                 Ok(_) => return Poll::Pending,
-                Err(error) => return Poll::Ready(Err(Error::reading(API, error))),
+                Err(error) => return Poll::Ready(Err(Error::from_read_error(API, error))),
             };
-            sessions.fetcher.field.start(records_len);
+            sessions.fetcher.reader.start_field(records_len);
             match event {
                 Event::ShareFetchResponse(part) if part.is_start() => {
                     let code = part.error_code().unwrap_or_default();
                     let lock_ms = part.acquisition_lock_timeout_ms().unwrap_or(0);
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-                    ticket.throttle(brokers, throttle_time_ms);
+                    sent_request.apply_throttle(brokers, throttle_time_ms);
                     if !code.is_ok() {
                         return Poll::Ready(Ok(code));
                     }
                     sessions.set_lock_ms(lock_ms);
                     self.locked_until = estimate_lock_expiry(brokers, sessions, socket);
-                    sessions.sockets[socket].is_socket_contended = brokers.links[socket].is_draining();
+                    sessions.sockets[socket].is_socket_contended = brokers.sockets[socket].is_draining();
                 }
                 Event::ShareFetchableTopicResponse(part) => self.topic_id = part.topic_id().unwrap_or(self.topic_id),
                 Event::PartitionData(part) => {
@@ -179,14 +179,14 @@ impl ShareFetchReader {
                             None => self.summary.has_error_for_unknown_partition |= !code.is_ok(),
                         }
                     }
-                    if let Some(slot) = sessions.fetcher.partition().filter(|_| is_end) {
-                        sessions.fetcher.set_partition(None);
+                    if let Some(slot) = sessions.fetcher.current_partition().filter(|_| is_end) {
+                        sessions.fetcher.set_current_partition(None);
                         self.finish_partition(sessions, slot);
                     }
                 }
                 // If the partition was not asked for, the locks on its records are left to expire.
                 Event::AcquiredRecords(part) => {
-                    if let (Some(slot), Some(acquired)) = (sessions.fetcher.partition(), part.whole()) {
+                    if let (Some(slot), Some(acquired)) = (sessions.fetcher.current_partition(), part.whole()) {
                         let range = AcquiredRange {
                             first: acquired.first_offset,
                             last: acquired.last_offset,
@@ -213,17 +213,17 @@ impl ShareFetchReader {
         let cursor = &mut sessions.fetcher.cursors[slot];
         if !code.is_ok() {
             self.summary.partition_error = Some((code, cursor.backoff));
-            let refusal = Refusal::new(API, code);
-            refusal.trace_for(brokers, socket, slot);
-            cursor.refused(brokers, refusal);
+            let refusal = BrokerError::new(API, code);
+            refusal.log_for_partition(brokers, socket, slot);
+            cursor.on_error_code(brokers, refusal);
         } else if !partition.has_unread() {
             partition.unread = self.free_rows.empty_at_start();
             partition.locks = AcquisitionLocks::held_until(self.locked_until);
-            cursor.restart(Position::at(partition.predicted_offset()));
-            cursor.wait_for(socket);
+            cursor.seek(FetchPosition::at(partition.predicted_offset()));
+            cursor.await_response_on(socket);
             cursor.backoff = Backoff::NONE;
             self.last_offset = -1;
-            sessions.fetcher.set_partition(Some(slot));
+            sessions.fetcher.set_current_partition(Some(slot));
         }
     }
 
@@ -245,14 +245,14 @@ impl ShareFetchReader {
         if stored.is_err() {
             let error = Resource::MaxRecords.needs(sessions.config().ranges_per_session() + 1);
             warn_if!(
-                brokers.take_topic_warning(brokers.topics[slot].topic, error),
+                brokers.admit_topic_warning(brokers.topics[slot].topic, error),
                 "{}: offsets {} to {} are dropped: {}",
-                brokers.topics.describe(slot),
+                brokers.topics.partition_name(slot),
                 range.first,
                 range.last,
                 error
             );
-            brokers.context.report(error);
+            brokers.context.report_error(error);
         }
         Ok(())
     }
@@ -260,13 +260,13 @@ impl ShareFetchReader {
     /// Makes a partition's records available. If its first acquired records were dropped, they are fetched again.
     pub fn finish_partition(&self, sessions: &mut ShareSessions<'_>, slot: PartitionSlot) {
         let cursor = &mut sessions.fetcher.cursors[slot];
-        cursor.stop_waiting();
+        cursor.ignore_response();
         let stored_until = cursor.position().offset;
         let Some(range) = sessions.first_unread_range(slot) else { return };
         let has_dropped_records =
             sessions.partitions[slot].update_prediction(range.first, self.last_offset, stored_until);
         if has_dropped_records {
-            sessions.fetcher.seek(slot, Position::at(range.first));
+            sessions.fetcher.seek(slot, FetchPosition::at(range.first));
         }
     }
 
@@ -279,13 +279,13 @@ impl ShareFetchReader {
     ) -> ErrorCode {
         let summary = &self.summary;
         let has_records = summary.has_acquired_records || idle_poll::may_have_found_records(brokers, sessions, socket);
-        brokers.links[socket].connection.end_long_poll(has_records);
+        brokers.sockets[socket].connection.on_long_poll_response(has_records);
         if summary.has_acquired_records {
             // More jobs may follow, and an idle poll would cost each of them a round trip.
-            brokers.links[socket].postpone_idle_poll(brokers.context.now());
+            brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
         } else if let Some((code, backoff)) = &summary.partition_error {
             // This may replace the connection, so it waits for a response without records, which would be released.
-            brokers.doubt_leader(Some(socket), *code, backoff);
+            brokers.on_leader_error(Some(socket), *code, backoff);
         }
         // Another connection of this member has reached the same broker, and replaced the session.
         let is_replaced =

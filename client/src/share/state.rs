@@ -13,7 +13,7 @@ use super::request::{self, MIN_REQUEST_LEN};
 use super::response;
 use super::sessions::ShareSessions;
 use super::share_fetch_reader::ShareFetchReader;
-use crate::cluster::{Brokers, Cluster, Context, Coverage, Topics};
+use crate::cluster::{Brokers, Cluster, Context, PartitionScope, TopicCache};
 use crate::connection::LoginFailure;
 use crate::coordination::{MAX_TOPICS, Membership, MembershipIntent};
 use crate::error::{Error, Invalid, Resource};
@@ -71,7 +71,7 @@ impl<'m> ShareConsumer<'m> {
         Resource::RequestBuffer.check(config.client.request_buffer_len, needed)?;
         let (mut cluster, sessions) = memory.divide(config, entropy)?;
         for topic in config.topics {
-            cluster.brokers.topics.add(topic, Coverage::Chosen)?;
+            cluster.brokers.topics.add(topic, PartitionScope::Selected)?;
         }
         let job_time = if config.allows_whole_batches() {
             JobTimeEstimator::with_history()
@@ -125,14 +125,14 @@ impl<'m> ShareConsumer<'m> {
     /// The whole name of the topic in an error.
     #[must_use]
     pub fn topic(&self, name: &TopicName) -> &str {
-        name.resolve(self.topics())
+        name.full_name(self.topics())
     }
 
     pub(crate) fn context(&mut self) -> &mut Context<'m> {
         &mut self.cluster.brokers.context
     }
 
-    pub(super) fn topics(&self) -> &Topics<'m> {
+    pub(super) fn topics(&self) -> &TopicCache<'m> {
         &self.cluster.brokers.topics
     }
 }
@@ -203,7 +203,7 @@ impl ShareConsumer<'_> {
     /// After [`ConsumeError::Unreadable`], you hold the records: see [`unreadable`](Self::unreadable). After other errors, the
     /// consumer tries again with a backoff.
     pub fn poll(&mut self) -> Result<Option<Acquired<'_>>, ConsumeError> {
-        if self.poll_ready().is_ready() { self.take().map(Some) } else { Ok(None) }
+        if self.poll_ready().is_ready() { self.take_record().map(Some) } else { Ok(None) }
     }
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. If not, the consumer acquires records.
@@ -226,7 +226,7 @@ impl ShareConsumer<'_> {
     }
 
     /// Returns the record or the error that [`poll_ready`](Self::poll_ready) has found.
-    pub(crate) fn take(&mut self) -> Result<Acquired<'_>, ConsumeError> {
+    pub(crate) fn take_record(&mut self) -> Result<Acquired<'_>, ConsumeError> {
         self.collector.take_record(&self.cluster.brokers, &mut self.sessions, &mut self.app)
     }
 
@@ -280,7 +280,7 @@ impl ShareConsumer<'_> {
 impl<'m> ShareConsumer<'m> {
     /// Runs one step, and returns when the next one is due. `first` can handle a request that is not the consumer's own.
     pub(super) fn step(&mut self, now: Time, first: impl FnOnce(&mut Brokers<'m>, &mut ShareSessions<'m>)) -> u64 {
-        self.cluster.begin(now);
+        self.cluster.begin_step(now);
         self.follow_metadata();
         first(&mut self.cluster.brokers, &mut self.sessions);
         self.receive_responses();
@@ -291,10 +291,10 @@ impl<'m> ShareConsumer<'m> {
         self.update_attachments();
         self.send_requests();
         if self.collector.has_ack_result(&self.sessions) {
-            self.context().wake(); // work continues once the application has taken the results
+            self.context().wake_now(); // work continues once the application has taken the results
         }
         self.sessions.deactivate_idle_partitions(&self.cluster.brokers);
-        self.cluster.end()
+        self.cluster.end_step()
     }
 
     pub(super) fn sessions(&self) -> &ShareSessions<'m> {
@@ -341,7 +341,7 @@ impl<'m> ShareConsumer<'m> {
         let may_block_response = self.app.may_acquire_whole_batches() && self.sessions.has_buffered_records();
         let _ = self.collector.poll_record(&mut self.cluster.brokers, &mut self.sessions, &mut self.app);
         if may_block_response && !self.sessions.has_buffered_records() {
-            self.context().wake(); // a response with whole batches may be waiting for an empty buffer
+            self.context().wake_now(); // a response with whole batches may be waiting for an empty buffer
         }
         if self.collector.is_flushed(&self.sessions) {
             self.app.on_flushed();

@@ -9,27 +9,27 @@ use crate::slot::{SocketSlot, TopicSlot};
 
 impl Brokers<'_> {
     /// Returns whether to warn of an error of a socket's broker. If so, the same warning is suppressed for a while.
-    pub fn take_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
-        self.warnings.admit(WarningSubject::Peer(self.links[socket].peer()), error, self.context.now())
+    pub fn admit_broker_warning(&mut self, socket: SocketSlot, error: Error) -> bool {
+        self.warnings.admit(WarningSubject::Peer(self.sockets[socket].peer()), error, self.context.now())
     }
 
     /// Returns whether to warn of an error of a topic. If so, the same warning is suppressed for a while.
-    pub fn take_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
+    pub fn admit_topic_warning(&mut self, topic: TopicSlot, error: Error) -> bool {
         self.warnings.admit(WarningSubject::Topic(topic), error, self.context.now())
     }
 
     /// The name of a socket's broker, for logs.
-    pub fn describe(&self, socket: SocketSlot) -> PeerName<'_> {
-        self.nodes.describe(self.links[socket].peer(), self.context.config())
+    pub fn peer_name(&self, socket: SocketSlot) -> PeerName<'_> {
+        self.nodes.describe(self.sockets[socket].peer(), self.context.config())
     }
 
     /// Logs a failed connection, or the first answer after an outage.
     pub(super) fn log_connection_outcome(&mut self, socket: SocketSlot, outcome: Result<(), Error>) {
         match outcome {
             Ok(()) => {
-                let was_in_outage = self.warnings.end_outage(self.links[socket].peer());
+                let was_in_outage = self.warnings.end_outage(self.sockets[socket].peer());
                 if was_in_outage {
-                    info!("{} answers again", self.describe(socket));
+                    info!("{} answers again", self.peer_name(socket));
                 }
             }
             Err(error) => self.log_connection_failure(socket, error),
@@ -37,8 +37,8 @@ impl Brokers<'_> {
     }
 
     fn log_connection_failure(&mut self, socket: SocketSlot, error: Error) {
-        let should_warn = self.take_warning(socket, error);
-        let peer = self.describe(socket);
+        let should_warn = self.admit_broker_warning(socket, error);
+        let peer = self.peer_name(socket);
         match (self.login_failure_of(socket), error) {
             (Some(failure), Error::Authentication(_)) => warn_if!(should_warn, "{}: {}; {}", peer, error, failure),
             (Some(hint), _) => warn_if!(should_warn, "{}: {}", peer, hint),
@@ -53,15 +53,16 @@ impl Brokers<'_> {
     /// The details of the latest error, if that error is a failed login.
     pub(in crate::cluster) fn login_failure(&self) -> Option<LoginFailure<'_>> {
         let error = self.context.last_error()?;
-        self.links.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
+        self.sockets.slots().filter_map(|socket| self.login_failure_of(socket)).find(|failure| failure.explains(error))
     }
 
     /// The details of a socket's failed login. Hints at SASL or TLS are left out while another socket works with the same
     /// settings.
     fn login_failure_of(&self, socket: SocketSlot) -> Option<LoginFailure<'_>> {
-        let failure = self.links[socket].connection.login_failure()?;
+        let failure = self.sockets[socket].connection.login_failure()?;
         let is_hint = failure.explains(NetworkError::Closed.into());
-        let has_working_socket = self.links.iter().any(|pooled| pooled.is_established() && pooled.has_listed_brokers());
+        let has_working_socket =
+            self.sockets.iter().any(|pooled| pooled.is_established() && pooled.has_listed_brokers());
         if is_hint && has_working_socket { None } else { Some(failure) }
     }
 }

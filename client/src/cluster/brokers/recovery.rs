@@ -12,7 +12,7 @@
 
 use super::{Brokers, ClusterIdState};
 use crate::cluster::backoff::Backoff;
-use crate::cluster::connect_queue::Lane;
+use crate::cluster::connect_queue::ConnectionKind;
 use crate::cluster::pooled_socket::PooledSocket;
 use crate::cluster::refresh::RefreshFollowUp;
 use crate::error::Error;
@@ -22,12 +22,12 @@ use kafka_view::ErrorCode;
 impl Brokers<'_> {
     /// Refreshes the metadata after the broker at `socket` has returned an error for a partition, and replaces the connection
     /// if the broker keeps denying that it is the leader. `backoff` has counted the partition's earlier failures.
-    pub fn doubt_leader(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
+    pub fn on_leader_error(&mut self, socket: Option<SocketSlot>, code: ErrorCode, backoff: &Backoff) {
         self.start_refresh();
         self.refresh_schedule.on_request_failed();
         let is_wrong_broker = matches!(code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         if is_wrong_broker && backoff.is_stuck() {
-            self.links.reconnect(socket);
+            self.sockets.reconnect(socket);
         }
     }
 
@@ -40,7 +40,7 @@ impl Brokers<'_> {
         }
         // The retry does not wait, because the new broker might lose its socket again during a backoff.
         backoff.pause_until(self.context.now());
-        self.context.wake();
+        self.context.wake_now();
         self.reconnect_random_suspect();
         self.change_broker();
         // The client may not know another broker yet.
@@ -58,13 +58,13 @@ impl Brokers<'_> {
             1 => pooled.peer() == last_used_peer,
             _ => false,
         };
-        let socket = self.links.find(|pooled| pooled.is_established() && is_chosen(pooled));
-        self.links.reconnect(socket);
+        let socket = self.sockets.find(|pooled| pooled.is_established() && is_chosen(pooled));
+        self.sockets.reconnect(socket);
     }
 
     /// Sends the next request that any broker can answer to another broker than the latest.
     pub(in crate::cluster) fn change_broker(&mut self) {
-        self.any_broker.change_broker(&mut self.links, &self.connect_queue);
+        self.any_broker.change_broker(&mut self.sockets, &self.connect_queue);
     }
 
     /// Starts the backoff before the next refresh, and changes the broker if refreshes have stopped helping.
@@ -72,7 +72,7 @@ impl Brokers<'_> {
     /// Call it when the first request of a refresh has succeeded, or any of its requests has failed.
     pub(in crate::cluster) fn on_refresh_attempt_ended(&mut self, backoff: &mut Backoff) {
         let quiet_ms = 2 * u64::from(self.context.config().request_timeout_ms);
-        backoff.start_over_after(quiet_ms, self.context.now());
+        backoff.reset_failures_after(quiet_ms, self.context.now());
         self.context.extend_backoff(backoff);
         let has_missing_topic = self.topics.slots().any(|topic| self.topics.is_missing(topic));
         match self.refresh_schedule.count_attempt(has_missing_topic) {
@@ -82,23 +82,24 @@ impl Brokers<'_> {
             RefreshFollowUp::ChangeBrokerAndReconnect => {
                 self.change_broker();
                 // Only the application knows how its own requests were answered, so their connection is suspect too.
-                let routed_socket = self.last_routed_node.and_then(|node| self.links.to_node(node, Lane::Data));
-                self.links.reconnect(routed_socket);
+                let routed_socket =
+                    self.last_routed_node.and_then(|node| self.sockets.find_open_to_node(node, ConnectionKind::Data));
+                self.sockets.reconnect(routed_socket);
             }
         }
     }
 
     /// Closes all connections, forgets all brokers, and starts again from the bootstrap list (KIP-1102).
     pub fn rebootstrap(&mut self, reason: Error) {
-        for socket in self.links.slots() {
-            self.links[socket].connection.close();
+        for socket in self.sockets.slots() {
+            self.sockets[socket].connection.close();
         }
         self.nodes.clear();
         if let ClusterIdState::Known(previous) = self.cluster_id {
             self.cluster_id = ClusterIdState::Rebootstrapping { previous };
         }
         self.any_broker.rebootstrap();
-        self.context.note(reason);
+        self.context.set_last_error(reason);
         self.refresh_schedule.start();
     }
 }

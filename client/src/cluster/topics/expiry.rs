@@ -3,31 +3,31 @@
 //! This applies to the clients that are given a topic with each record or request. These clients want all partitions of
 //! each topic.
 
-use super::{Coverage, Topics};
+use super::{PartitionScope, TopicCache};
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 
 /// A client's own state for its topics and partitions, which decides whether a topic can be evicted.
-pub(crate) trait TopicState {
+pub(crate) trait ClientTopicState {
     /// Whether nothing waits for a topic.
-    fn is_idle(&self, topics: &Topics<'_>, topic: TopicSlot) -> bool;
+    fn is_idle(&self, topics: &TopicCache<'_>, topic: TopicSlot) -> bool;
 
     /// Drops the state of a partition whose slot has been freed.
-    fn forget(&mut self, partition: PartitionSlot);
+    fn on_partition_evicted(&mut self, partition: PartitionSlot);
 }
 
 /// A client without such state.
-impl TopicState for () {
-    fn is_idle(&self, _: &Topics<'_>, _: TopicSlot) -> bool {
+impl ClientTopicState for () {
+    fn is_idle(&self, _: &TopicCache<'_>, _: TopicSlot) -> bool {
         true
     }
 
-    fn forget(&mut self, _: PartitionSlot) {}
+    fn on_partition_evicted(&mut self, _: PartitionSlot) {}
 }
 
-impl Topics<'_> {
+impl TopicCache<'_> {
     /// Records a use of a topic, which restarts its idle time.
-    pub fn touch(&mut self, slot: TopicSlot, now: u64) {
+    pub fn mark_used(&mut self, slot: TopicSlot, now: u64) {
         if let Some(topic) = self.topics.get_mut(slot.index()) {
             topic.used_at = now;
         }
@@ -35,7 +35,7 @@ impl Topics<'_> {
 
     /// Evicts the idle topics that have been unused for `max_idle_ms`. This needs no timer, because a topic matters
     /// only when the client asks for metadata.
-    pub fn forget_idle(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn TopicState) {
+    pub fn evict_idle_topics(&mut self, now: u64, max_idle_ms: u64, state: &mut dyn ClientTopicState) {
         if now < self.next_expiry_at {
             return;
         }
@@ -48,15 +48,15 @@ impl Topics<'_> {
             } else if state.is_idle(self, slot) {
                 self.evict(slot, state);
             } else {
-                self.touch(slot, now);
+                self.mark_used(slot, now);
             }
         }
     }
 
     /// Finds or adds a topic. If the table is full, evicts the least recently used idle topic.
-    pub fn add_evicting(&mut self, name: &str, state: &mut dyn TopicState) -> Result<TopicSlot, Error> {
+    pub fn add_evicting(&mut self, name: &str, state: &mut dyn ClientTopicState) -> Result<TopicSlot, Error> {
         loop {
-            match self.add(name, Coverage::Whole) {
+            match self.add(name, PartitionScope::All) {
                 Err(error @ Error::TooSmall { .. }) => {
                     let oldest = self.least_recently_used(&|slot| state.is_idle(self, slot)).ok_or(error)?;
                     self.evict(oldest, state);
@@ -71,7 +71,7 @@ impl Topics<'_> {
         &mut self,
         topic: TopicSlot,
         index: i32,
-        state: &mut dyn TopicState,
+        state: &mut dyn ClientTopicState,
     ) -> Result<PartitionSlot, Error> {
         loop {
             match self.add_partition(topic, index) {
@@ -88,7 +88,7 @@ impl Topics<'_> {
 
     /// Evicts idle topics if the latest metadata had more partitions for a topic than fit. Returns whether a refresh may
     /// find enough room.
-    pub fn make_room_for_partitions(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> bool {
+    pub fn make_room_for_partitions(&mut self, topic: TopicSlot, state: &mut dyn ClientTopicState) -> bool {
         let Some(Error::TooSmall { resource: Resource::Partitions, needed }) = self.error(topic) else { return false };
         let mut freed = 0;
         while freed + self.partition_capacity() < needed {
@@ -104,7 +104,7 @@ impl Topics<'_> {
     }
 
     /// Evicts an idle topic other than `topic` that has partitions. Returns the number of partition slots that this frees.
-    fn evict_other_topic(&mut self, topic: TopicSlot, state: &mut dyn TopicState) -> usize {
+    fn evict_other_topic(&mut self, topic: TopicSlot, state: &mut dyn ClientTopicState) -> usize {
         let can_evict = |slot| slot != topic && self.has_partitions(slot) && state.is_idle(self, slot);
         let Some(oldest) = self.least_recently_used(&can_evict) else { return 0 };
         let count = self.partitions_of(oldest).count();
@@ -131,15 +131,15 @@ impl Topics<'_> {
     }
 
     /// Retires a topic, and frees the slots of its partitions. If the topic is added again, it starts without metadata.
-    fn evict(&mut self, slot: TopicSlot, state: &mut dyn TopicState) {
+    fn evict(&mut self, slot: TopicSlot, state: &mut dyn ClientTopicState) {
         debug!("forgetting the idle topic {}", self.name(slot));
         while let Some(partition) = self.any_partition_of(slot) {
             self.remove_partition(partition);
-            state.forget(partition);
+            state.on_partition_evicted(partition);
         }
-        self.update_use(slot, Coverage::Chosen);
+        self.retire_if_unused(slot, PartitionScope::Selected);
         if let Some(topic) = self.edit_topic(slot) {
-            topic.scope = Coverage::Whole;
+            topic.scope = PartitionScope::All;
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The partitions of all topics share one list. A removed partition leaves a vacant slot, which the next new partition reuses.
 
-use super::{Coverage, NO_LEADER, NO_LEADER_EPOCH, Partition, Topics};
+use super::{NO_LEADER, NO_LEADER_EPOCH, PartitionInfo, PartitionScope, TopicCache};
 use crate::cluster::lookup::Lookup;
 use crate::error::{Error, Invalid, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot, slots};
@@ -10,9 +10,9 @@ use core::fmt;
 use core::hash::Hash;
 use core::ops::Index;
 
-impl<'m> Topics<'m> {
+impl<'m> TopicCache<'m> {
     /// The number of partition slots that have ever been used.
-    pub fn partition_len(&self) -> usize {
+    pub fn partition_slot_count(&self) -> usize {
         self.partitions.len()
     }
 
@@ -22,26 +22,26 @@ impl<'m> Topics<'m> {
 
     /// All partition slots that have ever been used, including vacant ones.
     pub fn partition_slots(&self) -> impl Iterator<Item = PartitionSlot> + use<> {
-        slots(self.partition_len())
+        slots(self.partition_slot_count())
     }
 
     /// The partition in a slot, unless the slot is vacant.
-    pub fn partition(&self, slot: PartitionSlot) -> Option<&Partition> {
+    pub fn partition(&self, slot: PartitionSlot) -> Option<&PartitionInfo> {
         self.partitions.get(slot.index())?.as_ref()
     }
 
     /// The partitions of all topics, in the order of their slots.
-    pub fn partitions(&self) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
+    pub fn partitions(&self) -> impl Iterator<Item = (PartitionSlot, &PartitionInfo)> {
         self.partitions.iter().enumerate().filter_map(|(row, partition)| Some((Slot::at(row), partition.as_ref()?)))
     }
 
     /// The partitions of a topic, in no particular order. On the heap, the partitions of other topics are not visited.
-    pub fn partitions_of(&self, topic: TopicSlot) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
+    pub fn partitions_of(&self, topic: TopicSlot) -> impl Iterator<Item = (PartitionSlot, &PartitionInfo)> {
         self.partitions_with_key(&self.partitions_by_topic, Some(topic), move |partition| partition.topic == topic)
     }
 
     /// Like `partitions_of`, for the partitions that a broker leads. Node -1 selects the partitions without a leader.
-    pub fn led_by(&self, node: i32) -> impl Iterator<Item = (PartitionSlot, &Partition)> {
+    pub fn partitions_led_by(&self, node: i32) -> impl Iterator<Item = (PartitionSlot, &PartitionInfo)> {
         self.partitions_with_key(&self.partitions_by_leader, node, move |partition| partition.leader == node)
     }
 
@@ -49,9 +49,9 @@ impl<'m> Topics<'m> {
         &'a self,
         lookup: &'a Lookup<'m, K>,
         key: K,
-        has_key: impl Fn(&Partition) -> bool,
-    ) -> impl Iterator<Item = (PartitionSlot, &'a Partition)> {
-        lookup.candidates(&key, self.partition_len()).filter_map(move |row| {
+        has_key: impl Fn(&PartitionInfo) -> bool,
+    ) -> impl Iterator<Item = (PartitionSlot, &'a PartitionInfo)> {
+        lookup.candidates(&key, self.partition_slot_count()).filter_map(move |row| {
             let slot = Slot::at(row);
             let partition = self.partition(slot)?;
             has_key(partition).then_some((slot, partition))
@@ -70,11 +70,11 @@ impl<'m> Topics<'m> {
 
     /// Whether a broker leads any of the partitions.
     pub(in crate::cluster) fn is_leader(&self, node: i32) -> bool {
-        self.led_by(node).next().is_some()
+        self.partitions_led_by(node).next().is_some()
     }
 
     /// The name of a partition, for logs.
-    pub fn describe(&self, slot: PartitionSlot) -> PartitionName<'_> {
+    pub fn partition_name(&self, slot: PartitionSlot) -> PartitionName<'_> {
         let partition = &self[slot];
         PartitionName { topic: self.name(partition.topic), index: partition.index }
     }
@@ -92,7 +92,7 @@ impl<'m> Topics<'m> {
 
     #[cfg_attr(not(target_os = "none"), inline(never))]
     fn look_up_partition(&self, topic: TopicSlot, index: i32) -> Option<PartitionSlot> {
-        let has_key = |row: &Option<Partition>| row.is_some_and(|partition| partition.is(topic, index));
+        let has_key = |row: &Option<PartitionInfo>| row.is_some_and(|partition| partition.is(topic, index));
         self.partitions_by_index.position(&(topic, index), &self.partitions, has_key).map(Slot::at)
     }
 
@@ -111,7 +111,7 @@ impl<'m> Topics<'m> {
             return Err(Invalid::Partition.into());
         }
         let vacant_row = self.partitions_by_topic.position(&None, &self.partitions, Option::is_none);
-        let row = vacant_row.unwrap_or(self.partition_len());
+        let row = vacant_row.unwrap_or(self.partition_slot_count());
         if vacant_row.is_none() {
             self.partitions.push(None).map_err(|_| Resource::Partitions.needs(row + 1))?;
         }
@@ -132,7 +132,7 @@ impl<'m> Topics<'m> {
         if entry.is_none() {
             self.occupied_partition_slots += 1;
         }
-        *entry = Some(Partition::new(topic, index));
+        *entry = Some(PartitionInfo::new(topic, index));
         self.bump_revision();
         self.partitions_by_index.set(row, &(topic, index));
         self.partitions_by_topic.set(row, &Some(topic));
@@ -145,7 +145,7 @@ impl<'m> Topics<'m> {
         let Some(removed) = self.partitions.get_mut(row).and_then(Option::take) else { return };
         self.occupied_partition_slots -= 1;
         if let Some(topic) = self.edit_topic(removed.topic) {
-            topic.scope = Coverage::Chosen;
+            topic.scope = PartitionScope::Selected;
         }
         self.partitions_by_index.remove(row);
         self.partitions_by_topic.set(row, &None);
@@ -154,19 +154,19 @@ impl<'m> Topics<'m> {
 }
 
 /// The partition in a slot that is not vacant.
-impl Index<PartitionSlot> for Topics<'_> {
-    type Output = Partition;
+impl Index<PartitionSlot> for TopicCache<'_> {
+    type Output = PartitionInfo;
 
     #[cfg_attr(target_os = "none", inline(never))]
-    fn index(&self, slot: PartitionSlot) -> &Partition {
+    fn index(&self, slot: PartitionSlot) -> &PartitionInfo {
         debug_assert!(self.partition(slot).is_some(), "partition slot {slot:?} is not in use");
-        self.partition(slot).unwrap_or(const { &Partition::new(TopicSlot::FIRST, -1) })
+        self.partition(slot).unwrap_or(const { &PartitionInfo::new(TopicSlot::FIRST, -1) })
     }
 }
 
-impl Partition {
+impl PartitionInfo {
     const fn new(topic: TopicSlot, index: i32) -> Self {
-        Partition { topic, index, leader: NO_LEADER, leader_epoch: NO_LEADER_EPOCH }
+        PartitionInfo { topic, index, leader: NO_LEADER, leader_epoch: NO_LEADER_EPOCH }
     }
 
     fn is(&self, topic: TopicSlot, index: i32) -> bool {

@@ -5,18 +5,18 @@ use crate::slot::PartitionSlot;
 
 const ID: Uuid = Uuid([1; 16]);
 
-fn with_topics(test: impl FnOnce(&mut Topics<'_>)) {
+fn with_topics(test: impl FnOnce(&mut TopicCache<'_>)) {
     test(&mut TopicCacheStorage::<2, 3>::new().topics());
 }
 
 #[test]
 fn a_whole_topic_gets_all_of_its_slots_or_none() {
     with_topics(|topics| {
-        let topic = topics.add("a", Coverage::Whole).unwrap();
+        let topic = topics.add("a", PartitionScope::All).unwrap();
         topics.update_topic(topic, ErrorCode::NONE, ID, 2);
-        assert_eq!((topics.partition_len(), topics.partition_count(topic)), (2, 2));
+        assert_eq!((topics.partition_slot_count(), topics.partition_count(topic)), (2, 2));
         topics.update_topic(topic, ErrorCode::NONE, ID, 4);
-        assert_eq!((topics.partition_len(), topics.partition_count(topic)), (2, 0));
+        assert_eq!((topics.partition_slot_count(), topics.partition_count(topic)), (2, 0));
         assert_eq!(topics.error(topic), Some(Resource::Partitions.needs(4)));
     });
 }
@@ -24,7 +24,7 @@ fn a_whole_topic_gets_all_of_its_slots_or_none() {
 #[test]
 fn a_leader_epoch_lasts_as_long_as_the_topic_id() {
     with_topics(|topics| {
-        let topic = topics.add("a", Coverage::Whole).unwrap();
+        let topic = topics.add("a", PartitionScope::All).unwrap();
         let epochs = [ID, ID, Uuid([2; 16]), Uuid::ZERO, Uuid::ZERO].map(|id| {
             topics.update_topic(topic, ErrorCode::NONE, id, 1);
             let slot = topics.find_partition(topic, 0).unwrap();
@@ -46,7 +46,7 @@ fn the_lookups_agree_with_a_search_after_any_change() {
     let mut below = |end: u8| random.rand_range(0..end.into()) as u8;
     for _ in 0..5000 {
         let name = [b'a' + below(12)];
-        let scope = [Coverage::Whole, Coverage::Chosen][usize::from(below(2))];
+        let scope = [PartitionScope::All, PartitionScope::Selected][usize::from(below(2))];
         let Ok(topic) = topics.add(core::str::from_utf8(&name).unwrap(), scope) else { continue };
         let index = below(8).into();
         let slot = PartitionSlot::at(below(45).into());
@@ -62,20 +62,20 @@ fn the_lookups_agree_with_a_search_after_any_change() {
                 while let Some(slot) = topics.any_partition_of(topic) {
                     topics.remove_partition(slot);
                 }
-                topics.update_use(topic, Coverage::Chosen);
+                topics.retire_if_unused(topic, PartitionScope::Selected);
             }
             (18, _) if below(10) == 0 => topics.clear_leaders(),
             _ => {}
         }
         for topic in topics.slots() {
-            assert_eq!(topics.find(topics.name(topic).as_bytes()), Some(topic));
+            assert_eq!(topics.find_by_name(topics.name(topic).as_bytes()), Some(topic));
             let id = Some(topics.id(topic)).filter(|id| *id != Uuid::ZERO);
-            assert_eq!(topics.find_id(topics.id(topic)).map(|found| topics.id(found)), id);
+            assert_eq!(topics.find_by_id(topics.id(topic)).map(|found| topics.id(found)), id);
         }
         for (slot, partition) in topics.partitions() {
             assert_eq!(topics.find_partition(partition.topic, partition.index), Some(slot));
             assert_eq!(topics.partitions_of(partition.topic).filter(|found| found.0 == slot).count(), 1);
-            assert_eq!(topics.led_by(partition.leader).filter(|found| found.0 == slot).count(), 1);
+            assert_eq!(topics.partitions_led_by(partition.leader).filter(|found| found.0 == slot).count(), 1);
         }
         assert_eq!(topics.occupied_partition_slots, topics.partitions().count());
     }
@@ -84,13 +84,13 @@ fn the_lookups_agree_with_a_search_after_any_change() {
 #[test]
 fn slots_that_are_given_back_are_used_again() {
     with_topics(|topics| {
-        let [a, b] = ["a", "b"].map(|name| topics.add(name, Coverage::Chosen).unwrap());
+        let [a, b] = ["a", "b"].map(|name| topics.add(name, PartitionScope::Selected).unwrap());
         let slot = topics.add_partition(a, 5).unwrap();
-        topics.update_use(a, Coverage::Chosen);
-        assert_eq!(topics.add("c", Coverage::Chosen), Err(Resource::Topics.needs(3)));
+        topics.retire_if_unused(a, PartitionScope::Selected);
+        assert_eq!(topics.add("c", PartitionScope::Selected), Err(Resource::Topics.needs(3)));
         topics.remove_partition(slot);
-        topics.update_use(a, Coverage::Chosen);
-        assert_eq!(topics.add("c", Coverage::Chosen), Ok(a));
+        topics.retire_if_unused(a, PartitionScope::Selected);
+        assert_eq!(topics.add("c", PartitionScope::Selected), Ok(a));
         assert_eq!(topics.add_partition(b, 0), Ok(slot));
     });
 }

@@ -1,11 +1,11 @@
 //! Applies the topics and leaders of a Metadata response to the cache, and drops them when they are out of date.
 
-use super::{Coverage, NO_LEADER, NO_LEADER_EPOCH, Topics};
+use super::{NO_LEADER, NO_LEADER_EPOCH, PartitionScope, TopicCache};
 use crate::error::{Error, Resource};
 use crate::slot::{PartitionSlot, Slot, TopicSlot};
 use kafka_view::{ApiKey, ErrorCode, Uuid};
 
-impl Topics<'_> {
+impl TopicCache<'_> {
     /// Stores a topic's error code, ID and partition count. The leaders follow through [`set_leader`](Self::set_leader).
     pub(in crate::cluster) fn update_topic(&mut self, slot: TopicSlot, code: ErrorCode, id: Uuid, count: usize) {
         let result = if code.is_ok() {
@@ -35,7 +35,7 @@ impl Topics<'_> {
 
     /// If the client wants all partitions of a topic, gives slots to all `count` of them. Adds none unless all fit.
     fn add_all_partitions(&mut self, slot: TopicSlot, count: usize) -> Result<(), Error> {
-        if self.topic(slot).is_none_or(|topic| topic.scope != Coverage::Whole) {
+        if self.topic(slot).is_none_or(|topic| topic.scope != PartitionScope::All) {
             return Ok(());
         }
         let slots_of_other_topics = self.occupied_partition_slots - self.partitions_of(slot).count();
@@ -78,7 +78,7 @@ impl Topics<'_> {
     pub(in crate::cluster) fn set_leader(&mut self, slot: PartitionSlot, leader: i32, epoch: i32) {
         self.bump_revision();
         if leader >= 0 && self[slot].leader != leader {
-            info!("broker {} leads {} in epoch {}", leader, self.describe(slot), epoch);
+            info!("broker {} leads {} in epoch {}", leader, self.partition_name(slot), epoch);
         }
         if let Some(Some(partition)) = self.partitions.get_mut(slot.index()) {
             partition.leader = leader;

@@ -4,9 +4,9 @@
 //! session, and lists only the partitions that have changed.
 
 use super::{LeaderApi, LeaderRequest, LeaderRequests};
-use crate::cluster::{Brokers, DEFAULT_WAIT_MS, Lane};
+use crate::cluster::{Brokers, ConnectionKind, DEFAULT_WAIT_MS};
 use crate::consumer::positions::Positions;
-use crate::fetched::{FetchEvent, FetchSessionFields, Limits, Selection};
+use crate::fetched::{FetchEvent, FetchLimits, FetchSessionFields, PartitionSelection};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use core::task::{Poll, ready};
 
@@ -24,7 +24,7 @@ impl LeaderRequests<'_> {
         positions: &mut Positions<'_>,
         socket: SocketSlot,
         leader: i32,
-        selection: &Selection,
+        selection: &PartitionSelection,
     ) -> Option<LeaderRequest> {
         self.use_turns(positions, selection);
         let mut limits = self.fetch_limits(positions);
@@ -41,7 +41,7 @@ impl LeaderRequests<'_> {
     ///
     /// The first partition with a backlog does. So does each partition at its end, so that the partitions that did not fit
     /// into this request come first in the next one.
-    fn use_turns(&mut self, positions: &mut Positions<'_>, selection: &Selection) {
+    fn use_turns(&mut self, positions: &mut Positions<'_>, selection: &PartitionSelection) {
         self.fetch_turn = self.fetch_turn.wrapping_add(1);
         let mut has_seen_backlog = false;
         let mut previous_index = 0;
@@ -64,9 +64,9 @@ impl LeaderRequests<'_> {
         if self.sessions.get().is_none() || positions.should_drain_before_fetch() {
             return;
         }
-        for socket in brokers.links.slots() {
+        for socket in brokers.sockets.slots() {
             let Some(session) = self.session(socket).filter(|_| !self.is_busy(socket)) else { continue };
-            if brokers.socket_to(session.node(), Lane::Data) == Some(socket) {
+            if brokers.socket_to(session.node(), ConnectionKind::Data) == Some(socket) {
                 self.send_incremental_fetch(brokers, positions, socket);
             }
         }
@@ -79,7 +79,8 @@ impl LeaderRequests<'_> {
         positions: &mut Positions<'_>,
         socket: SocketSlot,
     ) {
-        let Some(&session) = self.session(socket).filter(|session| session.can_continue(&brokers.links, socket)) else {
+        let Some(&session) = self.session(socket).filter(|session| session.can_continue(&brokers.sockets, socket))
+        else {
             if let Some(sessions) = self.sessions.get_mut() {
                 sessions.close(brokers, &mut positions.due, socket);
             }
@@ -87,9 +88,9 @@ impl LeaderRequests<'_> {
         };
         let topics = &brokers.topics;
         let now = brokers.context.now();
-        let budget = positions.fetcher.budget();
+        let budget = positions.fetcher.topics_budget();
 
-        let forgotten = Selection::among(topics, positions.due.iter(), budget / 2, &|slot| {
+        let forgotten = PartitionSelection::from_candidates(topics, positions.due.iter(), budget / 2, &|slot| {
             if self.should_forget(positions, slot, socket, now) { FORGOTTEN_PARTITION_LEN } else { 0 }
         });
         let has_forgotten = !forgotten.slots().is_empty();
@@ -97,7 +98,8 @@ impl LeaderRequests<'_> {
         let partition_len: &dyn Fn(_) -> _ =
             &|slot| self.len_in_request(topics, positions, slot, session.node(), LeaderApi::Fetch, now);
         let first = self.longest_waiting(positions, partition_len);
-        let changed = Selection::among(topics, positions.due.iter_from(first), budget, partition_len);
+        let changed =
+            PartitionSelection::from_candidates(topics, positions.due.iter_from(first), budget, partition_len);
 
         if !session.can_identify_topics(&changed) || !session.can_identify_topics(&forgotten) {
             if let Some(sessions) = self.sessions.get_mut() {
@@ -134,29 +136,31 @@ impl LeaderRequests<'_> {
         brokers: &mut Brokers<'_>,
         positions: &mut Positions<'_>,
         socket: SocketSlot,
-        selection: &Selection,
-        limits: &Limits,
+        selection: &PartitionSelection,
+        limits: &FetchLimits,
         session: Option<&FetchSessionFields<'_>>,
     ) -> Option<LeaderRequest> {
-        let ticket = positions.fetcher.send_fetch_in_session(brokers, socket, selection, limits, session)?;
+        let sent_request = positions.fetcher.send_fetch_in_session(brokers, socket, selection, limits, session)?;
         if let (Some(sessions), Some(fields)) = (self.sessions.get_mut(), session) {
             sessions.on_request_sent(&brokers.topics, &mut positions.fetcher.cursors, socket, selection, fields);
         }
         let sent_at = limits.idle_wait_ms.is_none().then_some(brokers.context.now());
-        Some(LeaderRequest { ticket, api: LeaderApi::Fetch, sent_at })
+        Some(LeaderRequest { sent_request, api: LeaderApi::Fetch, sent_at })
     }
 
     /// The configured limits, with a lower `max_bytes` once the link has broken.
     ///
     /// Records are delivered while their response arrives, so the size of a response matters only on a link that breaks. There,
     /// the responses of the other leaders wait in their sockets, and are lost as a whole.
-    fn fetch_limits(&self, positions: &Positions<'_>) -> Limits {
+    fn fetch_limits(&self, positions: &Positions<'_>) -> FetchLimits {
         let config = positions.config();
         let link_limit = match self.link_sizer.get() {
-            Some(sizer) if sizer.has_broken() => sizer.limit(positions.fetcher.field.batch_len()).max(config.min_bytes),
+            Some(sizer) if sizer.has_broken() => {
+                sizer.limit(positions.fetcher.reader.latest_batch_len()).max(config.min_bytes)
+            }
             _ => u32::MAX,
         };
-        Limits {
+        FetchLimits {
             max_wait_ms: config.max_wait_ms,
             idle_wait_ms: None,
             min_bytes: config.min_bytes,
@@ -174,29 +178,30 @@ impl LeaderRequests<'_> {
         request: LeaderRequest,
         can_wait: bool,
     ) -> Poll<()> {
-        let ticket = request.ticket;
-        let socket = ticket.socket();
+        let sent_request = request.sent_request;
+        let socket = sent_request.socket();
         let now = brokers.context.now();
         let aborted = positions.config().read_committed.then_some(&mut self.aborted);
         // Only the sizer needs the length, which is gone once the response has been read. A lost request has none.
-        let response_len = self.link_sizer.get().and_then(|_| ticket.response_len(&brokers.links));
+        let response_len = self.link_sizer.get().and_then(|_| sent_request.response_len(&brokers.sockets));
 
-        let result = ready!(positions.fetcher.poll_response(brokers, ticket, aborted, can_wait, |event, cursors| {
-            match (event, self.sessions.get_mut()) {
-                (FetchEvent::PartitionProgress { slot }, _) => positions.due.insert(slot),
-                (FetchEvent::Session { id }, Some(sessions)) => sessions.on_session_id(socket, id),
-                (FetchEvent::PartitionStart { slot, end_offset }, Some(sessions)) => {
-                    sessions.on_partition_start(cursors, socket, slot, end_offset, now);
+        let result =
+            ready!(positions.fetcher.poll_response(brokers, sent_request, aborted, can_wait, |event, cursors| {
+                match (event, self.sessions.get_mut()) {
+                    (FetchEvent::PartitionProgress { slot }, _) => positions.due.insert(slot),
+                    (FetchEvent::Session { id }, Some(sessions)) => sessions.on_session_id(socket, id),
+                    (FetchEvent::PartitionStart { slot, end_offset }, Some(sessions)) => {
+                        sessions.on_partition_start(cursors, socket, slot, end_offset, now);
+                    }
+                    (_, None) => {}
                 }
-                (_, None) => {}
-            }
-        }));
+            }));
 
-        positions.on_request_ended(brokers, ticket);
+        positions.on_request_ended(brokers, sent_request);
         if let (Some(sizer), Some(sent_at)) = (self.link_sizer.get_mut(), request.sent_at) {
             match response_len {
-                Some(len) => sizer.answered(len, sent_at, now, u32::MAX),
-                None => sizer.lost(sent_at, now),
+                Some(len) => sizer.on_response(len, sent_at, now, u32::MAX),
+                None => sizer.on_request_lost(sent_at, now),
             }
         }
         if let Some(sessions) = self.sessions.get_mut() {
@@ -211,7 +216,7 @@ impl LeaderRequests<'_> {
 fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = positions.config();
     let now = brokers.context.now();
-    let wait_ms = brokers.idle_wait_if_ready(socket, config.idle_wait_ms, config.group.is_some())?;
+    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, config.group.is_some())?;
     let has_default_limits = config.max_wait_ms == DEFAULT_WAIT_MS && config.min_bytes == 1;
     let needs_only_fetch =
         |slot| positions.needs_only_leader(slot, now) && positions.partitions[slot].next_offset_lookup().is_none();

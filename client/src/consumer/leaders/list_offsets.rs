@@ -1,9 +1,9 @@
 //! Asks a leader with ListOffsets where partitions start or end, and passes the results to [`Positions`].
 
-use crate::cluster::{Brokers, Channel, Refusal, Ticket};
+use crate::cluster::{BrokerError, Brokers, RequestSender, SentRequest};
 use crate::consumer::positions::Positions;
 use crate::error::Error;
-use crate::fetched::{Answers, Position, Selection};
+use crate::fetched::{FetchPosition, OffsetResults, PartitionSelection};
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::{Poll, ready};
 use kafka_view::ApiKey;
@@ -15,12 +15,12 @@ pub(super) fn send(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
     socket: SocketSlot,
-    selection: &Selection,
-) -> Option<Ticket> {
-    let channel = Channel::open(&mut brokers.links, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
-    let mut partition_entries = Selection::room::<ListOffsetsPartition<'_>>();
-    let mut topic_entries = Selection::room::<ListOffsetsTopic<'_>>();
-    let topics = selection.group(
+    selection: &PartitionSelection,
+) -> Option<SentRequest> {
+    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
+    let mut partition_entries = PartitionSelection::entry_array::<ListOffsetsPartition<'_>>();
+    let mut topic_entries = PartitionSelection::entry_array::<ListOffsetsTopic<'_>>();
+    let topics = selection.build_topics(
         &brokers.topics,
         (&mut partition_entries, &mut topic_entries),
         |entry, slot, metadata| {
@@ -35,10 +35,10 @@ pub(super) fn send(
     );
     let isolation_level = positions.config().read_committed.into();
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
-    let ticket = channel.send(&mut brokers.links, &request, 0)?;
-    brokers.links[socket].postpone_idle_poll(brokers.context.now());
+    let sent_request = channel.send(&mut brokers.sockets, &request, 0)?;
+    brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
     positions.fetcher.expect_response(socket, selection);
-    Some(ticket)
+    Some(sent_request)
 }
 
 /// Reads a ListOffsets response. Ready once the request has ended. `on_failed` gets each error that is not transient.
@@ -46,17 +46,17 @@ pub(super) fn send(
 pub(super) fn poll_response(
     brokers: &mut Brokers<'_>,
     positions: &mut Positions<'_>,
-    ticket: Ticket,
+    sent_request: SentRequest,
     mut on_failed: impl FnMut(PartitionSlot, Error),
 ) -> Poll<()> {
-    let socket = ticket.socket();
-    let mut results = Answers::default();
+    let socket = sent_request.socket();
+    let mut results = OffsetResults::default();
     // A lost request has no results, so all of its partitions back off.
-    let _ = ready!(ticket.poll_whole::<ListOffsetsRequest<'_>, _>(brokers, |response, metadata| {
+    let _ = ready!(sent_request.poll_whole_response::<ListOffsetsRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.topics {
-            let slot = metadata.topics.find(topic.name.as_bytes());
+            let slot = metadata.topics.find_by_name(topic.name.as_bytes());
             for partition in topic.partitions {
-                let position = Position::at(partition.offset);
+                let position = FetchPosition::at(partition.offset);
                 results.add(metadata.topics, slot, partition.partition_index, partition.error_code, position);
             }
         }
@@ -64,21 +64,21 @@ pub(super) fn poll_response(
     for result in results.iter() {
         positions.due.insert(result.slot);
         let cursor = &mut positions.fetcher.cursors[result.slot];
-        if !cursor.waits_for(socket) {
+        if !cursor.is_awaiting_response_on(socket) {
             continue;
         }
         if result.code.is_ok() {
             positions.on_offset_listed(result.slot, result.position.offset);
             continue;
         }
-        let refusal = Refusal::new(ApiKey::LIST_OFFSETS, result.code);
-        refusal.trace_for(brokers, socket, result.slot);
-        let is_reported = cursor.refused(brokers, refusal);
+        let refusal = BrokerError::new(ApiKey::LIST_OFFSETS, result.code);
+        refusal.log_for_partition(brokers, socket, result.slot);
+        let is_reported = cursor.on_error_code(brokers, refusal);
         if is_reported {
             positions.on_list_offsets_failed(result.slot, refusal.error());
             on_failed(result.slot, refusal.error());
         }
     }
-    positions.on_request_ended(brokers, ticket);
+    positions.on_request_ended(brokers, sent_request);
     Poll::Ready(())
 }

@@ -7,14 +7,14 @@ use super::{Fetched, Positions};
 use crate::cluster::Brokers;
 use crate::consumer::config::Reset;
 use crate::consumer::due::DueIter;
-use crate::fetched::{ConsumeError, Position, Problem, ResetCause};
+use crate::fetched::{ConsumeError, FetchPosition, PartitionError, ResetCause};
 use crate::slot::PartitionSlot;
 use core::task::Poll;
 
 impl Positions<'_> {
     /// Finds the next record in the buffer, and returns its partition.
     pub fn next_record_slot(&mut self) -> Option<PartitionSlot> {
-        self.fetcher.field.buffer.front()
+        self.fetcher.reader.buffer.front()
     }
 
     /// Whether no Fetch may be sent until the buffer is empty.
@@ -29,18 +29,18 @@ impl Positions<'_> {
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn deliver_next<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
         let fetcher = &mut self.fetcher;
-        let Some(slot) = fetcher.field.buffer.front().filter(|_| fetcher.next_error.is_none()) else {
+        let Some(slot) = fetcher.reader.buffer.front().filter(|_| fetcher.next_error.is_empty()) else {
             return Err(fetcher.next_error.take(&brokers.context));
         };
         let partition = &mut self.partitions[slot];
         let metadata = &brokers.topics[slot];
         debug_assert!(partition.position().is_some(), "a seek should have discarded the records");
-        let position = partition.position().unwrap_or(Position::at(0));
-        let provisional_digest = fetcher.field.provisional_digest();
-        match fetcher.field.buffer.pop(position.offset) {
+        let position = partition.position().unwrap_or(FetchPosition::at(0));
+        let provisional_digest = fetcher.reader.provisional_digest();
+        match fetcher.reader.buffer.pop(position.offset) {
             Ok((record, leader_epoch)) => {
                 let new_position = match provisional_digest {
-                    None => Position { offset: record.offset + 1, leader_epoch },
+                    None => FetchPosition { offset: record.offset + 1, leader_epoch },
                     Some(digest) => fetcher.cursors[slot].on_provisional_record(digest),
                 };
                 partition.set_position(new_position);
@@ -48,9 +48,13 @@ impl Positions<'_> {
             }
             Err((cause, last_offset)) => {
                 let cursor = &mut fetcher.cursors[slot];
-                cursor.restart(position);
+                cursor.seek(position);
                 brokers.context.back_off(&mut cursor.backoff);
-                Err(Problem::Unreadable(cause, last_offset).at(&brokers.topics, slot, position.offset))
+                Err(PartitionError::Unreadable(cause, last_offset).as_consume_error(
+                    &brokers.topics,
+                    slot,
+                    position.offset,
+                ))
             }
         }
     }
@@ -61,7 +65,7 @@ impl Positions<'_> {
         self.catch_up_with_cursors();
         let mut due = DueIter::new();
         while let Some(slot) = due.next(&self.due) {
-            if self.fetcher.next_error.is_none() {
+            if self.fetcher.next_error.is_empty() {
                 self.handle_partition_error(brokers, slot);
             }
         }
@@ -75,35 +79,35 @@ impl Positions<'_> {
         if let Some(reset) = cursor.unreported_reset() {
             if self.report_resets_at <= brokers.context.now() {
                 cursor.take_error();
-                self.fetcher.next_error.set(reset.at(&brokers.topics, slot, offset));
+                self.fetcher.next_error.set(reset.as_consume_error(&brokers.topics, slot, offset));
             }
             return;
         }
         let Some(error) = cursor.take_error() else { return };
-        cursor.stop_waiting();
+        cursor.ignore_response();
         brokers.context.back_off(&mut cursor.backoff);
         let cause = match (error, self.config.reset.start()) {
             // No delivered record is lost, but the leader never had the position's epoch. The next Fetch tries an earlier one.
-            (Problem::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
-                let position = Position { offset, leader_epoch };
+            (PartitionError::Truncated { end_offset, leader_epoch }, _) if end_offset >= offset => {
+                let position = FetchPosition { offset, leader_epoch };
                 self.partitions[slot].set_position(position);
                 self.fetcher.rewind(slot, position);
                 return;
             }
-            (Problem::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {
-                self.seek(slot, Position { offset: end_offset, leader_epoch });
+            (PartitionError::Truncated { end_offset, leader_epoch }, _) if self.config.reset != Reset::Fail => {
+                self.seek(slot, FetchPosition { offset: end_offset, leader_epoch });
                 ResetCause::Truncated
             }
-            (Problem::OutOfRange, Some(start)) => {
+            (PartitionError::OutOfRange, Some(start)) => {
                 self.restart(slot, start);
                 ResetCause::OutOfRange
             }
             _ => {
-                self.fetcher.next_error.set(error.at(&brokers.topics, slot, offset));
+                self.fetcher.next_error.set(error.as_consume_error(&brokers.topics, slot, offset));
                 return;
             }
         };
-        let report = error.at(&brokers.topics, slot, offset);
+        let report = error.as_consume_error(&brokers.topics, slot, offset);
         warn!("{}", report);
         if !self.config.report_resets {
             return;
@@ -123,11 +127,11 @@ impl Positions<'_> {
         cause: ResetCause,
         old_offset: i64,
     ) {
-        self.fetcher.cursors[slot].set_error(Problem::Reset { cause, old_offset, is_commit_started: false });
+        self.fetcher.cursors[slot].set_error(PartitionError::Reset { cause, old_offset, is_commit_started: false });
         let context = &mut brokers.context;
         if self.report_resets_at <= context.now() {
-            self.report_resets_at = context.after(context.config().request_timeout_ms);
+            self.report_resets_at = context.time_after_ms(context.config().request_timeout_ms);
         }
-        context.wake();
+        context.wake_now();
     }
 }

@@ -3,12 +3,12 @@
 //! A lookup either finds the start of a partition, or serves the application's *query* of committed and end offsets.
 
 use super::Positions;
-use crate::cluster::{Brokers, Context, Refusal};
+use crate::cluster::{BrokerError, Brokers, Context};
 use crate::consumer::config::Start;
 use crate::consumer::partition::{AssignedPartition, LookupTarget, PositionState};
-use crate::coordination::Committed;
+use crate::coordination::CommittedOffsetLookup;
 use crate::error::Error;
-use crate::fetched::{Position, Problem};
+use crate::fetched::{FetchPosition, PartitionError};
 use crate::slot::PartitionSlot;
 use kafka_view::{ApiKey, ErrorCode};
 
@@ -62,7 +62,7 @@ impl Positions<'_> {
     pub fn needs_committed_offset(&self, slot: PartitionSlot, now: u64) -> bool {
         let partition = &self.partitions[slot];
         partition.is_committed_queried()
-            || (partition.is_awaiting_committed_start() && self.fetcher.cursors[slot].is_free(now))
+            || (partition.is_awaiting_committed_start() && self.fetcher.cursors[slot].can_fetch(now))
     }
 
     /// Handles the coordinator's answer about the committed offset of a partition.
@@ -70,7 +70,7 @@ impl Positions<'_> {
         &mut self,
         context: &mut Context<'_>,
         slot: PartitionSlot,
-        result: Result<Committed, Error>,
+        result: Result<CommittedOffsetLookup, Error>,
     ) {
         self.due.insert(slot);
         let partition = &mut self.partitions[slot];
@@ -82,19 +82,19 @@ impl Positions<'_> {
                 }
             }
             Err(error) if was_queried => self.fail_query(error),
-            Err(error) => context.report(error),
+            Err(error) => context.report_error(error),
         }
     }
 
     /// Starts a partition at the committed offset. If the group has none, the reset policy applies.
-    fn start_at_committed(&mut self, slot: PartitionSlot, committed: Position) {
+    fn start_at_committed(&mut self, slot: PartitionSlot, committed: FetchPosition) {
         self.partitions[slot].require_leader_epoch(committed.leader_epoch);
         if committed.offset >= 0 {
             self.seek(slot, committed);
         } else if let Some(start) = self.config.reset.start() {
             self.restart(slot, start);
         } else {
-            self.fetcher.cursors[slot].set_error(Problem::NoOffset);
+            self.fetcher.cursors[slot].set_error(PartitionError::NoOffset);
         }
     }
 
@@ -105,18 +105,18 @@ impl Positions<'_> {
         if !is_stale {
             return;
         }
-        let refusal = Refusal::new(ApiKey::FETCH, CODE);
+        let refusal = BrokerError::new(ApiKey::FETCH, CODE);
         let topic = brokers.topics[slot].topic;
         warn_if!(
-            brokers.take_topic_warning(topic, refusal.error()),
+            brokers.admit_topic_warning(topic, refusal.error()),
             "{}: the metadata is older than the committed offset",
-            brokers.topics.describe(slot)
+            brokers.topics.partition_name(slot)
         );
         let cursor = &mut self.fetcher.cursors[slot];
-        cursor.refused(brokers, refusal);
+        cursor.on_error_code(brokers, refusal);
         // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
         if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
-            cursor.set_error(Problem::Refused(CODE));
+            cursor.set_error(PartitionError::Broker(CODE));
         }
     }
 
@@ -136,14 +136,14 @@ impl Positions<'_> {
             LookupTarget::Start => {
                 // If a reset has caused the lookup, its report has to survive the seek.
                 let reset = cursor.unreported_reset();
-                self.seek(slot, Position::at(offset));
+                self.seek(slot, FetchPosition::at(offset));
                 if let Some(reset) = reset {
                     self.fetcher.cursors[slot].set_error(reset);
                 }
             }
             LookupTarget::End => {
                 partition.on_end_listed();
-                cursor.stop_waiting();
+                cursor.ignore_response();
                 cursor.set_end_offset(offset);
             }
         }

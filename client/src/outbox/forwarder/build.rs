@@ -9,7 +9,7 @@ use crate::outbox::log::LogPosition;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::record::RecordBody;
 use crate::outbox::round::{Lane, RoundAttempt, RoundStage, TopicPartitioning};
-use crate::producer::{Fit, OutboxProducer};
+use crate::producer::{BatchSizing, OutboxProducer};
 use crate::time::Time;
 use core::ops::ControlFlow;
 use kafka_view::records::{crc32c, partition_for_key};
@@ -56,7 +56,7 @@ impl Forwarder<'_> {
         let brokers = &mut self.producer.cluster.brokers;
         brokers.expire_partition_counts(now.uptime());
         let Some(cluster) = brokers.cluster_id() else {
-            brokers.refresh();
+            brokers.request_metadata_refresh();
             return None;
         };
         if !self.checkpoint.accepts_cluster(cluster) {
@@ -66,7 +66,7 @@ impl Forwarder<'_> {
         let round = &mut self.checkpoint.round;
         let kind = match round.attempt {
             Some(attempt) => AttemptKind::Repeat(attempt),
-            None if !self.producer.has_id() => return None,
+            None if !self.producer.has_producer_id() => return None,
             None if round.is_open() => AttemptKind::NextPiece,
             None => {
                 round.end = log_end;
@@ -129,11 +129,11 @@ impl Forwarder<'_> {
                 _ if builder.added_count >= max_records => return Err(Error::Full),
                 AttemptKind::Repeat(_) => self.piece_kind.batch_limit(),
                 _ if builder.requested_refusal.is_some() => return Err(Error::Full),
-                _ => Fit::New(self.limits.lanes),
+                _ => BatchSizing::New(self.limits.lanes),
             };
-            let slot = self.producer.topic(body.topic)?;
+            let slot = self.producer.topic_slot(body.topic)?;
             topic.slot = Some(slot);
-            self.producer.add(slot, lane.partition, body.timestamp, body.content, fit)?;
+            self.producer.add_record(slot, lane.partition, body.timestamp, body.content, fit)?;
             if body.partition != Some(lane.partition) {
                 topic.highest_chosen = topic.highest_chosen.max(lane.partition);
             }
@@ -173,12 +173,12 @@ impl Forwarder<'_> {
 
     /// Makes sure that a new round has the topic at `index`, which is the end of the list for a topic that it lacks.
     fn add_topic_to_round(&mut self, index: usize, name: &str, name_hash: u32) -> Result<(), Error> {
-        let slot = self.producer.topic(name)?;
+        let slot = self.producer.topic_slot(name)?;
         let topics = &mut self.checkpoint.round.topics;
         match topics.get(index) {
             Some(topic) if topic.slot == Some(slot) => Ok(()),
             None if index < self.limits.topics => {
-                let (partition_count, keyless_partition) = self.producer.layout(slot)?;
+                let (partition_count, keyless_partition) = self.producer.partition_count_and_sticky_partition(slot)?;
                 let mut topic = TopicPartitioning::new(name_hash, partition_count, keyless_partition);
                 topic.slot = Some(slot);
                 topics.push(topic).map_err(|_| Error::Full)
@@ -248,7 +248,7 @@ impl Forwarder<'_> {
     }
 
     fn seal_in_old_epoch(&mut self, attempt: &RoundAttempt, now: Time) {
-        self.producer.seal_as_before(attempt.batch_numbers(), attempt.started_at, attempt.started_uptime, now);
+        self.producer.seal_in_previous_epoch(attempt.batch_numbers(), attempt.started_at, attempt.started_uptime, now);
         if self.piece_kind == RepairPieceKind::Restored {
             self.producer.rule_out_probes();
         }
@@ -259,7 +259,7 @@ impl Forwarder<'_> {
 
     /// Seals the batches, and puts the attempt into the checkpoint. Fails if the batches need another producer ID.
     fn seal_in_new_epoch(&mut self, now: Time) -> Result<(), Error> {
-        let numbers = self.producer.seal(now).ok_or(Error::Full)?;
+        let numbers = self.producer.seal_in_new_epoch(now).ok_or(Error::Full)?;
         let round = &mut self.checkpoint.round;
         round.attempt = Some(RoundAttempt {
             producer_id: numbers.producer_id,
@@ -291,7 +291,7 @@ impl Forwarder<'_> {
             self.work_due_at = 0;
         } else {
             self.phase = ForwarderPhase::Waiting(Some(error).filter(|error| *error != Error::Full));
-            self.producer.cluster.brokers.refresh();
+            self.producer.cluster.brokers.request_metadata_refresh();
         }
         self.return_unsent_records();
     }

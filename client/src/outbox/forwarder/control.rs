@@ -4,7 +4,7 @@ use super::{Forwarder, ForwarderPhase, InFlightAttempt};
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::obstacle::Obstacle;
 use crate::outbox::round::RoundStage;
-use crate::producer::Failure;
+use crate::producer::BatchFailure;
 
 impl Forwarder<'_> {
     pub fn set_paused(&mut self, is_paused: bool) {
@@ -79,9 +79,9 @@ impl Forwarder<'_> {
         }
         if let ForwarderPhase::Sending(in_flight) = &mut self.phase {
             // The blocked batches are withdrawn last, because the lane that fails last is repaired first.
-            let mut on_failure = |failure: &Failure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
-            self.producer.clear_unless(Some(cause), &mut on_failure);
-            self.producer.clear(&mut on_failure);
+            let mut on_failure = |failure: &BatchFailure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
+            self.producer.withdraw_batches_except(Some(cause), &mut on_failure);
+            self.producer.withdraw_batches(&mut on_failure);
             // A lane in doubt would start with a piece in the round's epoch, and not with the refusal.
             let round = &self.checkpoint.round;
             if round.whole_attempt_in_doubt.is_some() && round.stage == RoundStage::Whole {

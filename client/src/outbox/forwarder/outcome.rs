@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::round::RoundStage;
-use crate::producer::{Failure, Reason};
+use crate::producer::{BatchFailure, BatchFailureReason};
 use crate::time::{NEVER, Time};
 
 /// How long to wait before a refused record is passed again to a handler that has declined it.
@@ -62,20 +62,24 @@ impl Forwarder<'_> {
     fn resize_piece_or_refuse(&mut self, attempt: &InFlightAttempt) {
         let is_whole_round = self.checkpoint.round.stage == RoundStage::Whole;
         match attempt.last_failure {
-            Some(Failure { count: 1, reason: Reason::Records(cause), .. }) if !is_whole_round => {
+            Some(BatchFailure { record_count: 1, reason: BatchFailureReason::RecordsRefused(cause), .. })
+                if !is_whole_round =>
+            {
                 self.phase = ForwarderPhase::Refusing { number: attempt.first_record, cause, was_declined: false };
             }
-            Some(Failure { count, reason: Reason::Records(_), .. }) => self.max_piece_records = count.div_ceil(2),
+            Some(BatchFailure { record_count: count, reason: BatchFailureReason::RecordsRefused(_), .. }) => {
+                self.max_piece_records = count.div_ceil(2)
+            }
             _ => self.max_piece_records = self.max_piece_records.saturating_mul(2),
         }
     }
 
     /// Moves the round to the records that have to be sent next. If there are none, the round is left without lanes.
-    fn select_next_piece(&mut self, failure: Option<Failure>) {
+    fn select_next_piece(&mut self, failure: Option<BatchFailure>) {
         let Checkpoint { cursor, round, .. } = &mut self.checkpoint;
         let RoundStage::Repair(piece) = &round.stage else { return round.start_lane_repair(*cursor) };
         match failure {
-            Some(Failure { reason: Reason::ExceedsWindow, .. }) => {
+            Some(BatchFailure { reason: BatchFailureReason::ExceedsWindow, .. }) => {
                 self.piece_kind = RepairPieceKind::ProbeFor(piece.end);
             }
             // The attempt continues with a smaller piece. If the piece could not shrink, the round would have been counted.
@@ -125,7 +129,8 @@ impl Forwarder<'_> {
 impl InFlightAttempt {
     /// The end of the original batch, if the attempt was a probe for that batch and was out of order.
     fn batch_end_to_restore(&self) -> Option<u64> {
-        let is_out_of_order = self.last_failure.is_some_and(|failure| failure.reason == Reason::OutOfOrder);
+        let is_out_of_order =
+            self.last_failure.is_some_and(|failure| failure.reason == BatchFailureReason::OutOfOrderSequence);
         self.probed_batch_end.filter(|_| is_out_of_order)
     }
 }

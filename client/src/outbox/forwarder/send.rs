@@ -4,24 +4,24 @@ use super::{Forwarder, ForwarderPhase, InFlightAttempt, SendPermission};
 use crate::error::ProtocolError;
 use crate::outbox::checkpoint::Checkpoint;
 use crate::outbox::round::RoundStage;
-use crate::producer::{Failure, Reason};
+use crate::producer::{BatchFailure, BatchFailureReason};
 use crate::time::Time;
 
 impl Forwarder<'_> {
     /// Runs one step, and returns the uptime at which the next step or the work on the storage is due.
     pub fn advance(&mut self, now: Time) -> u64 {
-        let has_new_metadata_or_id = self.producer.begin(now);
+        let has_new_metadata_or_id = self.producer.begin_step(now);
         if !self.is_paused && !matches!(self.phase, ForwarderPhase::Idle) {
             let is_right_cluster = self.verify_cluster();
             if is_right_cluster {
-                self.producer.request_id();
+                self.producer.request_producer_id();
             }
         }
         match self.phase {
             ForwarderPhase::Waiting(_) if has_new_metadata_or_id => self.work_due_at = 0,
             _ => self.advance_attempt(now),
         }
-        self.producer.cluster.end().min(self.work_due_at)
+        self.producer.cluster.end_step().min(self.work_due_at)
     }
 
     /// Collects the outcomes of the attempt in flight, and sends its remaining batches if the stored checkpoint allows that.
@@ -30,8 +30,8 @@ impl Forwarder<'_> {
         if in_flight.permission == SendPermission::Nothing {
             return;
         }
-        let mut on_failure = |failure: &Failure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
-        in_flight.blocking_error = self.producer.review(&mut on_failure);
+        let mut on_failure = |failure: &BatchFailure| in_flight.on_batch_failed(&mut self.checkpoint, failure);
+        in_flight.blocking_error = self.producer.free_finished_batches(&mut on_failure);
         let InFlightAttempt { permission, blocking_error, next_attempt_at, .. } = *in_flight;
 
         if self.producer.is_empty() {
@@ -73,9 +73,9 @@ impl Forwarder<'_> {
             warn!("the outbox holds its records, because the bootstrap list leads to another cluster");
         }
         if brokers.context.poll_timer(self.rebootstrap_at.unwrap_or(0)).is_ready() {
-            self.rebootstrap_at = Some(brokers.context.after(brokers.context.config().request_timeout_ms));
+            self.rebootstrap_at = Some(brokers.context.time_after_ms(brokers.context.config().request_timeout_ms));
             brokers.rebootstrap(ProtocolError::OtherCluster.into());
-            brokers.context.wake();
+            brokers.context.wake_now();
         }
         false
     }
@@ -83,7 +83,7 @@ impl Forwarder<'_> {
 
 impl InFlightAttempt {
     /// Records a failed batch. A batch in doubt is either split within its epoch, or its round counts as possible duplicates.
-    pub(super) fn on_batch_failed(&mut self, checkpoint: &mut Checkpoint, failure: &Failure) {
+    pub(super) fn on_batch_failed(&mut self, checkpoint: &mut Checkpoint, failure: &BatchFailure) {
         self.last_failure = Some(*failure);
         let round = &mut checkpoint.round;
         let is_whole_round = round.stage == RoundStage::Whole;
@@ -92,16 +92,16 @@ impl InFlightAttempt {
         }
         if !failure.is_in_doubt {
             // A single record cannot be split, so a smaller round would not help it.
-            if failure.is_too_large() && failure.count > 1 {
-                self.records_to_split += failure.count;
+            if failure.is_too_large() && failure.record_count > 1 {
+                self.records_to_split += failure.record_count;
             }
             return;
         }
         let keeps_epoch = match failure.reason {
-            Reason::Records(_) => failure.count > 1 && !round.is_counted,
-            Reason::ExceedsWindow => true,
-            Reason::OutOfOrder => self.probed_batch_end.is_some(),
-            Reason::Producer | Reason::Withdrawn => false,
+            BatchFailureReason::RecordsRefused(_) => failure.record_count > 1 && !round.is_counted,
+            BatchFailureReason::ExceedsWindow => true,
+            BatchFailureReason::OutOfOrderSequence => self.probed_batch_end.is_some(),
+            BatchFailureReason::ProducerIdRefused | BatchFailureReason::Withdrawn => false,
         };
         if !keeps_epoch {
             checkpoint.count_round_as_duplicates();

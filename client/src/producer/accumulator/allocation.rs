@@ -12,14 +12,14 @@ use crate::producer::overflow::OverflowBatch;
 use crate::producer::pool::AllocationPolicy;
 use crate::producer::producer_batch::ProducerBatch;
 use crate::producer::ready_queues::IMMINENT_RESPONSE_MS;
-use crate::slot::{BlockSlot, PartitionSlot};
+use crate::slot::{BatchSlot, PartitionSlot};
 use kafka_view::compression::Codec;
 
 /// When a record is appended, and where it comes from.
 pub(in crate::producer) struct AppendContext {
     pub now: u64,
     /// The batch in which the record has waited for metadata. Such a record may use the reserved memory.
-    pub source: Option<BlockSlot>,
+    pub source: Option<BatchSlot>,
 }
 
 /// The number of other partitions that have no batch, and how many of those have a reachable leader.
@@ -34,7 +34,7 @@ impl RecordAccumulator<'_> {
         &mut self,
         brokers: &Brokers<'_>,
         partition: Option<PartitionSlot>,
-        batch: BlockSlot,
+        batch: BatchSlot,
         limit: usize,
         record: &RecordInfo,
         append: &AppendContext,
@@ -81,7 +81,7 @@ impl RecordAccumulator<'_> {
         batch: &ProducerBatch,
         len: usize,
         append: &AppendContext,
-    ) -> Result<BlockSlot, Error> {
+    ) -> Result<BatchSlot, Error> {
         // The batch must not overtake the partition's overflow.
         if partition.is_some_and(|slot| self.has_overflow(slot)) {
             self.pool.check_can_ever_fit(len)?;
@@ -110,7 +110,7 @@ impl RecordAccumulator<'_> {
         &self,
         brokers: &Brokers<'_>,
         partition: Option<PartitionSlot>,
-        small_batch: Option<BlockSlot>,
+        small_batch: Option<BatchSlot>,
         append: &AppendContext,
     ) -> AllocationPolicy {
         if append.source.is_some() {
@@ -135,7 +135,7 @@ impl RecordAccumulator<'_> {
     fn count_empty_partitions(&self, brokers: &Brokers<'_>, except: Option<PartitionSlot>) -> EmptyPartitionCounts {
         let max_reserved = self.pool.capacity() / 2;
         // While slots are plentiful, an exact count is not worth a scan of many partitions.
-        if brokers.topics.partition_len() > CHEAP_SCAN_LEN && self.pool.len() < max_reserved {
+        if brokers.topics.partition_slot_count() > CHEAP_SCAN_LEN && self.pool.len() < max_reserved {
             return EmptyPartitionCounts { all: 1, reachable: 1 };
         }
         let mut empty = EmptyPartitionCounts { all: 0, reachable: 0 };
@@ -157,7 +157,7 @@ impl RecordAccumulator<'_> {
 
     /// A partition's last batch, if overflow batches may be added after it. Adding them moves memory, so in a large pool a
     /// record waits instead while a response is imminent.
-    fn overflow_owner(&self, slot: PartitionSlot, append: &AppendContext) -> Option<BlockSlot> {
+    fn overflow_owner(&self, slot: PartitionSlot, append: &AppendContext) -> Option<BatchSlot> {
         let queue = &self.sequencers[slot].queue;
         let is_stalled = self.pool[queue.first()?].queued_at() + IMMINENT_RESPONSE_MS < append.now;
         let may_overflow = append.source.is_none() && (is_stalled || self.pool.is_cheap_to_compact());
@@ -182,7 +182,7 @@ impl RecordAccumulator<'_> {
         if self.has_overflow(slot) || free_slots <= policy.reserved_batches {
             return true;
         }
-        let partition_count = brokers.topics.partition_len();
+        let partition_count = brokers.topics.partition_slot_count();
         let has_slot_per_partition = partition_count < self.pool.capacity();
         if !has_slot_per_partition || free_slots > partition_count {
             return false;
@@ -198,7 +198,7 @@ impl RecordAccumulator<'_> {
         slot: PartitionSlot,
         record: &RecordInfo,
         append: &AppendContext,
-    ) -> Result<Option<BlockSlot>, Error> {
+    ) -> Result<Option<BatchSlot>, Error> {
         let Some(owner) = self.overflow_owner(slot, append) else { return Ok(None) };
         let policy = self.allocation_policy(brokers, Some(slot), None, append);
         if !self.should_overflow(brokers, slot, policy) {

@@ -4,13 +4,13 @@
 //! of its own partition. A topic's batches are handled oldest first, which keeps the order within each partition.
 
 use super::{NO_SUCH_PARTITION, Partitioner};
-use crate::bytes::shift;
+use crate::bytes::copy_within;
 use crate::cluster::Brokers;
 use crate::error::Error;
 use crate::producer::accumulator::{AppendContext, RecordAccumulator};
 use crate::producer::encoded_batch::{BatchedRecord, RecordFilter};
 use crate::producer::pool::BatchPool;
-use crate::slot::{BlockSlot, TopicSlot};
+use crate::slot::{BatchSlot, TopicSlot};
 
 /// Why a batch stays unassigned.
 #[derive(Clone, Copy)]
@@ -32,7 +32,7 @@ impl Partitioner<'_> {
     /// Moves unassigned batches to their partitions, or refuses them.
     #[inline(never)]
     pub fn assign_batches(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>) {
-        let is_metadata_current = !brokers.is_refreshing();
+        let is_metadata_current = !brokers.is_refreshing_metadata();
         let mut has_unassigned = false;
         for topic in self.topics_with_unassigned(brokers) {
             self.assign_topic(brokers, accumulator, topic, is_metadata_current);
@@ -61,8 +61,8 @@ impl Partitioner<'_> {
             if batch.needs_backoff() {
                 // The application sends the batch again, and the same metadata would refuse it again.
                 batch.on_backoff_started();
-                brokers.refresh();
-                brokers.context.wake();
+                brokers.request_metadata_refresh();
+                brokers.context.wake_now();
                 return;
             }
             if let Err(obstacle) = self.assign_batch(brokers, accumulator, topic, first, is_metadata_current) {
@@ -78,7 +78,7 @@ impl Partitioner<'_> {
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
         topic: TopicSlot,
-        batch: BlockSlot,
+        batch: BatchSlot,
         is_metadata_current: bool,
     ) -> Result<(), AssignmentObstacle> {
         let obstacle_for = |error| match error {
@@ -129,7 +129,7 @@ impl Partitioner<'_> {
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
         topic: TopicSlot,
-        source: BlockSlot,
+        source: BatchSlot,
     ) -> Result<(), Error> {
         accumulator.pool.close(source);
         let mut filter = RecordFilter::new(&accumulator.pool[source].encoded);
@@ -169,7 +169,7 @@ impl Partitioner<'_> {
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
         topic: TopicSlot,
-        source: BlockSlot,
+        source: BatchSlot,
         record: &BatchedRecord,
     ) -> Result<(), UndistributedRecord> {
         let key = record.key(accumulator.pool.memory(source));
@@ -194,13 +194,13 @@ impl Partitioner<'_> {
 }
 
 /// Appends a record of the batch `source` to the batch `target`, which has room for it.
-fn copy_record(pool: &mut BatchPool<'_>, record: &BatchedRecord, source: BlockSlot, target: BlockSlot) {
+fn copy_record(pool: &mut BatchPool<'_>, record: &BatchedRecord, source: BatchSlot, target: BatchSlot) {
     let source_start = pool.range(source).start;
     let (batch, memory) = pool.with_memory(target);
     batch.encoded.push(memory, usize::MAX, &record.info);
     let target_end = batch.encoded.front.len + pool.range(target).start;
     let content = source_start + record.content.start..source_start + record.content.end;
-    shift(pool.bytes_mut(), content, target_end - record.info.content_len);
+    copy_within(pool.bytes_mut(), content, target_end - record.info.content_len);
 }
 
 /// Refuses an unassigned batch if its obstacle is final or its time is up. Otherwise the batch keeps waiting.
@@ -208,7 +208,7 @@ fn wait_or_refuse(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
     topic: TopicSlot,
-    batch: BlockSlot,
+    batch: BatchSlot,
     obstacle: AssignmentObstacle,
 ) {
     let mut is_final = false;
@@ -222,16 +222,16 @@ fn wait_or_refuse(
     let deadline = accumulator.deadline_after(accumulator.pool[batch].queued_at(), max_wait_ms);
     if is_final || brokers.context.poll_timer(deadline).is_ready() {
         let (AssignmentObstacle::Temporary(error) | AssignmentObstacle::Metadata(error)) = obstacle;
-        let error = error.unwrap_or(brokers.context.cause());
+        let error = error.unwrap_or(brokers.context.last_error_or_timeout());
         warn_if!(
-            brokers.take_topic_warning(topic, error),
+            brokers.admit_topic_warning(topic, error),
             "giving up a batch for {}: {}",
             brokers.topics.name(topic),
             error
         );
         accumulator.pool.give_up(batch, error);
-        brokers.context.wake();
+        brokers.context.wake_now();
     } else if matches!(obstacle, AssignmentObstacle::Metadata(_)) {
-        brokers.refresh();
+        brokers.request_metadata_refresh();
     }
 }
