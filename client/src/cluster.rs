@@ -46,4 +46,6 @@ pub(crate) use request::{ArrivingResponse, RequestSender, RetryingRequest, SentR
 pub use routing::{Route, Target};
 pub(crate) use socket_pool::SocketPool;
 pub use state::Cluster;
-pub(crate) use topics::{ClientTopicState, MAX_TOPIC_NAME_LEN, PartitionInfo, PartitionScope, TopicCache};
+pub(crate) use topics::{
+    ClientTopicState, MAX_TOPIC_NAME_LEN, PartitionInfo, PartitionScope, TopicCache, is_legal_topic_name,
+};

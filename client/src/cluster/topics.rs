@@ -22,6 +22,12 @@ pub(crate) const MAX_TOPIC_NAME_LEN: usize = 249;
 const NO_LEADER: i32 = -1;
 const NO_LEADER_EPOCH: i32 = -1;
 
+/// Whether a name has the length and the characters that Kafka allows.
+pub(crate) fn is_legal_topic_name(name: &str) -> bool {
+    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
+    (1..=MAX_TOPIC_NAME_LEN).contains(&name.len()) && name.bytes().all(is_legal)
+}
+
 /// The topics and partitions that a client uses.
 pub(crate) struct TopicCache<'m> {
     topics: List<'m, CachedTopic>,
@@ -148,10 +154,10 @@ impl TopicCache<'_> {
         self.allows_partial_topics = !self.partitions.is_on_heap();
     }
 
-    /// On a host, a number that changes whenever a topic, a partition or a leader may have changed. While it stays the same,
-    /// the caller can skip its searches.
-    pub fn revision(&self) -> Option<u64> {
-        crate::platform::IS_HOST.then_some(self.revision as u64)
+    /// A number that changes whenever a topic, a partition or a leader may have changed. While it stays the same, the caller
+    /// can skip its searches.
+    pub fn revision(&self) -> usize {
+        self.revision
     }
 
     fn bump_revision(&mut self) {
@@ -266,8 +272,7 @@ impl TopicCache<'_> {
     /// Stores a new topic in a new slot, or in a retired topic's slot if the table is full.
     #[cold]
     fn insert(&mut self, name: &str, scope: PartitionScope) -> Result<TopicSlot, Error> {
-        let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-        if name.is_empty() || !name.bytes().all(is_legal) {
+        if !is_legal_topic_name(name) {
             return Err(Invalid::TopicName.into());
         }
         let mut topic = CachedTopic {

@@ -48,7 +48,7 @@ pub(super) struct Positions<'m> {
     pub fetcher: Fetcher<'m>,
     pub due: DuePartitions<'m>,
     /// The revision of the topics in the previous step.
-    topics_revision: Option<u64>,
+    topics_revision: Option<usize>,
 }
 
 impl<'m> Positions<'m> {
@@ -71,8 +71,8 @@ impl<'m> Positions<'m> {
     /// Starts a step. Returns whether the topics may have changed since the previous step, which makes all partitions due.
     pub fn begin_step(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) -> bool {
         self.fetcher.next_error.check_topics(brokers, assigned_by);
-        let revision = brokers.topics.revision();
-        let has_changed = revision.is_none() || revision != self.topics_revision;
+        let revision = Some(brokers.topics.revision());
+        let has_changed = revision != self.topics_revision;
         if has_changed {
             self.topics_revision = revision;
             for slot in brokers.topics.partition_slots() {

@@ -42,7 +42,7 @@ impl<'m> HeapDecompressor<'m> {
 }
 
 #[cfg(not(feature = "std"))]
-impl<'m> HeapExtras<'m> {
+impl<'m> HeapDecompressor<'m> {
     #[cfg(feature = "alloc")]
     pub fn new(_: usize) -> Self {
         Self::default()

@@ -13,7 +13,7 @@ pub(crate) struct NextError {
     report_missing_at: u64,
     error: Option<ConsumeError>,
     /// The revision of the topics at the latest check. Another check of the same revision would find the same.
-    checked_revision: Option<u64>,
+    checked_revision: Option<usize>,
     /// Whether the latest check found a topic without metadata.
     needs_refresh: bool,
 }
@@ -86,7 +86,7 @@ impl NextError {
 
     /// Reports a topic or partition that has been missing for `request_timeout_ms`. The delay lets a new topic appear.
     pub fn check_topics(&mut self, brokers: &mut Brokers<'_>, assigned_by: AssignedBy) {
-        if self.checked_revision.is_some() && self.checked_revision == brokers.topics.revision() {
+        if self.checked_revision == Some(brokers.topics.revision()) {
             if self.needs_refresh {
                 brokers.request_metadata_refresh();
             }
@@ -95,7 +95,7 @@ impl NextError {
             }
         }
         let missing = self.find_missing(brokers, assigned_by);
-        self.checked_revision = brokers.topics.revision();
+        self.checked_revision = Some(brokers.topics.revision());
         let Some(missing) = missing else {
             self.report_missing_at = NEVER;
             return;

@@ -5,13 +5,11 @@ use super::error::{LogError, OutboxError};
 use super::log::AppendTarget;
 use super::storage::Storage;
 use super::writer::{LogWriter, StorageState};
+use crate::cluster::is_legal_topic_name;
 use crate::error::{Error, Invalid};
 use crate::producer::Record;
 use core::fmt;
 use oorandom::Rand32;
-
-/// The longest topic name that Kafka accepts.
-const MAX_TOPIC_LEN: usize = 249;
 
 /// Appends records to an outbox's storage, without a producer or a cluster.
 ///
@@ -69,7 +67,8 @@ impl<'m, S: Storage> Appender<'m, S> {
     pub async fn append(&mut self, record: &Record<'_>, accepted_at: Option<i64>) -> Result<(), OutboxError<S::Error>> {
         let accepted_at = accepted_at.unwrap_or(-1).max(-1);
         let len = self.writer.check_record(record, accepted_at)?;
-        if !is_valid_topic(record.topic) {
+        // A record for a topic that cannot exist would block the outbox that forwards it.
+        if !is_legal_topic_name(record.topic) || matches!(record.topic, "." | "..") {
             return Err(Error::from(Invalid::TopicName).into());
         }
         if !self.writer.has_room(len) {
@@ -124,12 +123,6 @@ impl<S: Storage> fmt::Debug for Appender<'_, S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Appender({} records)", self.writer.log.end().saturating_sub(self.checkpoint.cursor))
     }
-}
-
-/// Whether Kafka accepts the name. A record with any other topic would block the outbox that forwards it.
-fn is_valid_topic(name: &str) -> bool {
-    let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
-    !matches!(name, "" | "." | "..") && name.len() <= MAX_TOPIC_LEN && name.bytes().all(is_legal)
 }
 
 #[cfg(test)]
@@ -189,7 +182,7 @@ mod tests {
 
     #[test]
     fn it_refuses_the_same_records_as_an_outbox() {
-        let long_name = "t".repeat(MAX_TOPIC_LEN + 1);
+        let long_name = "t".repeat(crate::cluster::MAX_TOPIC_NAME_LEN + 1);
         let bad_topics = ["", ".", "..", "a b", &long_name].map(|topic| Record::new(topic, b""));
         let others = [RECORD.partition(-1), RECORD.timestamp(-2), Record::new("t", &[0; 600])];
         for record in bad_topics.iter().chain(&others) {

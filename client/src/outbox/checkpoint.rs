@@ -2,7 +2,7 @@
 //! one counts. docs/outbox-format.md specifies the fields.
 
 use super::entry::FRAME_LEN;
-use super::round::{Lane, Round, RoundAttempt, RoundLimits, RoundStage, TopicPartitioning};
+use super::round::{Lane, Round, RoundAttempt, RoundLimits, RoundStage, RoundTopicLayout};
 use crate::bytes::{SliceWriter, take_varint};
 
 /// The number of fields before the list of topics. The last ten are left out while no round is open.
@@ -189,7 +189,7 @@ fn decode_round(round: &mut Round, cursor: i64, stage: i64, bytes: &mut &[u8]) -
         let [name_hash, partition_count, keyless_partition] = read_array(bytes)?;
         let partition_count = non_negative(partition_count).filter(|count| *count > 0)?;
         let topic =
-            TopicPartitioning::new(name_hash.try_into().ok()?, partition_count, non_negative(keyless_partition)?);
+            RoundTopicLayout::new(name_hash.try_into().ok()?, partition_count, non_negative(keyless_partition)?);
         round.topics.push(topic).ok()?;
     }
     for _ in 0..lane_count {
@@ -245,7 +245,7 @@ mod tests {
     fn largest(limits: RoundLimits) -> Checkpoint {
         let cursor = 1 << 61;
         let count = u64::MAX / 2;
-        let topic = TopicPartitioning::new(u32::MAX, i32::MAX, i32::MAX);
+        let topic = RoundTopicLayout::new(u32::MAX, i32::MAX, i32::MAX);
         let round = Round {
             stage: RoundStage::Repair(cursor + (1 << 30)..cursor + (1 << 31)),
             end: cursor + (1 << 32),

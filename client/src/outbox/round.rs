@@ -6,7 +6,7 @@
 //! again, and brokers recognize the batches that they already have.
 //!
 //! A broker confirms a batch with a known producer ID, epoch and sequence range without looking at its records. So a record's lane
-//! depends only on the record and the round's [`TopicPartitioning`]s: if a record is damaged, no other record takes its place.
+//! depends only on the record and the round's [`RoundTopicLayout`]s: if a record is damaged, no other record takes its place.
 //!
 //! A lane whose batch is refused is *repaired* after the other lanes are stored: its records are sent in *pieces*, which halve
 //! until the bad record is alone. If a round has several lanes, all are refused and none is in doubt, the round is halved instead.
@@ -54,7 +54,7 @@ pub(super) struct Round {
     pub whole_attempt_in_doubt: Option<RoundAttempt>,
     /// How often a probe for the attempt's piece was out of order.
     pub refused_probes: u8,
-    pub topics: Vec<TopicPartitioning, { RoundLimits::LARGE.topics }>,
+    pub topics: Vec<RoundTopicLayout, { RoundLimits::LARGE.topics }>,
     /// The lanes to repair. The last one is repaired first.
     pub lanes: Vec<Lane, { RoundLimits::LARGE.lanes }>,
 }
@@ -83,7 +83,7 @@ pub(super) struct RoundAttempt {
 
 /// How a round assigns a topic's records to partitions. The assignment stays the same throughout the round.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct TopicPartitioning {
+pub(super) struct RoundTopicLayout {
     /// The CRC-32C of the topic's name.
     pub name_hash: u32,
     pub partition_count: i32,
@@ -95,9 +95,9 @@ pub(super) struct TopicPartitioning {
     pub highest_chosen: i32,
 }
 
-impl TopicPartitioning {
+impl RoundTopicLayout {
     pub const fn new(name_hash: u32, partition_count: i32, keyless_partition: i32) -> Self {
-        TopicPartitioning { name_hash, partition_count, keyless_partition, slot: None, highest_chosen: -1 }
+        RoundTopicLayout { name_hash, partition_count, keyless_partition, slot: None, highest_chosen: -1 }
     }
 }
 

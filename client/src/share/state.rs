@@ -38,7 +38,7 @@ pub struct ShareConsumer<'m> {
     /// Whether the member leaves the group without waiting for its sessions to close.
     is_abandoned: bool,
     /// The revision of the topics at the start of the latest step. Inactive partitions are up to date with it.
-    topics_revision: Option<u64>,
+    topics_revision: Option<usize>,
     app: ApplicationState,
     cluster: Cluster<'m>,
     sessions: ShareSessions<'m>,
@@ -308,12 +308,11 @@ impl<'m> ShareConsumer<'m> {
     /// Activates all partitions if their leaders may have moved, and asks for a step at the end of each backoff.
     fn follow_metadata(&mut self) {
         let brokers = &mut self.cluster.brokers;
-        // Without a revision, any step may follow a change.
-        if self.topics_revision.is_none() || self.topics_revision != brokers.topics.revision() {
+        if self.topics_revision != Some(brokers.topics.revision()) {
             self.sessions.activate_all();
         }
         self.sessions.fetcher.next_error.check_topics(brokers, AssignedBy::Coordinator);
-        self.topics_revision = brokers.topics.revision();
+        self.topics_revision = Some(brokers.topics.revision());
         for slot in self.sessions.partitions.active_slots() {
             let _ = brokers.context.poll_timer(self.sessions.fetcher.cursors[slot].backoff.until());
         }

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::outbox::log::LogPosition;
 use crate::outbox::probe::RepairPieceKind;
 use crate::outbox::record::RecordBody;
-use crate::outbox::round::{Lane, RoundAttempt, RoundStage, TopicPartitioning};
+use crate::outbox::round::{Lane, RoundAttempt, RoundStage, RoundTopicLayout};
 use crate::producer::{BatchSizing, OutboxProducer};
 use crate::time::Time;
 use core::ops::ControlFlow;
@@ -179,7 +179,7 @@ impl Forwarder<'_> {
             Some(topic) if topic.slot == Some(slot) => Ok(()),
             None if index < self.limits.topics => {
                 let (partition_count, keyless_partition) = self.producer.partition_count_and_sticky_partition(slot)?;
-                let mut topic = TopicPartitioning::new(name_hash, partition_count, keyless_partition);
+                let mut topic = RoundTopicLayout::new(name_hash, partition_count, keyless_partition);
                 topic.slot = Some(slot);
                 topics.push(topic).map_err(|_| Error::Full)
             }
