@@ -48,6 +48,8 @@ pub(super) struct ProducePartitionResult {
     pub slot: Option<PartitionSlot>,
     pub code: ErrorCode,
     pub base_offset: i64,
+    /// It is -1 before Produce 5.
+    pub log_start_offset: i64,
     /// Whether the topic keeps the producer's timestamps instead of setting `LogAppendTime`.
     pub has_create_time: bool,
 }
@@ -262,8 +264,7 @@ impl RecordAccumulator<'_> {
             }
         }
         if matches!(result.code, ErrorCode::NONE | ErrorCode::DUPLICATE_SEQUENCE_NUMBER) {
-            let base_offset = (result.base_offset >= 0).then_some(result.base_offset);
-            sequencer.on_stored(&mut self.pool, sent, base_offset);
+            sequencer.on_stored(&mut self.pool, sent, result.base_offset, result.log_start_offset);
             return;
         }
         let refusal = BrokerError::new(ApiKey::PRODUCE, result.code);

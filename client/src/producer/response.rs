@@ -121,8 +121,9 @@ impl ChunkedProduceReader<'_> {
                     {
                         let slot = response.topic.and_then(|topic| brokers.topics.find_partition(topic, index));
                         let has_create_time = part.log_append_time_ms() == Some(-1);
+                        let log_start_offset = part.log_start_offset().unwrap_or(-1);
                         response.pending_result =
-                            Some(ProducePartitionResult { slot, code, base_offset, has_create_time });
+                            Some(ProducePartitionResult { slot, code, base_offset, log_start_offset, has_create_time });
                     }
                     if !part.is_end() {
                         continue;
@@ -162,6 +163,7 @@ fn read_whole(
                     slot: topic_slot.and_then(|topic| metadata.topics.find_partition(topic, partition.index)),
                     code: partition.error_code,
                     base_offset: partition.base_offset,
+                    log_start_offset: partition.log_start_offset,
                     has_create_time: partition.log_append_time_ms == -1,
                 });
             }

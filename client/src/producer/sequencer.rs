@@ -17,7 +17,8 @@
 //!    refuses the probe, the whole batch is sent again with more time, so that the broker can confirm it as a duplicate.
 //! 8. A broker that restarts keeps only the last batch, and answers the repeat of an earlier one with
 //!    `OUT_OF_ORDER_SEQUENCE_NUMBER`. That batch then *awaits its successor*, which becomes the head. A broker that
-//!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both.
+//!    remembers the producer leaves no gap, so the successor's acknowledgement confirms both. A broker also forgets
+//!    a producer whose records retention has deleted, so the log must still contain the last acknowledged batch.
 
 use super::config::Acks;
 use super::encoded_batch::ProducerFields;
@@ -58,9 +59,13 @@ pub(super) struct Sequencer {
     sequence_state: SequenceState,
     /// A lower bound for the timestamp of the broker's last batch, unless that batch is the head or a later one.
     last_batch_timestamp: i64,
+    /// The offset of the last acknowledged head, or `NOT_IN_LOG` unless every later response has shown that the log contains it.
+    last_head_offset: i64,
     /// Whether a head has been stored in this epoch, and no attempt has failed since.
     is_confirmed: bool,
 }
+
+const NOT_IN_LOG: i64 = -1;
 
 const OUT_OF_ORDER: Error = Error::Broker(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 
@@ -72,6 +77,7 @@ impl Sequencer {
         last_error: None,
         sequence_state: SequenceState::NEW,
         last_batch_timestamp: i64::MIN,
+        last_head_offset: NOT_IN_LOG,
         is_confirmed: false,
     };
 
@@ -297,13 +303,22 @@ impl Sequencer {
         self.sequence_state.producer_fields(sequence)
     }
 
-    pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: Option<i64>) {
+    /// Handles an acknowledgement. An offset that the response does not tell is -1.
+    pub fn on_stored(&mut self, pool: &mut BatchPool<'_>, slot: BatchSlot, base_offset: i64, log_start_offset: i64) {
         let is_head = self.head(pool) == Some(slot);
-        pool[slot].on_stored(base_offset);
+        pool[slot].on_stored((base_offset >= 0).then_some(base_offset));
         self.max_batch_len = self.max_batch_len.saturating_add(self.max_batch_len / GROWTH_DIVISOR + 1);
-        if is_head {
-            self.confirm_up_to(pool, slot);
+        if !(0..=self.last_head_offset).contains(&log_start_offset) {
+            self.last_head_offset = NOT_IN_LOG;
         }
+        if !is_head {
+            return;
+        }
+        if self.last_head_offset == NOT_IN_LOG {
+            self.give_up_predecessors(pool, slot);
+        }
+        self.confirm_up_to(pool, slot);
+        self.last_head_offset = base_offset.max(NOT_IN_LOG);
     }
 
     /// Handles an acknowledgement that covers all earlier batches.
@@ -327,10 +342,11 @@ impl Sequencer {
         let batch = pool[head];
         let Some(next) = pool.next(head).filter(|next| batch.can_be_confirmed_by(&pool[*next])) else { return false };
         // After a batch was given up, the error may be for the gap that it left.
-        if self.sequence_state.needs_reset() {
+        if self.sequence_state.needs_reset() || self.last_head_offset == NOT_IN_LOG {
             return false;
         }
         debug!("the broker does not recognize a batch in doubt, so the next batch has to confirm it");
+        self.note_possibly_stored(&batch);
         pool[head].await_successor();
         if pool[next].is_stored() {
             self.confirm_up_to(pool, next);
@@ -528,7 +544,7 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             assert_eq!([(); 2].map(|()| send(&mut sequencer, pool)), [Some((0, 0)), None]);
-            sequencer.on_stored(pool, first, Some(0));
+            sequencer.on_stored(pool, first, 0, 0);
             assert_eq!([(); 2].map(|()| send(&mut sequencer, pool)), [Some((0, 1)), Some((0, 2))]);
         });
     }
@@ -555,7 +571,7 @@ mod tests {
             with_pool(|pool| {
                 let (mut sequencer, [first, second, third]) = sequencer(pool);
                 send(&mut sequencer, pool);
-                sequencer.on_stored(pool, first, Some(0));
+                sequencer.on_stored(pool, first, 0, 0);
                 send(&mut sequencer, pool);
                 send(&mut sequencer, pool);
                 sequencer.on_failure(pool, third, AttemptFailure::Lost(Error::TimedOut), Acks::All);

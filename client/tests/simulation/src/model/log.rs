@@ -144,8 +144,10 @@ impl Log {
         }
     }
 
-    /// Keeps only each producer's last batch, as the snapshot from which a broker restarts does.
+    /// Keeps only each producer's last batch, as the snapshot from which a broker restarts does. A producer whose
+    /// records have all been deleted is forgotten.
     pub fn reload_producers(&mut self) {
+        self.producers.retain(|_, retained| self.batches[retained[retained.len() - 1]].last >= self.start);
         for retained in self.producers.values_mut() {
             retained.drain(..retained.len() - 1);
         }

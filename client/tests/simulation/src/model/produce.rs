@@ -42,6 +42,7 @@ impl Cluster {
                     error_code: code(&result),
                     base_offset,
                     log_append_time_ms,
+                    log_start_offset: result.and(at).map_or(-1, |at| self.partitions[at].log.start),
                     ..Default::default()
                 }
             });

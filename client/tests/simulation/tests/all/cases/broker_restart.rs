@@ -62,6 +62,48 @@ fn the_earlier_batches_are_unknown_if_the_last_one_is() {
     });
 }
 
+#[test]
+fn a_broker_that_has_deleted_the_producers_records_confirms_no_earlier_batch() {
+    let not_leader = Fault::Error(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    for faults in [[not_leader, Fault::None], [not_leader, Fault::LoseResponse]] {
+        established(&faults, |app| {
+            app.world.cause(Incident::Delete { partition: 0, count: 1 });
+            app.world.cause(Incident::Stop(0));
+            app.world.cause(Incident::Start(0));
+            app.run_for(1000);
+            for _ in 0..2 {
+                app.try_send_batch(0, 1).unwrap();
+            }
+            assert_eq!(outcomes(app), "SUS");
+            assert_eq!(app.world.cluster.partitions[0].log.end(), 2);
+        });
+    }
+}
+
+/// The new leader has only the first batch, and forgets the producer by that batch's timestamp.
+#[test]
+fn the_timestamps_of_the_awaiting_batches_count_too() {
+    established(&[Fault::Silence], |app| {
+        let mut old = app.record(0, 20);
+        old.entry.timestamp -= DAY - 2 * HOUR;
+        app.try_send(&old).unwrap();
+        for _ in 0..2 {
+            app.try_send_batch(0, 1).unwrap();
+        }
+        app.run_until("the broker has seen the batches", |app| wire(app, 0).len() == 4);
+        app.world.cause(Incident::Stop(0));
+        app.world.cause(Incident::Start(0));
+        let not_leader = Fault::Error(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        app.world.cluster.faults.script(ApiKey::PRODUCE, [Fault::None, Fault::None, not_leader]);
+        app.run_until("the third batch is repeated", |app| wire(app, 0).len() == 7);
+        app.world.cluster.elect(0, 1, 2, 0);
+        app.world.sleep(3 * HOUR as u64);
+        app.world.cause(Incident::SweepProducers);
+
+        assert_eq!(outcomes(app), "SUUS");
+    });
+}
+
 /// The new leader lacks all three batches and has forgotten the producer, so it accepts the second one after a gap.
 #[test]
 fn a_broker_that_may_have_forgotten_the_producer_confirms_no_earlier_batch() {
