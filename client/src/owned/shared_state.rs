@@ -245,7 +245,7 @@ impl SharedProducerState {
         if let Some(cause) = report.lasting_error {
             // The producer retries until the delivery timeout. Without one, nothing else would end the task.
             let retries_forever = self.producer.with_config(|config| config.delivery_timeout_ms.is_none());
-            if self.is_closed && retries_forever {
+            if cause == Error::Internal || (self.is_closed && retries_forever) {
                 self.outcomes.fail_pending(cause);
                 return None;
             }

@@ -227,6 +227,7 @@ impl ShareConsumer<'_> {
 
     /// Returns the record or the error that [`poll_ready`](Self::poll_ready) has found.
     pub(crate) fn take_record(&mut self) -> Result<Acquired<'_>, ConsumeError> {
+        self.cluster.brokers.context.check_not_corrupt()?;
         self.collector.take_record(&self.cluster.brokers, &mut self.sessions, &mut self.app)
     }
 

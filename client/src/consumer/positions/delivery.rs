@@ -28,6 +28,7 @@ impl Positions<'_> {
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn deliver_next<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
+        brokers.context.check_not_corrupt()?;
         let fetcher = &mut self.fetcher;
         let Some(slot) = fetcher.reader.buffer.front().filter(|_| fetcher.next_error.is_empty()) else {
             return Err(fetcher.next_error.take(&brokers.context));
