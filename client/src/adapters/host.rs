@@ -98,6 +98,7 @@ impl SuspectAddresses {
 
 impl HostClock {
     /// Reads the wall clock, and the monotonic one only once per millisecond.
+    #[inline]
     pub fn now(&mut self) -> Time {
         let wall = SystemTime::now();
         if !self.valid_during.contains(&wall) {

@@ -192,6 +192,7 @@ impl TopicCache<'_> {
     }
 
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     pub fn name(&self, slot: TopicSlot) -> &str {
         self.topic(slot).map_or("", |topic| topic.name.as_str())
     }

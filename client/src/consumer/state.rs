@@ -226,6 +226,7 @@ impl Consumer<'_> {
     }
 
     /// Ready if [`poll`](Self::poll) returns a record or an error. Like polling, it makes the consumer fetch.
+    #[inline]
     pub fn poll_ready(&mut self) -> Poll<()> {
         self.wants_records = true;
         self.has_new_start = false;

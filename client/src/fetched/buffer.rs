@@ -98,6 +98,7 @@ impl<'m> RecordBuffer<'m> {
     // Reading
 
     /// Finds the next record that has not been discarded, and returns its partition.
+    #[inline]
     pub(crate) fn front(&mut self) -> Option<PartitionSlot> {
         if self.next_record < self.entry_end { Some(self.slot) } else { self.advance_to_next_entry() }
     }

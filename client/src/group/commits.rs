@@ -49,6 +49,7 @@ impl GroupCommitter {
     }
 
     /// Keeps the record that is about to be handed over out of the commits.
+    #[inline]
     pub fn on_record_started(&mut self, consumer: &mut Consumer<'_>) {
         if let Some(record) = consumer.position_before_next_record() {
             self.latest_record = Some(record);

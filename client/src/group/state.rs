@@ -229,6 +229,7 @@ impl GroupConsumer<'_> {
     }
 
     /// Like [`poll_ready`](Self::poll_ready), but skips the changes of partitions.
+    #[inline]
     pub(crate) fn poll_record_ready(&mut self) -> Poll<()> {
         loop {
             let result = self.poll_ready();

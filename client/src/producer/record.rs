@@ -63,6 +63,7 @@ impl<'a> Record<'a> {
     }
 
     /// The length of key, value and headers on the wire.
+    #[inline]
     pub(crate) fn content_len(&self) -> usize {
         let mut counter = SliceWriter::new(&mut []);
         self.write_content(&mut counter);

@@ -79,6 +79,7 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
     type Output = T;
 
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: S) -> &T {
         let row = match slot.index().checked_sub(self.fixed_len()) {
             None => Some(self.rest.get(slot.index().wrapping_sub(1)).unwrap_or(self.first)),
@@ -93,6 +94,7 @@ impl<S: Slot, T> Index<S> for Table<'_, S, T> {
 
 impl<S: Slot, T> IndexMut<S> for Table<'_, S, T> {
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index_mut(&mut self, slot: S) -> &mut T {
         let Some(index) = slot.index().checked_sub(self.fixed_len()) else {
             return self.rest.get_mut(slot.index().wrapping_sub(1)).unwrap_or(self.first);

@@ -158,6 +158,7 @@ impl Index<PartitionSlot> for TopicCache<'_> {
     type Output = PartitionInfo;
 
     #[cfg_attr(target_os = "none", inline(never))]
+    #[cfg_attr(not(target_os = "none"), inline)]
     fn index(&self, slot: PartitionSlot) -> &PartitionInfo {
         debug_assert!(self.partition(slot).is_some(), "partition slot {slot:?} is not in use");
         self.partition(slot).unwrap_or(const { &PartitionInfo::new(TopicSlot::FIRST, -1) })
