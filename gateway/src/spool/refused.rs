@@ -3,7 +3,7 @@
 use kafka_view::records::RecordHeader;
 use kafka_view_client::Error;
 use kafka_view_client::adapters::{FileStorage, block_on};
-use kafka_view_client::outbox::{Appender, OutboxError, StoredRecord};
+use kafka_view_client::outbox::{Appender, OutboxConfig, OutboxError, StoredRecord};
 use kafka_view_client::producer::Record;
 use ring::rand::SystemRandom;
 use std::io;
@@ -13,9 +13,9 @@ use tracing::{error, warn};
 /// The header that carries the reason for a record's refusal.
 const REASON_HEADER: &str = "kafka-view-refusal";
 
-/// The length of an outbox's default buffer on hosts, which the largest record fits into with its reason. Each sector's header
-/// stores the longest entry that the buffer allows.
-const BUFFER_LEN: usize = 1152 << 10;
+/// The length of the topic's own buffer, which the largest record fits into with its reason. Each sector's header stores the
+/// longest entry that the buffer allows.
+const BUFFER_LEN: usize = OutboxConfig::new("").buffer_len;
 
 /// A topic's file of refused records.
 pub struct RefusedFile {
