@@ -3,8 +3,9 @@
 //! [`Consumer`] is sans-IO. Most programs use it through [`adapters::Consumer`](crate::adapters::Consumer) or
 //! [`blocking::Consumer`](crate::blocking::Consumer).
 
-// `state` is the facade, and `step` drives its parts: `assignment`, `positions`, `leaders` and the group's `GroupOffsetManager`. `due`
-// tracks the partitions that a step has to visit. `managed` lets a group consumer choose the partitions.
+// `state` is the facade, and `step` drives its parts: `assignment`, `positions`, `leaders` and the group's
+// `GroupOffsetManager`. `due` tracks the partitions that a step has to visit. `managed` lets a group consumer choose the
+// partitions.
 mod assignment;
 mod config;
 mod due;

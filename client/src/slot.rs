@@ -66,7 +66,7 @@ slots! {
     TopicSlot;
     /// A partition of any of those topics. It is not the partition's index in its topic.
     PartitionSlot;
-    /// A block of the producer's pool.
+    /// A batch in the producer's pool.
     BatchSlot;
 }
 

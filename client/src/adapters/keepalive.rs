@@ -3,7 +3,8 @@
 use socket2::SockRef;
 use std::io;
 
-/// Whether the system lets a socket choose its keepalive times. With the system's default times, the first probe comes after hours.
+/// Whether the system lets a socket choose its keepalive times. With the system's default times, the first probe comes after
+/// hours.
 pub(super) const IS_SUPPORTED: bool =
     cfg!(any(target_os = "android", target_os = "freebsd", target_os = "linux", target_os = "macos", windows));
 

@@ -52,7 +52,7 @@ impl CoordinatorFinder {
         brokers.reconnect_backoff_until(id).is_none_or(|until| until > self.node_backoff_until)
     }
 
-    /// Whether a request is in flight. Its response blocks the socket until [`node`](Self::node) reads it.
+    /// Whether a request is in flight. Its response blocks the socket until [`find_node`](Self::find_node) reads it.
     pub fn has_request_in_flight(&self) -> bool {
         self.request.sent_request().is_some()
     }

@@ -2,7 +2,8 @@
 //!
 //! 1. [`Brokers`] supplies a socket, and [`RequestSender::for_api`] chooses the version.
 //! 2. [`RequestSender::send`] returns a [`SentRequest`].
-//! 3. [`SentRequest::poll_response`] or [`SentRequest::poll_whole_response`] waits for the response, or finds that the request is lost.
+//! 3. [`SentRequest::poll_response`] or [`SentRequest::poll_whole_response`] waits for the response, or finds that the
+//!    request is lost.
 //! 4. A [`BrokerError`](super::BrokerError) says what to do about an error code.
 //!
 //! A protocol error fails the connection, which reports the error and starts the broker's reconnect backoff. A [`RetryingRequest`]

@@ -1,6 +1,7 @@
 //! The requests that a connection sends by itself: ApiVersions, SaslHandshake and SaslAuthenticate.
 //!
-//! The pipeline's [`ConnectionPhase`] says which of them is in flight. A re-authentication (KIP-368) repeats the two SASL requests.
+//! The pipeline's [`ConnectionPhase`] says which of them is in flight. A re-authentication (KIP-368) repeats the two SASL
+//! requests.
 
 use super::login_failure::{LoginFailure, LoginProgress};
 use super::outgoing::encode_error;

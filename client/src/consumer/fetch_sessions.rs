@@ -226,8 +226,8 @@ impl FetchSession {
     }
 
     /// Whether another request can be sent in the session.
-    pub fn can_continue(&self, links: &SocketPool<'_>, socket: SocketSlot) -> bool {
-        let connection = &links[socket].connection;
+    pub fn can_continue(&self, sockets: &SocketPool<'_>, socket: SocketSlot) -> bool {
+        let connection = &sockets[socket].connection;
         let has_same_connection = connection.is_open() && connection.generation() == self.connection_generation;
         matches!(self.state, FetchSessionState::Open { .. }) && has_same_connection
     }

@@ -103,10 +103,12 @@ impl<'m> Consumer<'m> {
     ///
     /// For a request that has no socket yet, it returns whether no socket is spare.
     pub(crate) fn is_blocked_by_leader_request(&self, socket: Option<SocketSlot>) -> bool {
-        let links = &self.cluster.brokers.sockets;
+        let sockets = &self.cluster.brokers.sockets;
         match socket {
             Some(socket) => self.leaders.is_busy(socket),
-            None => links.len() == links.max_sockets() && !links.iter().any(|link| link.connection.is_closed()),
+            None => {
+                sockets.len() == sockets.max_sockets() && !sockets.iter().any(|pooled| pooled.connection.is_closed())
+            }
         }
     }
 

@@ -18,7 +18,7 @@ use crate::slot::{ReadyLink, ReadySet, TableStorage};
 
 /// The bytes and tables of one [`Consumer`](super::Consumer).
 ///
-/// Each socket takes `request_buffer_len + extra_window_len` bytes. The rest is the record buffer, which needs 69 bytes more than
+/// Each socket takes `request_buffer_len + window_len` bytes. The rest is the record buffer, which needs 69 bytes more than
 /// the largest record. A batch that does not fit into it, once decompressed, is fetched several times.
 pub struct Memory<
     'm,
@@ -37,7 +37,7 @@ pub struct Memory<
     topics: TableStorage<AssignedTopic, TOPICS>,
     requests: TableStorage<Option<LeaderRequest>, SOCKETS>,
     fetch_sessions: HostOnly<FetchSessionStorage<SOCKETS, PARTITIONS>>,
-    extras: HeapDecompressor<'m>,
+    heap_decompressor: HeapDecompressor<'m>,
 }
 
 impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: usize> Memory<'_, B, S, P, T, N> {
@@ -53,7 +53,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             topics: TableStorage::filled(AssignedTopic::NEW),
             requests: TableStorage::filled(None),
             fetch_sessions: HostOnly::new(FetchSessionStorage::new),
-            extras: HeapDecompressor::default(),
+            heap_decompressor: HeapDecompressor::default(),
         }
     }
 }
@@ -70,9 +70,9 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 256, 32, 32> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let extras = HeapDecompressor::new(len);
-        let bytes = alloc::vec![0; len.saturating_add(8 * extras.extra_window_len())];
-        let mut memory = alloc::boxed::Box::new(Memory { extras, ..Self::new(bytes) });
+        let heap_decompressor = HeapDecompressor::new(len);
+        let bytes = alloc::vec![0; len.saturating_add(8 * heap_decompressor.extra_window_len())];
+        let mut memory = alloc::boxed::Box::new(Memory { heap_decompressor, ..Self::new(bytes) });
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
         memory.partitions.reserve(limits::PARTITIONS, || AssignedPartition::VACANT);
@@ -114,7 +114,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         config: &'m ConsumerConfig<'m>,
         entropy: [u8; 32],
     ) -> Result<ConsumerParts<'m>, Error> {
-        let window_len = config.window_len.saturating_add(self.extras.extra_window_len());
+        let window_len = config.window_len.saturating_add(self.heap_decompressor.extra_window_len());
         let group = config.group.unwrap_or_default();
         let mut core = self.cluster.parts();
         let invalid_slot = core.invalid_slot;
@@ -126,7 +126,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             group,
             self.cursors.table(invalid_slot)?,
             layout.records,
-            self.extras.decompressor(),
+            self.heap_decompressor.decompressor(),
         );
         let due = DuePartitions::new(
             ReadySet::new(self.due.table(invalid_slot)?),

@@ -87,9 +87,9 @@ impl<'m> Positions<'m> {
     }
 
     /// Makes the blocked partitions due. The partitions that the request has left unanswered back off.
-    pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest) {
+    pub fn on_request_ended(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
         self.due.on_request_ended();
-        self.fetcher.on_request_ended(brokers, sent_request, self.due.iter());
+        self.fetcher.on_request_ended(brokers, request, self.due.iter());
     }
 
     /// Whether a partition needs nothing but requests to its leader: it has no buffered records, no error and no backoff, and

@@ -89,7 +89,7 @@ impl Consumer<'_> {
     ///
     /// # Errors
     ///
-    /// An argument is invalid, [`Start::CommittedOffsetLookup`] lacks a group, or a table of the memory is full.
+    /// An argument is invalid, [`Start::Committed`] lacks a group, or a table of the memory is full.
     pub fn assign(&mut self, topic: &str, partition: i32, start: Start) -> Result<(), Error> {
         self.validate_start(start)?;
         let topics = &mut self.cluster.brokers.topics;
@@ -107,7 +107,7 @@ impl Consumer<'_> {
     }
 
     /// Assigns all partitions of a topic. Partitions that are added later start at their oldest record, unless `start` is
-    /// [`CommittedOffsetLookup`](Start::CommittedOffsetLookup).
+    /// [`Committed`](Start::Committed).
     ///
     /// # Errors
     ///
@@ -138,7 +138,8 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the memory.
+    /// Removes all partitions of a topic, and ends [`assign_all`](Self::assign_all). Another topic can take its place in the
+    /// memory.
     pub fn unassign_all(&mut self, topic: &str) {
         let Some(topic) = self.topics().find_by_name(topic.as_bytes()) else { return };
         self.assignment.unassign_whole(topic);
@@ -262,7 +263,7 @@ impl Consumer<'_> {
 impl Consumer<'_> {
     /// Starts to commit the positions, which are past every record that was handed over. It replaces an unfinished commit.
     ///
-    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `CommittedOffsetLookup`. Later it
+    /// Between assigning and the next poll, it also looks up and commits each [`Start`] other than `Committed`. Later it
     /// leaves out partitions that still have no position. It always leaves out paused ones whose position is committed.
     ///
     /// With [`BatchMode::STREAMED`](super::BatchMode::STREAMED), a position passes only verified records, and one that is

@@ -33,7 +33,7 @@ pub(crate) struct Membership {
     /// The member epoch, which is 0 while the member is joining.
     epoch: i32,
     /// The heartbeat in flight, or the pause that ends when the next heartbeat is due.
-    call: RetryingRequest,
+    request: RetryingRequest,
     sent_at: u64,
     coordinator: CoordinatorFinder,
     /// A UUID in base64url.
@@ -112,7 +112,7 @@ impl Membership {
         Membership {
             state: MemberState::NotJoined,
             epoch: 0,
-            call: RetryingRequest::NEW,
+            request: RetryingRequest::NEW,
             sent_at: 0,
             coordinator: CoordinatorFinder::NEW,
             id,
@@ -144,17 +144,17 @@ impl Membership {
 
     /// The socket of the heartbeat in flight.
     pub fn socket(&self) -> Option<SocketSlot> {
-        self.call.sent_request().map(SentRequest::socket)
+        self.request.sent_request().map(SentRequest::socket)
     }
 
     /// Ends the pause before the next heartbeat. The response to a heartbeat in flight starts another pause.
     pub fn request_immediate_heartbeat(&mut self) {
-        self.call.backoff().pause_until(0);
+        self.request.backoff().pause_until(0);
     }
 
     /// Joins again without having been fenced. The heartbeat in flight no longer counts.
     pub fn rejoin(&mut self, brokers: &mut Brokers<'_>) {
-        self.call.abandon(&mut brokers.sockets);
+        self.request.abandon(&mut brokers.sockets);
         self.epoch = 0;
     }
 
@@ -162,7 +162,7 @@ impl Membership {
     #[cfg(feature = "alloc")]
     pub fn abandon_heartbeat(&mut self, brokers: &mut Brokers<'_>) {
         if self.state == MemberState::Joined {
-            self.call.abandon(&mut brokers.sockets);
+            self.request.abandon(&mut brokers.sockets);
         }
     }
 
@@ -180,7 +180,7 @@ impl Membership {
         intent: MembershipIntent,
         send: impl FnOnce(&mut Brokers<'_>, SocketSlot, Str<'_>, i32) -> Option<SentRequest>,
     ) {
-        if self.call.sent_request().is_some() {
+        if self.request.sent_request().is_some() {
             return;
         }
         // A member that has nothing more to send still lets a search for the coordinator finish.
@@ -194,13 +194,13 @@ impl Membership {
         }
         let is_leaving = intent == MembershipIntent::Leave;
         let starts_to_leave = is_leaving && self.state != MemberState::Leaving;
-        if !starts_to_leave && self.call.poll_can_send(&mut brokers.context).is_pending() {
+        if !starts_to_leave && self.request.poll_can_send(&mut brokers.context).is_pending() {
             return;
         }
         let epoch = if is_leaving { LEAVE_EPOCH } else { self.epoch };
         let sent_request =
             brokers.socket_to_coordinator(node).and_then(|socket| send(brokers, socket, self.id(), epoch));
-        let is_sent = self.call.start_attempt(sent_request);
+        let is_sent = self.request.start_attempt(sent_request);
         if is_sent {
             self.state = if is_leaving { MemberState::Leaving } else { MemberState::Joined };
             self.sent_at = brokers.context.now();
@@ -214,8 +214,8 @@ impl Membership {
         read: impl FnOnce(&R::Response<'_>, &mut TopicCache<'_>) -> HeartbeatOutcome,
     ) -> MemberChange {
         let poll = |sent_request: SentRequest| {
-            sent_request.poll_whole_response::<R, _>(brokers, |response, known| {
-                let outcome = read(response, known.topics);
+            sent_request.poll_whole_response::<R, _>(brokers, |response, metadata| {
+                let outcome = read(response, metadata.topics);
                 if !outcome.code.is_ok() {
                     let message = R::error_message(response).unwrap_or_default().as_bytes();
                     self.error_message.clear();
@@ -224,8 +224,8 @@ impl Membership {
                 outcome
             })
         };
-        let Poll::Ready((socket, outcome)) = self.call.poll_attempt(poll) else { return MemberChange::None };
-        self.call.back_off(&mut brokers.context);
+        let Poll::Ready((socket, outcome)) = self.request.poll_attempt(poll) else { return MemberChange::None };
+        self.request.back_off(&mut brokers.context);
         let Ok(outcome) = outcome else { return MemberChange::None };
         self.on_response(brokers, socket, R::API_KEY, &outcome)
     }
@@ -245,20 +245,20 @@ impl Membership {
             self.on_accepted(brokers, outcome);
             return MemberChange::None;
         }
-        let refusal = BrokerError::new(api, outcome.code);
+        let broker_error = BrokerError::new(api, outcome.code);
         let is_fenced = match outcome.code {
             ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH => true,
             ErrorCode::GROUP_ID_NOT_FOUND => self.epoch > 0,
             _ => false,
         };
         if is_fenced {
-            refusal.log(brokers, socket);
+            broker_error.log(brokers, socket);
             info!("member {:?} is fenced, and loses its partitions", self.id());
             self.epoch = 0;
-            brokers.context.set_last_error(refusal.error());
+            brokers.context.set_last_error(broker_error.error());
             return MemberChange::Fenced;
         }
-        refusal.report(brokers, socket);
+        broker_error.report(brokers, socket);
         self.coordinator.mark_unknown(brokers, outcome.code);
         MemberChange::None
     }
@@ -269,7 +269,7 @@ impl Membership {
             info!("member {:?} is in epoch {}", self.id(), outcome.epoch);
         }
         self.epoch = outcome.epoch;
-        let backoff = self.call.backoff();
+        let backoff = self.request.backoff();
         match outcome.assignment {
             Ok(AssignmentStatus::Complete) => backoff.reset_failures(),
             Ok(AssignmentStatus::Empty) if backoff.failures() == EARLY_HEARTBEATS => {
@@ -314,7 +314,7 @@ mod tests {
         code: ErrorCode,
         assignment: AssignmentStatus,
     ) -> MemberChange {
-        member.call.back_off(&mut brokers.context);
+        member.request.back_off(&mut brokers.context);
         let outcome = HeartbeatOutcome { code, epoch: 3, interval_ms: 5000, assignment: Ok(assignment) };
         member.on_response(brokers, SocketSlot::FIRST, ApiKey::SHARE_GROUP_HEARTBEAT, &outcome)
     }
@@ -332,7 +332,7 @@ mod tests {
                 let mut member = member(brokers, MemberState::Joined);
                 let early = (0..20).filter(|_| {
                     respond(&mut member, brokers, ErrorCode::NONE, assignment);
-                    member.call.backoff().until() < 5000
+                    member.request.backoff().until() < 5000
                 });
                 assert_eq!(early.count(), expected);
             });

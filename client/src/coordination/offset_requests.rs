@@ -1,7 +1,7 @@
 //! Encodes OffsetCommit and OffsetFetch, and reads their responses.
 //!
 //! A group member needs version 9 or later, which carries its ID and epoch. A standalone consumer also works with older
-//! brokers, and uses the older layout of OffsetFetch. Each `poll_` function adds the partitions of a response to `answers`, and
+//! brokers, and uses the older layout of OffsetFetch. Each `poll_` function adds the partitions of a response to `results`, and
 //! returns the error code of the whole response.
 
 use super::membership::Membership;
@@ -43,7 +43,7 @@ pub(super) fn send_commit(
 ) -> Option<SentRequest> {
     let oldest_version = if member.is_some() { FIRST_MEMBER_VERSION } else { 2 };
     let versions = oldest_version..=newest_version(target.selection);
-    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_COMMIT, versions)?;
     let metadata = &brokers.topics;
     let mut partition_entries = PartitionSelection::entry_array::<OffsetCommitRequestPartition<'_>>();
     let mut topic_entries = PartitionSelection::entry_array::<OffsetCommitRequestTopic<'_>>();
@@ -70,19 +70,19 @@ pub(super) fn send_commit(
         request.member_id = member.id();
         request.generation_id_or_member_epoch = member.epoch();
     }
-    channel.send(&mut brokers.sockets, &request, 0)
+    sender.send(&mut brokers.sockets, &request, 0)
 }
 
 pub(super) fn poll_commit(
     brokers: &mut Brokers<'_>,
     sent_request: SentRequest,
-    answers: &mut OffsetResults,
+    results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
     sent_request.poll_whole_response::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
         for topic in response.topics {
             let topic_slot = known.topics.find_by_name_or_id(topic.name, topic.topic_id);
             for partition in topic.partitions {
-                answers.add(
+                results.add(
                     known.topics,
                     topic_slot,
                     partition.partition_index,
@@ -97,7 +97,7 @@ pub(super) fn poll_commit(
 
 #[inline(never)]
 pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetRequestTarget<'_>) -> Option<SentRequest> {
-    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, 2..=7)?;
     let metadata = &brokers.topics;
     let mut indexes = PartitionSelection::entry_array::<i32>();
     let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopic<'_>>();
@@ -110,14 +110,14 @@ pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetReq
             entry.partition_indexes = indexes.into();
         },
     );
-    let request = OffsetFetchRequest::single_group(target.group, Some(topics.into()), channel.version);
-    channel.send(&mut brokers.sockets, &request, 0)
+    let request = OffsetFetchRequest::single_group(target.group, Some(topics.into()), sender.version);
+    sender.send(&mut brokers.sockets, &request, 0)
 }
 
 pub(super) fn poll_standalone_fetch(
     brokers: &mut Brokers<'_>,
     sent_request: SentRequest,
-    answers: &mut OffsetResults,
+    results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
     sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
         for topic in response.topics {
@@ -127,7 +127,7 @@ pub(super) fn poll_standalone_fetch(
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,
                 };
-                answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+                results.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }
         response.error_code
@@ -141,7 +141,7 @@ pub(super) fn send_member_fetch(
     member: &Membership,
 ) -> Option<SentRequest> {
     let versions = FIRST_MEMBER_VERSION..=newest_version(target.selection);
-    let channel = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, versions)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, target.socket, ApiKey::OFFSET_FETCH, versions)?;
     let metadata = &brokers.topics;
     let mut indexes = PartitionSelection::entry_array::<i32>();
     let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopics<'_>>();
@@ -160,13 +160,13 @@ pub(super) fn send_member_fetch(
         member_epoch: member.epoch(),
         ..OffsetFetchRequestGroup::new(target.group, topics)
     }];
-    channel.send(&mut brokers.sockets, &OffsetFetchRequest::new(&groups), 0)
+    sender.send(&mut brokers.sockets, &OffsetFetchRequest::new(&groups), 0)
 }
 
 pub(super) fn poll_member_fetch(
     brokers: &mut Brokers<'_>,
     sent_request: SentRequest,
-    answers: &mut OffsetResults,
+    results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
     sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
         let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
@@ -177,7 +177,7 @@ pub(super) fn poll_member_fetch(
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,
                 };
-                answers.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+                results.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }
         group.error_code

@@ -27,7 +27,7 @@ pub(crate) struct GroupOffsetManager<'m> {
     has_reset: bool,
     /// The API of the latest request.
     api: ApiKey,
-    call: RetryingRequest,
+    request: RetryingRequest,
     coordinator: CoordinatorFinder,
 }
 
@@ -100,7 +100,7 @@ impl<'m> GroupOffsetManager<'m> {
             commit: None,
             has_reset: false,
             api: ApiKey::OFFSET_FETCH,
-            call: RetryingRequest::NEW,
+            request: RetryingRequest::NEW,
             coordinator: CoordinatorFinder::NEW,
         }
     }
@@ -203,7 +203,7 @@ impl<'m> GroupOffsetManager<'m> {
 
     /// The socket of the request in flight.
     pub fn socket(&self) -> Option<SocketSlot> {
-        self.call.sent_request().map(SentRequest::socket)
+        self.request.sent_request().map(SentRequest::socket)
     }
 
     /// Sends the pending commits, or looks up the partitions for which `needs_lookup` is true.
@@ -216,7 +216,7 @@ impl<'m> GroupOffsetManager<'m> {
         needs_lookup: impl Fn(PartitionSlot) -> bool,
     ) {
         let (group, sender) = group_and_sender;
-        if self.call.sent_request().is_some() {
+        if self.request.sent_request().is_some() {
             return;
         }
         let is_committing = self.has_pending_commits();
@@ -234,7 +234,7 @@ impl<'m> GroupOffsetManager<'m> {
             return;
         }
         let Some(node) = self.coordinator.find_node(brokers, group) else { return };
-        if self.call.poll_can_send(&mut brokers.context).is_pending() {
+        if self.request.poll_can_send(&mut brokers.context).is_pending() {
             return;
         }
         let Some(first) = first else { return };
@@ -248,7 +248,7 @@ impl<'m> GroupOffsetManager<'m> {
             Some(member) => offset_requests::send_member_fetch(brokers, target, member),
             None => offset_requests::send_standalone_fetch(brokers, target),
         };
-        let is_sent = self.call.start_attempt(sent_request);
+        let is_sent = self.request.start_attempt(sent_request);
         if !is_sent {
             return;
         }
@@ -274,11 +274,11 @@ impl<'m> GroupOffsetManager<'m> {
         mut on_lookup: impl FnMut(&mut Context<'_>, PartitionSlot, Result<CommittedOffsetLookup, Error>),
     ) -> bool {
         let api = self.api;
-        let mut answers = OffsetResults::default();
-        let polled = self.call.poll_attempt(|sent_request| match sender.member() {
-            _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, sent_request, &mut answers),
-            Some(_) => offset_requests::poll_member_fetch(brokers, sent_request, &mut answers),
-            None => offset_requests::poll_standalone_fetch(brokers, sent_request, &mut answers),
+        let mut results = OffsetResults::default();
+        let polled = self.request.poll_attempt(|sent_request| match sender.member() {
+            _ if api == ApiKey::OFFSET_COMMIT => offset_requests::poll_commit(brokers, sent_request, &mut results),
+            Some(_) => offset_requests::poll_member_fetch(brokers, sent_request, &mut results),
+            None => offset_requests::poll_standalone_fetch(brokers, sent_request, &mut results),
         });
         let Poll::Ready((socket, response_code)) = polled else { return false };
         let response_code = response_code.unwrap_or_default();
@@ -289,11 +289,13 @@ impl<'m> GroupOffsetManager<'m> {
             if in_flight == OffsetRequestInFlight::None {
                 continue;
             }
-            let answer = answers.iter().find(|answer| answer.slot == slot && response_code.is_ok());
-            let code = answer.map_or(response_code, |answer| answer.code);
-            has_failed |= answer.is_none() || !code.is_ok();
-            let lookup = match answer {
-                Some(answer) if code.is_ok() => self.partitions[slot].on_success(in_flight, answer.position).map(Ok),
+            let partition_result = results.iter().find(|result| result.slot == slot && response_code.is_ok());
+            let code = partition_result.map_or(response_code, |result| result.code);
+            has_failed |= partition_result.is_none() || !code.is_ok();
+            let lookup = match partition_result {
+                Some(partition_result) if code.is_ok() => {
+                    self.partitions[slot].on_success(in_flight, partition_result.position).map(Ok)
+                }
                 // The request is lost, or the response has left out the partition.
                 None if code.is_ok() => None,
                 _ if sender.member().is_some() && is_membership_error(code) => {
@@ -303,9 +305,9 @@ impl<'m> GroupOffsetManager<'m> {
                     None
                 }
                 _ => {
-                    let refusal = BrokerError::new(api, code);
-                    refusal.log_for_partition(brokers, socket, slot);
-                    self.on_error(brokers, slot, refusal).map(Err)
+                    let broker_error = BrokerError::new(api, code);
+                    broker_error.log_for_partition(brokers, socket, slot);
+                    self.on_error(brokers, slot, broker_error).map(Err)
                 }
             };
             if let Some(result) = lookup {
@@ -313,9 +315,9 @@ impl<'m> GroupOffsetManager<'m> {
             }
         }
         if has_failed {
-            self.call.back_off(&mut brokers.context);
+            self.request.back_off(&mut brokers.context);
         } else {
-            self.call.reset_backoff();
+            self.request.reset_backoff();
         }
         is_membership_rejected
     }
@@ -323,19 +325,20 @@ impl<'m> GroupOffsetManager<'m> {
     /// Handles the error of one partition. Returns the error of a lookup if it is not transient.
     ///
     /// An error never means "no offset".
-    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, refusal: BrokerError) -> Option<Error> {
-        brokers.context.set_last_error(refusal.error());
-        let is_commit = refusal.api == ApiKey::OFFSET_COMMIT;
+    fn on_error(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, broker_error: BrokerError) -> Option<Error> {
+        brokers.context.set_last_error(broker_error.error());
+        let is_commit = broker_error.api == ApiKey::OFFSET_COMMIT;
         // Retrying for a deleted topic would hold up every later request.
-        let is_deleted = matches!(refusal.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
-        if refusal.is_transient() && !(is_commit && is_deleted) {
-            self.coordinator.mark_unknown(brokers, refusal.code);
+        let is_deleted =
+            matches!(broker_error.code, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID);
+        if broker_error.is_transient() && !(is_commit && is_deleted) {
+            self.coordinator.mark_unknown(brokers, broker_error.code);
         } else if is_commit {
             self.partitions[slot].pending_commit = None;
-            self.fail_commit(refusal.error());
+            self.fail_commit(broker_error.error());
             brokers.request_metadata_refresh();
         } else {
-            return Some(refusal.error());
+            return Some(broker_error.error());
         }
         None
     }

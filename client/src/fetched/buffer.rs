@@ -192,7 +192,7 @@ impl<'m> RecordBuffer<'m> {
 
     // Writing
 
-    /// Whether the buffered records should be delivered before a batch of `latest_batch_len` bytes is added.
+    /// Whether the buffered records should be delivered before a batch of `batch_len` bytes is added.
     pub(super) fn should_drain_before(&mut self, batch_len: usize) -> bool {
         let new_end = (self.verified_end + EntryPrefix::LEN).saturating_add(batch_len);
         self.front().is_some() && new_end > self.capacity().min(CACHE_FRIENDLY_LEN)

@@ -157,18 +157,18 @@ impl FetchCursor {
     }
 
     /// Handles an error code for the partition. The position stays. Returns whether the error will be reported.
-    pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, refusal: BrokerError) -> bool {
+    pub fn on_error_code(&mut self, brokers: &mut Brokers<'_>, broker_error: BrokerError) -> bool {
         let socket = self.socket.take();
-        brokers.on_leader_error(socket, refusal.code, &self.backoff);
-        if refusal.api == ApiKey::FETCH && refusal.code == ErrorCode::OFFSET_OUT_OF_RANGE {
+        brokers.on_leader_error(socket, broker_error.code, &self.backoff);
+        if broker_error.api == ApiKey::FETCH && broker_error.code == ErrorCode::OFFSET_OUT_OF_RANGE {
             self.set_error(PartitionError::OutOfRange);
             return true;
         }
-        let is_reported = !refusal.is_transient();
+        let is_reported = !broker_error.is_transient();
         if is_reported {
-            self.set_error(PartitionError::Broker(refusal.code));
+            self.set_error(PartitionError::Broker(broker_error.code));
         }
-        brokers.context.set_last_error(refusal.error());
+        brokers.context.set_last_error(broker_error.error());
         brokers.context.back_off(&mut self.backoff);
         is_reported
     }
@@ -223,8 +223,8 @@ mod tests {
     use super::*;
     use crate::cluster::with_brokers;
 
-    /// The error that a refusal leaves in the cursor, and whether the next request can be sent at once.
-    fn after_refusal(api: ApiKey, code: ErrorCode) -> (Option<PartitionError>, bool) {
+    /// The error that a broker's error code leaves in the cursor, and whether the next request can be sent at once.
+    fn after_error_code(api: ApiKey, code: ErrorCode) -> (Option<PartitionError>, bool) {
         with_brokers(|brokers| {
             let mut cursor = FetchCursor::NEW;
             cursor.await_response_on(SocketSlot::FIRST);
@@ -238,10 +238,10 @@ mod tests {
     #[test]
     fn only_an_error_that_is_not_transient_is_reported() {
         const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
-        assert_eq!(after_refusal(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
-        assert_eq!(after_refusal(ApiKey::FETCH, DENIED), (Some(PartitionError::Broker(DENIED)), false));
+        assert_eq!(after_error_code(ApiKey::FETCH, ErrorCode::NOT_LEADER_OR_FOLLOWER), (None, false));
+        assert_eq!(after_error_code(ApiKey::FETCH, DENIED), (Some(PartitionError::Broker(DENIED)), false));
         assert_eq!(
-            after_refusal(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE),
+            after_error_code(ApiKey::FETCH, ErrorCode::OFFSET_OUT_OF_RANGE),
             (Some(PartitionError::OutOfRange), true)
         );
     }

@@ -63,7 +63,7 @@ pub(super) fn send(
     session: Option<&FetchSessionFields<'_>>,
 ) -> Option<SentRequest> {
     let max_version = session.map_or(max_fetch_version(selection), |session| session.version);
-    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::FETCH, MIN_VERSION..=max_version)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::FETCH, MIN_VERSION..=max_version)?;
     let topics = &brokers.topics;
     let partition_max_bytes =
         limits.max_partition_bytes.map_or(saturating_i32(default_partition_limit), saturating_i32);
@@ -79,7 +79,7 @@ pub(super) fn send(
             entry.current_leader_epoch = metadata.leader_epoch;
             entry.fetch_offset = position.offset;
             entry.partition_max_bytes = partition_max_bytes;
-            if channel.version >= FIRST_VERSION_WITH_LAST_FETCHED_EPOCH {
+            if sender.version >= FIRST_VERSION_WITH_LAST_FETCHED_EPOCH {
                 entry.last_fetched_epoch = position.leader_epoch;
             }
         },
@@ -121,7 +121,7 @@ pub(super) fn send(
         request.forgotten_topics_data = forgotten_topics.into();
     }
 
-    let sent_request = channel.send(&mut brokers.sockets, &request, limits.max_wait_ms)?;
+    let sent_request = sender.send(&mut brokers.sockets, &request, limits.max_wait_ms)?;
     if limits.idle_wait_ms.is_some() {
         sent_request.mark_as_idle_poll(&mut brokers.sockets);
     }

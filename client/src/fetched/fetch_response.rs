@@ -53,12 +53,12 @@ impl FetchResponseReader {
     pub fn poll_event(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         cursors: &mut FetchCursors<'_>,
         aborted: Option<&mut AbortedTransactions>,
         on_event: &mut impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<Option<usize>, Error>> {
-        let socket = sent_request.socket();
+        let socket = request.socket();
         let connection = &mut brokers.sockets[socket].connection;
         let events = self.events.as_mut().ok_or(ProtocolError::Malformed(ApiKey::FETCH))?;
         let next = events.next_part(connection.window());
@@ -77,7 +77,7 @@ impl FetchResponseReader {
                 let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
                 let code = part.error_code().unwrap_or_default();
                 let session_id = part.session_id().filter(|id| *id != 0);
-                sent_request.apply_throttle(brokers, throttle_time_ms);
+                request.apply_throttle(brokers, throttle_time_ms);
                 if !code.is_ok() {
                     on_response_error(brokers, socket, code);
                     return Poll::Ready(Ok(None));
@@ -104,9 +104,9 @@ impl FetchResponseReader {
                     match part.error_code().filter(|code| !code.is_ok()) {
                         None => on_partition_data(&mut cursors[slot], part, end_offset, aborted),
                         Some(code) => {
-                            let refusal = BrokerError::new(ApiKey::FETCH, code);
-                            refusal.log_for_partition(brokers, socket, slot);
-                            cursors[slot].on_error_code(brokers, refusal);
+                            let broker_error = BrokerError::new(ApiKey::FETCH, code);
+                            broker_error.log_for_partition(brokers, socket, slot);
+                            cursors[slot].on_error_code(brokers, broker_error);
                         }
                     }
                 }

@@ -116,13 +116,12 @@ impl<'m> Fetcher<'m> {
         session: Option<&FetchSessionFields<'_>>,
     ) -> Option<SentRequest> {
         let partition_limit = self.batch_mode.partition_limit(&self.reader);
-        let sent_request =
-            fetch_request::send(brokers, socket, selection, &self.cursors, limits, partition_limit, session)?;
+        let request = fetch_request::send(brokers, socket, selection, &self.cursors, limits, partition_limit, session)?;
         // An incremental response need not mention a partition, so no partition may wait for it.
         if !session.is_some_and(FetchSessionFields::is_incremental) {
             self.expect_response(socket, selection);
         }
-        Some(sent_request)
+        Some(request)
     }
 
     /// Makes the selected partitions wait for the response on `socket`.
@@ -136,13 +135,13 @@ impl<'m> Fetcher<'m> {
     pub fn on_request_ended(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         candidates: impl Iterator<Item = PartitionSlot>,
     ) {
-        self.release_buffer(brokers, sent_request);
+        self.release_buffer(brokers, request);
         for slot in candidates {
             let cursor = &mut self.cursors[slot];
-            if cursor.is_awaiting_response_on(sent_request.socket()) {
+            if cursor.is_awaiting_response_on(request.socket()) {
                 cursor.ignore_response();
                 brokers.context.back_off(&mut cursor.backoff);
             }
@@ -156,13 +155,13 @@ impl<'m> Fetcher<'m> {
     pub fn poll_fetch(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
     ) -> Poll<()> {
         // The connection has already recorded an error, and the unanswered partitions back off.
-        let _ = ready!(self.poll_response(brokers, sent_request, aborted, can_wait, |_, _| ()));
-        self.on_request_ended(brokers, sent_request, brokers.topics.partition_slots());
+        let _ = ready!(self.poll_response(brokers, request, aborted, can_wait, |_, _| ()));
+        self.on_request_ended(brokers, request, brokers.topics.partition_slots());
         Poll::Ready(())
     }
 
@@ -175,26 +174,21 @@ impl<'m> Fetcher<'m> {
     pub fn poll_response(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         mut aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
         mut on_event: impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<(), Error>> {
-        let result = ready!(sent_request.poll_response(brokers, |brokers, arriving| {
-            ready!(self.poll_claim_for_fetch(&brokers.sockets, sent_request, arriving));
+        let result = ready!(request.poll_response(brokers, |brokers, arriving| {
+            ready!(self.poll_claim_for_fetch(&brokers.sockets, request, arriving));
             loop {
                 if let Some(slot) = self.response.partition {
                     on_event(FetchEvent::PartitionProgress { slot }, &mut self.cursors);
                 }
-                ready!(self.poll_records(
-                    &mut brokers.sockets,
-                    sent_request.socket(),
-                    aborted.as_deref_mut(),
-                    can_wait
-                ));
+                ready!(self.poll_records(&mut brokers.sockets, request.socket(), aborted.as_deref_mut(), can_wait));
                 let next = self.response.poll_event(
                     brokers,
-                    sent_request,
+                    request,
                     &mut self.cursors,
                     aborted.as_deref_mut(),
                     &mut on_event,
@@ -226,12 +220,12 @@ impl<'m> Fetcher<'m> {
     /// Reads the rest of the current records field. The records are skipped unless their partition waits for them.
     pub fn poll_records(
         &mut self,
-        links: &mut SocketPool<'_>,
+        sockets: &mut SocketPool<'_>,
         socket: SocketSlot,
         mut aborted: Option<&mut AbortedTransactions>,
         can_wait: bool,
     ) -> Poll<()> {
-        let connection = &mut links[socket].connection;
+        let connection = &mut sockets[socket].connection;
         let window = connection.window();
         self.response.partition =
             self.response.partition.filter(|slot| self.cursors[*slot].is_awaiting_response_on(socket));
@@ -257,11 +251,11 @@ impl<'m> Fetcher<'m> {
     // Claims on the buffer
 
     /// Claims the buffer for a response, once no other response has it. Returns whether the claim is new.
-    pub fn poll_claim_buffer(&mut self, links: &SocketPool<'_>, sent_request: SentRequest) -> Poll<bool> {
-        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.has_ended(links)) {
-            return if owner == sent_request { Poll::Ready(false) } else { Poll::Pending };
+    pub fn poll_claim_buffer(&mut self, sockets: &SocketPool<'_>, request: SentRequest) -> Poll<bool> {
+        if let Some(owner) = self.buffer_owner.filter(|owner| !owner.has_ended(sockets)) {
+            return if owner == request { Poll::Ready(false) } else { Poll::Pending };
         }
-        self.buffer_owner = Some(sent_request);
+        self.buffer_owner = Some(request);
         self.response.start_response();
         self.reader.start_field(0);
         Poll::Ready(true)
@@ -270,11 +264,11 @@ impl<'m> Fetcher<'m> {
     /// Claims the buffer for a Fetch response, and sets up its decoder.
     fn poll_claim_for_fetch(
         &mut self,
-        links: &SocketPool<'_>,
-        sent_request: SentRequest,
+        sockets: &SocketPool<'_>,
+        request: SentRequest,
         arriving: ArrivingResponse,
     ) -> Poll<()> {
-        let is_new = ready!(self.poll_claim_buffer(links, sent_request));
+        let is_new = ready!(self.poll_claim_buffer(sockets, request));
         if is_new {
             self.response.events = response_events(arriving.len, arriving.version);
         }
@@ -284,17 +278,17 @@ impl<'m> Fetcher<'m> {
     /// Lends the decoder of Fetch responses and the decompressor to a caller that reads the records itself.
     pub fn poll_lend_decoders(
         &mut self,
-        links: &SocketPool<'_>,
-        sent_request: SentRequest,
+        sockets: &SocketPool<'_>,
+        request: SentRequest,
         arriving: ArrivingResponse,
     ) -> Poll<(Option<&mut FetchResponseEvents>, Option<&mut (dyn DynDecompressor + 'm)>)> {
-        ready!(self.poll_claim_for_fetch(links, sent_request, arriving));
+        ready!(self.poll_claim_for_fetch(sockets, request, arriving));
         Poll::Ready((self.response.events.as_mut(), self.reader.decompressor.as_deref_mut()))
     }
 
     /// Releases the claim of a request that has ended, if it has one.
-    pub fn release_buffer(&mut self, brokers: &mut Brokers<'_>, sent_request: SentRequest) {
-        if self.buffer_owner == Some(sent_request) {
+    pub fn release_buffer(&mut self, brokers: &mut Brokers<'_>, request: SentRequest) {
+        if self.buffer_owner == Some(request) {
             self.buffer_owner = None;
             self.response.partition = None;
             brokers.context.wake_now(); // another response may be waiting for the buffer

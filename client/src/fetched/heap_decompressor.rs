@@ -58,7 +58,7 @@ impl<'m> HeapDecompressor<'m> {
 }
 
 impl HeapDecompressor<'_> {
-    /// The bytes to add to the configured `extra_window_len`, so that a whole compressed batch fits into each window.
+    /// The bytes to add to the configured `window_len`, so that a whole compressed batch fits into each window.
     ///
     /// It is 0 for a small memory, because a program that asks for little memory has little to spare.
     pub fn extra_window_len(&self) -> usize {

@@ -35,7 +35,7 @@ impl LinkFetchSizer {
     pub const NEW: Self =
         LinkFetchSizer { len: INITIAL_FETCH_LEN, up_since: NEVER, previous_uptime_ms: None, breaks_since_response: 0 };
 
-    /// The bytes to ask for, rounded up to whole batches of `latest_batch_len` bytes, with a margin.
+    /// The bytes to ask for, rounded up to whole batches of `batch_len` bytes, with a margin.
     ///
     /// A broker truncates the batch that exceeds the limit, and the truncated part is sent in vain.
     pub fn limit(&self, batch_len: u32) -> u32 {

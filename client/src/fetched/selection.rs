@@ -91,7 +91,7 @@ impl PartitionSelection {
         [T::default(); MAX_PARTITIONS]
     }
 
-    /// Builds the topic entries of a request in two arrays from [`room`](Self::room).
+    /// Builds the topic entries of a request in two arrays from [`entry_array`](Self::entry_array).
     ///
     /// Consecutive partitions of the same topic share a topic entry. `fill_topic` gets their partition entries.
     pub fn build_topics<'p, 't, P, T>(
@@ -118,7 +118,7 @@ impl PartitionSelection {
         topic_entries.get(..topic_count).unwrap_or_default()
     }
 
-    /// Like [`group`](Self::group), but gives each partition a topic entry of its own.
+    /// Like [`build_topics`](Self::build_topics), but gives each partition a topic entry of its own.
     pub fn build_topic_per_partition<'p, 't, P, T>(
         &self,
         (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),

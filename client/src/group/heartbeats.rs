@@ -262,7 +262,7 @@ fn send<const TOPICS: usize>(
     ownership: &OwnedPartitions<'_>,
     indexes: &mut List<'_, i32>,
 ) -> Option<SentRequest> {
-    let channel = RequestSender::for_api(&mut brokers.sockets, socket, API, 1..=1)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, API, 1..=1)?;
     let topics = &brokers.topics;
     // The coordinator gives a revoked partition to another member as soon as this list leaves it out.
     let mut ends = [0; TOPICS]; // where the partitions of each topic end in `indexes`
@@ -297,5 +297,5 @@ fn send<const TOPICS: usize>(
         topic_partitions: Some(owned.get(..count)?.into()),
         ..Default::default()
     };
-    channel.send(&mut brokers.sockets, &request, 0)
+    sender.send(&mut brokers.sockets, &request, 0)
 }

@@ -12,7 +12,8 @@ pub trait Handler {
     const KEEPS_NOTES: bool = false;
 
     /// Receives a record that the cluster will never accept, and returns whether the record may leave the outbox. If not, the
-    /// record blocks the queue, and is passed again each second. After a power cut, a record that has left can be passed once more.
+    /// record blocks the queue, and is passed again each second. After a power cut, a record that has left can be passed once
+    /// more.
     fn refused(&mut self, record: &StoredRecord<'_>, cause: Error) -> bool;
 
     /// Receives what is appended to the log, in order. After a start or a failure, the newest sector is replayed.

@@ -14,9 +14,9 @@
 //! A batch *in doubt* may be stored already. Its first piece therefore keeps its epoch, as does each smaller piece after that.
 //! A broker that remembers the producer accepts only one batch with the sequence number 0 in this epoch. So if the broker accepts
 //! the piece, it has not stored the original batch, and will refuse the original if that arrives late. Any other outcome of the
-//! piece proves nothing, and the round is *counted* as possible duplicates, unless the piece is a [probe](super::probe). The pieces
-//! of an epoch all start with the same record, so an equal count means the same records. Dropped or damaged records would break
-//! that rule, so they end the epoch.
+//! piece proves nothing, and the round is *counted* as possible duplicates, unless the piece is a [probe](super::probe). The
+//! pieces of an epoch all start with the same record, so an equal count means the same records. Dropped or damaged records
+//! would break that rule, so they end the epoch.
 
 use crate::platform::IS_HOST;
 use crate::producer::ProducerFields;
@@ -183,7 +183,7 @@ impl Round {
 
 impl RoundAttempt {
     /// The producer ID, epoch and base sequence of each batch of the attempt.
-    pub fn batch_numbers(&self) -> ProducerFields {
+    pub fn producer_fields(&self) -> ProducerFields {
         ProducerFields { producer_id: self.producer_id, epoch: self.epoch, sequence: 0 }
     }
 }

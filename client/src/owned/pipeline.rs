@@ -59,7 +59,8 @@ pub struct Output<N: 'static> {
 /// An input record, and where to send its outputs.
 type InputAndOutput<'a, N> = (Fetched<'a>, &'a mut Output<N>);
 
-/// Calls an async method of `CommitSchedule` with both clients. `block_on` waits for the result, and `box_future` returns a future.
+/// Calls an async method of `CommitSchedule` with both clients. `block_on` waits for the result, and `box_future` returns a
+/// future.
 macro_rules! run_schedule {
     ($pipeline:ident, block_on, $($call:tt)+) => {{
         $pipeline.consumer.allow_blocking();

@@ -313,8 +313,8 @@ impl SharedProducerState {
 
 /// Whether a connection has requests in flight or is throttled. Otherwise the remaining batches are stuck.
 fn is_draining(machine: &mut Producer<'_>) -> bool {
-    machine.brokers().sockets.iter().any(|link| {
-        let connection = &link.connection;
+    machine.brokers().sockets.iter().any(|pooled| {
+        let connection = &pooled.connection;
         connection.phase() == ConnectionPhase::Ready && !(connection.is_idle() && connection.is_ready())
     })
 }

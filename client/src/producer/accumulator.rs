@@ -82,7 +82,7 @@ impl<'m> RecordAccumulator<'m> {
         self.keeps_batches_whole = true;
     }
 
-    /// The size to which a batch is split if the send window has room for `extra_window_len` bytes.
+    /// The size to which a batch is split if the send window has room for `window_len` bytes.
     pub fn split_limit(&self, window_len: usize) -> usize {
         if self.keeps_batches_whole { usize::MAX } else { window_len }
     }
@@ -195,8 +195,8 @@ impl RecordAccumulator<'_> {
     /// Whether `ready` knows everything about a partition that a full scan would find.
     fn is_scheduled(&self, brokers: &Brokers<'_>, slot: PartitionSlot, clock: &ExpiryClock) -> bool {
         let sequencer = &self.sequencers[slot];
-        let is_lost = |sent_request: SentRequest| {
-            sent_request.has_ended(&brokers.sockets) && brokers.sockets[sent_request.socket()].connection.is_open()
+        let is_lost = |request: SentRequest| {
+            request.has_ended(&brokers.sockets) && brokers.sockets[request.socket()].connection.is_open()
         };
         let mut sent = self.pool.iter(sequencer.head(&self.pool)).take(MAX_IN_FLIGHT);
         let has_lost_request = sent.any(|(_, batch)| batch.sent_request().is_some_and(is_lost));
@@ -237,25 +237,24 @@ impl RecordAccumulator<'_> {
 
 /// Responses, lost requests and timeouts.
 impl RecordAccumulator<'_> {
-    /// Applies the result for one partition to the batch that the request `ticket` carried.
+    /// Applies the result for one partition to the batch that `request` carried.
     pub fn on_partition_result(
         &mut self,
         brokers: &mut Brokers<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         result: &ProducePartitionResult,
     ) {
         let Some(slot) = result.slot else { return };
         let sequencer = &mut self.sequencers[slot];
-        let sent =
-            self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(sent_request));
+        let sent = self.pool.iter(sequencer.queue.first()).find(|(_, batch)| batch.sent_request() == Some(request));
         let Some((sent, batch)) = sent else { return };
         if self.pool.has_overflow(&sequencer.queue) {
             // Taking the outcome frees a slot for an overflow batch, which then has to be sent.
             brokers.context.wake_now();
         }
-        self.ready.on_batch_answered(sent_request, slot, brokers.context.now());
+        self.ready.on_batch_answered(request, slot, brokers.context.now());
         if result.code.is_ok() {
-            // A refusal is quicker than a write, so counting it would make all other responses look slow.
+            // An error response is quicker than a write, so counting it would make all other responses look slow.
             if let Some(snapshot) = batch.send_snapshot() {
                 self.window.on_response(snapshot, batch.encoded.front.len, brokers.context.now());
             }
@@ -267,13 +266,13 @@ impl RecordAccumulator<'_> {
             sequencer.on_stored(&mut self.pool, sent, result.base_offset, result.log_start_offset);
             return;
         }
-        let refusal = BrokerError::new(ApiKey::PRODUCE, result.code);
-        refusal.log_for_partition(brokers, sent_request.socket(), slot);
+        let broker_error = BrokerError::new(ApiKey::PRODUCE, result.code);
+        broker_error.log_for_partition(brokers, request.socket(), slot);
         // Even if it only reports a timeout, the broker may be a former leader that is cut off from its cluster.
-        if refusal.is_transient() {
-            brokers.on_leader_error(Some(sent_request.socket()), result.code, &sequencer.backoff);
+        if broker_error.is_transient() {
+            brokers.on_leader_error(Some(request.socket()), result.code, &sequencer.backoff);
         }
-        sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(refusal), self.config.acks);
+        sequencer.on_failure(&mut self.pool, sent, AttemptFailure::Refused(broker_error), self.config.acks);
     }
 
     /// Handles a partition's lost requests, and then gives up its head or prepares the head for sending.
@@ -318,7 +317,7 @@ impl RecordAccumulator<'_> {
         let mut next = sequencer.head(pool);
         for _ in 0..MAX_IN_FLIGHT {
             let Some(batch) = next else { break };
-            if pool[batch].sent_request().is_some_and(|sent_request| sent_request.has_ended(&brokers.sockets)) {
+            if pool[batch].sent_request().is_some_and(|request| request.has_ended(&brokers.sockets)) {
                 let cause = brokers.context.last_error_or_timeout();
                 debug!("a batch for {} has no answer: {}", brokers.topics.partition_name(slot), cause);
                 if let Some(snapshot) = pool[batch].send_snapshot() {
@@ -334,17 +333,16 @@ impl RecordAccumulator<'_> {
     fn give_up_head(&mut self, brokers: &mut Brokers<'_>, slot: PartitionSlot, head: BatchSlot) {
         let sequencer = &mut self.sequencers[slot];
         let partition = brokers.topics[slot];
-        let sent_request = self.pool[head].sent_request();
+        let request = self.pool[head].sent_request();
         let cause = match sequencer.last_error() {
-            _ if sent_request.is_some() => Error::TimedOut,
+            _ if request.is_some() => Error::TimedOut,
             Some(error) => error,
             None if partition.leader >= 0 => brokers.context.last_error_or_timeout(),
             None => brokers.topics.error(partition.topic).unwrap_or(NO_LEADER),
         };
         // A request that is still being written would read the batch's memory after it is freed.
-        if let Some(sent_request) = sent_request.filter(|sent_request| sent_request.is_being_written(&brokers.sockets))
-        {
-            brokers.sockets[sent_request.socket()].connection.fail(cause);
+        if let Some(request) = request.filter(|request| request.is_being_written(&brokers.sockets)) {
+            brokers.sockets[request.socket()].connection.fail(cause);
         }
         warn_if!(
             brokers.admit_topic_warning(partition.topic, cause),

@@ -131,16 +131,16 @@ impl<'m> ProduceDispatcher<'m> {
         let mut previous = None;
         while let Some(leader) = accumulator.next_due_leader(brokers, previous, clock) {
             previous = Some(leader);
-            let Some(channel) = self.open_channel(brokers, accumulator, leader) else { continue };
-            let Some(scratch) = self.claim_scratch(brokers, &accumulator.pool, channel.socket) else { continue };
-            let mut request = ProduceRequestBuilder::new(brokers, accumulator, channel.socket, leader, scratch);
+            let Some(sender) = self.sender_to_leader(brokers, accumulator, leader) else { continue };
+            let Some(scratch) = self.claim_scratch(brokers, &accumulator.pool, sender.socket) else { continue };
+            let mut request = ProduceRequestBuilder::new(brokers, accumulator, sender.socket, leader, scratch);
             self.fill_request(brokers, accumulator, &mut request, producer_ids, clock);
-            self.send_request(brokers, accumulator, channel, &request.batches);
+            self.send_request(brokers, accumulator, sender, &request.batches);
         }
     }
 
-    /// Opens a channel to a leader, unless its connection is not ready or has enough requests in flight.
-    fn open_channel(
+    /// Returns a sender for a Produce request to a leader, unless its connection is not ready or has enough requests in flight.
+    fn sender_to_leader(
         &self,
         brokers: &mut Brokers<'_>,
         accumulator: &RecordAccumulator<'_>,
@@ -294,13 +294,13 @@ impl<'m> ProduceDispatcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
-        channel: RequestSender,
+        sender: RequestSender,
         batches: &[SealedBatch],
     ) {
         if batches.is_empty() {
             return;
         }
-        let sent_request = self.encode_request(brokers, accumulator, channel, batches);
+        let sent_request = self.encode_request(brokers, accumulator, sender, batches);
         let snapshot = accumulator.window.snapshot(brokers.context.now());
         for sealed in batches {
             if let Some(sent_request) = sent_request {
@@ -318,7 +318,7 @@ impl<'m> ProduceDispatcher<'m> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &RecordAccumulator<'_>,
-        channel: RequestSender,
+        sender: RequestSender,
         batches: &[SealedBatch],
     ) -> Option<SentRequest> {
         let metadata = &brokers.topics;
@@ -344,7 +344,7 @@ impl<'m> ProduceDispatcher<'m> {
             }
         }
 
-        let ProducePayload { splices, batches: slots, .. } = &mut self.payloads[channel.socket];
+        let ProducePayload { splices, batches: slots, .. } = &mut self.payloads[sender.socket];
         for (index, (splice, slot)) in splices.iter_mut().zip(slots).enumerate() {
             let sealed = batches.get(index);
             *splice = sealed.map_or(Splice::EMPTY, |sealed| sealed.splice);
@@ -355,7 +355,7 @@ impl<'m> ProduceDispatcher<'m> {
         let request = ProduceRequest { acks: config.acks as i16, timeout_ms, ..ProduceRequest::new(topics.as_slice()) };
         let len = batches.iter().map(|sealed| accumulator.pool[sealed.batch].encoded.front.len).sum();
         let extra_time_ms = accumulator.window.extra_time_ms(len);
-        channel.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
+        sender.send_spliced(&mut brokers.sockets, &request, splices.get_mut(..batches.len())?, extra_time_ms)
     }
 }
 

@@ -1,8 +1,8 @@
 //! The producer as an outbox uses it. The outbox chooses each record's partition, and stores the producer ID and epoch.
 //!
 //! The outbox fills at most one batch per partition, and seals those batches together as a *round*. A sealed batch is never
-//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`BatchFailure`] that the outbox
-//! can only overcome by building other batches.
+//! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`BatchFailure`] that the
+//! outbox can only overcome by building other batches.
 
 use super::accumulator::{NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
@@ -53,7 +53,8 @@ pub(crate) struct OutboxProducer<'m> {
 /// Which limits apply when a record is added to a batch.
 #[derive(Clone, Copy)]
 pub(crate) enum BatchSizing {
-    /// The batches are new. The memory, the settings, the brokers and the link limit their size, and the value their number.
+    /// The batches are new. The memory, the settings, the brokers and the link limit their size, and the value limits their
+    /// number.
     New(usize),
     /// The batches have been sent before and must be built alike, so only the memory limits them.
     Rebuilt,
@@ -206,23 +207,23 @@ impl OutboxProducer<'_> {
         index: i32,
         timestamp: i64,
         content: &[u8],
-        fit: BatchSizing,
+        sizing: BatchSizing,
     ) -> Result<(), Error> {
         let slot = self.partition_slot(topic, index)?;
         let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
         if self.is_empty() {
             self.added_len = 0;
-        } else if matches!(fit, BatchSizing::New(_))
+        } else if matches!(sizing, BatchSizing::New(_))
             && self.added_len.saturating_add(content.len()) > self.max_added_len()
         {
             return Err(Error::Full);
         }
         let batch = match self.accumulator.sequencers[slot].queue.first() {
             Some(batch) => {
-                self.grow_batch(slot, batch, &record, fit)?;
+                self.grow_batch(slot, batch, &record, sizing)?;
                 batch
             }
-            None => self.start_batch(slot, &record, fit)?,
+            None => self.start_batch(slot, &record, sizing)?,
         };
         let (batch, memory) = self.accumulator.pool.with_memory(batch);
         let place = batch.encoded.push(memory, usize::MAX, &record);
@@ -238,9 +239,9 @@ impl OutboxProducer<'_> {
         slot: PartitionSlot,
         batch: BatchSlot,
         record: &RecordInfo,
-        fit: BatchSizing,
+        sizing: BatchSizing,
     ) -> Result<(), Error> {
-        let wire_limit = match fit {
+        let wire_limit = match sizing {
             BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
             BatchSizing::Rebuilt => usize::MAX,
             BatchSizing::Probe => MIN_LEN,
@@ -250,7 +251,7 @@ impl OutboxProducer<'_> {
         // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
         // A batch that is built again may be larger, and is then sent uncompressed.
         let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
-        let max_len = if matches!(fit, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
+        let max_len = if matches!(sizing, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
         let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
         if !pool[batch].is_open() {
             return Err(Error::Full);
@@ -261,9 +262,14 @@ impl OutboxProducer<'_> {
     }
 
     /// Queues a new batch with room for one record.
-    fn start_batch(&mut self, slot: PartitionSlot, record: &RecordInfo, fit: BatchSizing) -> Result<BatchSlot, Error> {
+    fn start_batch(
+        &mut self,
+        slot: PartitionSlot,
+        record: &RecordInfo,
+        sizing: BatchSizing,
+    ) -> Result<BatchSlot, Error> {
         let accumulator = &mut self.accumulator;
-        if matches!(fit, BatchSizing::New(max_batches) if accumulator.pool.len() >= max_batches) {
+        if matches!(sizing, BatchSizing::New(max_batches) if accumulator.pool.len() >= max_batches) {
             return Err(Error::Full);
         }
         let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
@@ -323,16 +329,16 @@ impl OutboxProducer<'_> {
         if !has_reset {
             return None;
         }
-        let numbers = self.sequence_state.producer_fields(0);
-        self.use_fields(numbers);
-        Some(numbers)
+        let fields = self.sequence_state.producer_fields(0);
+        self.use_fields(fields);
+        Some(fields)
     }
 
-    /// Seals batches that may have been sent before, with the same `numbers`. Those have been in use since the Unix time
+    /// Seals batches that may have been sent before, with the same `fields`. Those have been in use since the Unix time
     /// `started_at`, and since `started_uptime`, which is `None` after a restart.
     pub fn seal_in_previous_epoch(
         &mut self,
-        numbers: ProducerFields,
+        fields: ProducerFields,
         started_at: i64,
         started_uptime: Option<u64>,
         now: Time,
@@ -343,7 +349,7 @@ impl OutboxProducer<'_> {
         let clock = ExpiryClock::new(self.config(), now);
         self.close_batches(clock.earlier_append_time(age_ms));
         self.accumulator.pool.for_each(&ProducerBatch::mark_in_doubt);
-        self.use_fields(numbers);
+        self.use_fields(fields);
     }
 
     /// Lets each sealed batch have one attempt, even if it exceeds the send window.
@@ -380,7 +386,7 @@ impl OutboxProducer<'_> {
         self.withdraw_batches_except(None, failed);
     }
 
-    /// Like `clear`, but keeps the batches that are held up by the error `except_cause`.
+    /// Like `withdraw_batches`, but keeps the batches that are held up by the error `except_cause`.
     pub fn withdraw_batches_except(&mut self, except_cause: Option<Error>, failed: &mut dyn FnMut(&BatchFailure)) {
         for slot in self.cluster.brokers.topics.partition_slots() {
             let Some(batch) = self.accumulator.sequencers[slot].queue.first() else { continue };
@@ -388,8 +394,8 @@ impl OutboxProducer<'_> {
                 continue;
             }
             // The request may still need the batch's memory.
-            if let Some(sent_request) = self.accumulator.pool[batch].sent_request() {
-                self.cluster.brokers.sockets[sent_request.socket()].connection.close();
+            if let Some(request) = self.accumulator.pool[batch].sent_request() {
+                self.cluster.brokers.sockets[request.socket()].connection.close();
             }
             let failure = self.fail(slot, batch, BatchFailureReason::Withdrawn);
             failed(&failure);
@@ -400,10 +406,10 @@ impl OutboxProducer<'_> {
     /// Frees a batch that has not been stored, and describes it.
     fn fail(&mut self, slot: PartitionSlot, batch: BatchSlot, reason: BatchFailureReason) -> BatchFailure {
         let partition = self.cluster.brokers.topics[slot];
-        let count = self.accumulator.pool[batch].encoded.record_count();
+        let record_count = self.accumulator.pool[batch].encoded.record_count();
         let is_in_doubt = self.accumulator.pool[batch].may_be_stored();
         self.free(slot, batch);
-        BatchFailure { topic: partition.topic, partition: partition.index, record_count: count, is_in_doubt, reason }
+        BatchFailure { topic: partition.topic, partition: partition.index, record_count, is_in_doubt, reason }
     }
 
     fn free(&mut self, slot: PartitionSlot, batch: BatchSlot) {
@@ -429,8 +435,8 @@ impl OutboxProducer<'_> {
             self.producer_ids.discard();
             self.sequence_state.on_cluster_replaced();
         }
-        let has_id = self.producer_ids.receive(brokers);
-        if has_id || brokers.has_new_metadata() {
+        let has_new_producer_id = self.producer_ids.receive(brokers);
+        if has_new_producer_id || brokers.has_new_metadata() {
             accumulator.ready.request_full_scan_by(now.uptime());
         }
         for socket in brokers.sockets.slots() {
@@ -438,7 +444,7 @@ impl OutboxProducer<'_> {
         }
         let has_refreshed = brokers.has_new_metadata() && !brokers.is_refreshing_metadata();
         self.has_unknown_leaders &= !has_refreshed;
-        has_id || has_refreshed
+        has_new_producer_id || has_refreshed
     }
 
     /// Frees the batches that are stored or have failed, and queues the others again. Returns an error that holds one of the

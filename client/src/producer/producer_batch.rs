@@ -282,19 +282,19 @@ impl ProducerBatch {
     // In flight
 
     pub fn sent_request(&self) -> Option<SentRequest> {
-        if let ProducerBatchState::InFlight(sent_request, _) = self.state { Some(sent_request) } else { None }
+        if let ProducerBatchState::InFlight(request, _) = self.state { Some(request) } else { None }
     }
 
     pub fn send_snapshot(&self) -> Option<SendSnapshot> {
         if let ProducerBatchState::InFlight(_, snapshot) = self.state { Some(snapshot) } else { None }
     }
 
-    pub fn on_sent(&mut self, sent_request: SentRequest, snapshot: SendSnapshot) {
+    pub fn on_sent(&mut self, request: SentRequest, snapshot: SendSnapshot) {
         debug_assert!(
             matches!(self.state, ProducerBatchState::Closed) && self.sequence.is_some(),
             "the batch should be sealed"
         );
-        self.state = ProducerBatchState::InFlight(sent_request, snapshot);
+        self.state = ProducerBatchState::InFlight(request, snapshot);
         if self.probe == ProbeState::RuledOut {
             self.probe = ProbeState::Allowed;
         }

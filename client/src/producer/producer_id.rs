@@ -14,7 +14,7 @@ const API: ApiKey = ApiKey::INIT_PRODUCER_ID;
 /// The current producer ID, and the request for a new one.
 pub(super) struct ProducerIdManager {
     state: ProducerIdState,
-    call: RetryingRequest,
+    request: RetryingRequest,
     /// The first epoch that no partition has used with the current ID. `None` means that an evicted partition needs a new ID.
     first_unused_epoch: Option<i16>,
 }
@@ -39,7 +39,7 @@ impl ProducerIdManager {
     pub const fn new(is_idempotent: bool) -> Self {
         ProducerIdManager {
             state: if is_idempotent { ProducerIdState::Wanted } else { ProducerIdState::NotIdempotent },
-            call: RetryingRequest::NEW,
+            request: RetryingRequest::NEW,
             first_unused_epoch: None,
         }
     }
@@ -48,7 +48,7 @@ impl ProducerIdManager {
     pub const fn known(id: i64) -> Self {
         ProducerIdManager {
             state: ProducerIdState::Known(ProducerIdAndEpoch { id, first_epoch: 0 }),
-            call: RetryingRequest::NEW,
+            request: RetryingRequest::NEW,
             first_unused_epoch: Some(0),
         }
     }
@@ -72,7 +72,8 @@ impl ProducerIdManager {
     /// Notes which epoch a batch has used, and whether the batch's partition has repeated a batch in doubt.
     pub fn on_batch_sent(&mut self, fields: &ProducerFields, has_repeated: bool) {
         if self.current().is_some_and(|current| current.id == fields.producer_id) {
-            // The first attempt of a repeated batch may still arrive, and only its partition's `SequenceState` guards against that.
+            // The first attempt of a repeated batch may still arrive, and only its partition's `SequenceState` guards against
+            // that.
             let next = fields.epoch.checked_add(1).filter(|_| !has_repeated);
             self.first_unused_epoch = self.first_unused_epoch.zip(next).map(|(unused, next)| unused.max(next));
         }
@@ -89,14 +90,15 @@ impl ProducerIdManager {
 
     /// Asks for an ID if one is wanted.
     pub fn send(&mut self, brokers: &mut Brokers<'_>) {
-        if matches!(self.state, ProducerIdState::Wanted) && self.call.poll_can_send(&mut brokers.context).is_ready() {
-            self.call.start_attempt(send_init_producer_id(brokers));
+        if matches!(self.state, ProducerIdState::Wanted) && self.request.poll_can_send(&mut brokers.context).is_ready()
+        {
+            self.request.start_attempt(send_init_producer_id(brokers));
         }
     }
 
     /// Reads the response, if it has arrived. Returns whether it brought a new ID.
     pub fn receive(&mut self, brokers: &mut Brokers<'_>) -> bool {
-        let answer = self.call.poll_attempt(|sent_request| {
+        let result = self.request.poll_attempt(|sent_request| {
             sent_request.poll_whole_response::<InitProducerIdRequest<'_>, _>(brokers, |response, _| {
                 (
                     response.error_code,
@@ -104,14 +106,14 @@ impl ProducerIdManager {
                 )
             })
         });
-        let Poll::Ready((socket, answer)) = answer else { return false };
-        match answer {
+        let Poll::Ready((socket, result)) = result else { return false };
+        match result {
             Ok((ErrorCode::NONE, id @ ProducerIdAndEpoch { id: 0.., first_epoch: 0.. })) => {
                 info!("the producer ID is {}", id.id);
                 self.state = ProducerIdState::Known(id);
                 self.first_unused_epoch = Some(id.first_epoch);
                 // A producer that uses up its IDs must not ask for them in a busy loop.
-                self.call.back_off(&mut brokers.context);
+                self.request.back_off(&mut brokers.context);
                 return true;
             }
             Ok((ErrorCode::NONE, _)) => {
@@ -122,13 +124,13 @@ impl ProducerIdManager {
             Ok((code, _)) => BrokerError::new(API, code).report(brokers, socket),
             Err(_) => {}
         }
-        self.call.back_off_or_change_broker(brokers);
+        self.request.back_off_or_change_broker(brokers);
         false
     }
 }
 
 fn send_init_producer_id(brokers: &mut Brokers<'_>) -> Option<SentRequest> {
     let socket = brokers.least_loaded_socket()?;
-    let channel = RequestSender::for_api(&mut brokers.sockets, socket, API, 0..=4)?;
-    channel.send(&mut brokers.sockets, &InitProducerIdRequest::idempotent(), 0)
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, API, 0..=4)?;
+    sender.send(&mut brokers.sockets, &InitProducerIdRequest::idempotent(), 0)
 }

@@ -186,16 +186,16 @@ impl<'m> ReadyPartitions<'m> {
 
     // Requests in flight
 
-    pub fn on_request_sent(&mut self, sent_request: SentRequest, batches: usize) {
+    pub fn on_request_sent(&mut self, request: SentRequest, batches: usize) {
         if let Some(queues) = self.queues.get_mut() {
-            queues.on_request_sent(sent_request, batches);
+            queues.on_request_sent(request, batches);
         }
     }
 
     /// Notes that a response has answered the batch of one partition.
-    pub fn on_batch_answered(&mut self, sent_request: SentRequest, slot: PartitionSlot, now: u64) {
+    pub fn on_batch_answered(&mut self, request: SentRequest, slot: PartitionSlot, now: u64) {
         if let Some(queues) = self.queues.get_mut() {
-            queues.on_batch_answered(sent_request, slot, now);
+            queues.on_batch_answered(request, slot, now);
         }
     }
 

@@ -108,8 +108,8 @@ impl<'m> ReadyQueues<'m> {
     }
 
     /// Returns whether this step is a full scan. If so, the scan has to request all later scans again.
-    pub fn take_full_scan(&mut self, links: &SocketPool<'_>, now: u64) -> bool {
-        self.remove_ended_requests(links);
+    pub fn take_full_scan(&mut self, sockets: &SocketPool<'_>, now: u64) -> bool {
+        self.remove_ended_requests(sockets);
         let is_due = self.full_scan_at <= now;
         if is_due {
             self.full_scan_at = NEVER;
@@ -231,10 +231,10 @@ impl<'m> ReadyQueues<'m> {
     }
 
     /// Forgets the requests that have ended, and requests a full scan if one of them left a batch unanswered.
-    fn remove_ended_requests(&mut self, links: &SocketPool<'_>) {
+    fn remove_ended_requests(&mut self, sockets: &SocketPool<'_>) {
         for socket in self.in_flight.slots() {
             for entry in &mut self.in_flight[socket] {
-                let Some(request) = entry.take_if(|request| request.sent_request.has_ended(links)) else { continue };
+                let Some(request) = entry.take_if(|request| request.sent_request.has_ended(sockets)) else { continue };
                 if request.unanswered_batches > 0 {
                     self.full_scan_at = 0;
                 }

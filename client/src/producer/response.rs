@@ -42,7 +42,7 @@ type PartialProduceResponses<'m> = Table<'m, SocketSlot, Option<PartialProduceRe
 
 /// How far the latest chunked response on a socket has been read.
 pub(super) struct PartialProduceResponse {
-    sent_request: SentRequest,
+    request: SentRequest,
     topic: Option<TopicSlot>,
     /// The result for the current partition, until its error message has arrived too.
     pending_result: Option<ProducePartitionResult>,
@@ -72,13 +72,11 @@ impl<'m> ProduceResponseReader<'m> {
     /// Reads what has arrived on a socket. A batch that a response leaves out counts as lost afterwards.
     #[inline(never)]
     pub fn receive(&mut self, brokers: &mut Brokers<'_>, accumulator: &mut RecordAccumulator<'_>, socket: SocketSlot) {
-        while let Some((sent_request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
+        while let Some((request, version)) = SentRequest::oldest_of_api(&brokers.sockets, socket, API) {
             let result = match self.chunked.get_mut() {
-                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => sent_request
-                    .poll_response(brokers, |brokers, arriving| {
-                        reader.read(brokers, accumulator, sent_request, arriving)
-                    }),
-                _ => read_whole(brokers, accumulator, sent_request),
+                Some(reader) if version >= FIRST_VERSION_WITH_MESSAGES => request
+                    .poll_response(brokers, |brokers, arriving| reader.read(brokers, accumulator, request, arriving)),
+                _ => read_whole(brokers, accumulator, request),
             };
             match result {
                 Poll::Pending => return,
@@ -96,21 +94,21 @@ impl ChunkedProduceReader<'_> {
         &mut self,
         brokers: &mut Brokers<'_>,
         accumulator: &mut RecordAccumulator<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
         arriving: ArrivingResponse,
     ) -> Poll<Result<(), Error>> {
-        let response = match &mut self.responses[sent_request.socket()] {
-            Some(response) if response.sent_request == sent_request => response,
+        let response = match &mut self.responses[request.socket()] {
+            Some(response) if response.request == request => response,
             outdated => {
                 let events = response_events(arriving.len, arriving.version).ok_or(ProtocolError::Malformed(API))?;
-                outdated.insert(PartialProduceResponse { sent_request, topic: None, pending_result: None, events })
+                outdated.insert(PartialProduceResponse { request, topic: None, pending_result: None, events })
             }
         };
         loop {
-            match &response.events.next_part(brokers.sockets[sent_request.socket()].connection.window()) {
+            match &response.events.next_part(brokers.sockets[request.socket()].connection.window()) {
                 Ok((Next::Event(Event::ProduceResponse(part)), _)) => {
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-                    sent_request.apply_throttle(brokers, throttle_time_ms);
+                    request.apply_throttle(brokers, throttle_time_ms);
                 }
                 Ok((Next::Event(Event::TopicProduceResponse(part)), _)) => {
                     response.topic = part.name().and_then(|name| brokers.topics.find_by_name(name.as_bytes()));
@@ -136,7 +134,7 @@ impl ChunkedProduceReader<'_> {
                         self.error_message.clear();
                         let _ = self.error_message.extend_from_slice(truncated);
                     }
-                    accumulator.on_partition_result(brokers, sent_request, &result);
+                    accumulator.on_partition_result(brokers, request, &result);
                 }
                 Ok((Next::End, _)) => return Poll::Ready(Ok(())),
                 Ok((Next::More, _)) => return Poll::Pending,
@@ -151,10 +149,10 @@ impl ChunkedProduceReader<'_> {
 fn read_whole(
     brokers: &mut Brokers<'_>,
     accumulator: &mut RecordAccumulator<'_>,
-    sent_request: SentRequest,
+    request: SentRequest,
 ) -> Poll<Result<(), Error>> {
     let mut results = heapless::Vec::<_, BATCHES_PER_REQUEST>::new();
-    let status = sent_request.poll_whole_response::<ProduceRequest<'_>, _>(brokers, |response, metadata| {
+    let status = request.poll_whole_response::<ProduceRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.responses {
             let topic_slot = metadata.topics.find_by_name(topic.name.as_bytes());
             for partition in topic.partition_responses {
@@ -170,7 +168,7 @@ fn read_whole(
         }
     });
     for result in &results {
-        accumulator.on_partition_result(brokers, sent_request, result);
+        accumulator.on_partition_result(brokers, request, result);
     }
     status
 }

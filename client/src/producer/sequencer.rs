@@ -361,16 +361,16 @@ impl Sequencer {
         let is_head = self.head(pool) == Some(slot);
         let batch = &mut pool[slot];
         match failure {
-            AttemptFailure::Refused(refusal) if is_returned_before_append(refusal.code, acks) => {
+            AttemptFailure::Refused(broker_error) if is_returned_before_append(broker_error.code, acks) => {
                 batch.on_attempt_refused()
             }
             _ => batch.on_attempt_in_doubt(),
         }
         let error = match failure {
-            AttemptFailure::Refused(refusal) => {
+            AttemptFailure::Refused(broker_error) => {
                 // The link has carried the whole batch.
                 batch.rule_out_probe();
-                refusal.error()
+                broker_error.error()
             }
             AttemptFailure::Lost(cause) => cause,
         };
@@ -380,16 +380,18 @@ impl Sequencer {
         }
         self.last_error = Some(error);
         match failure {
-            AttemptFailure::Refused(refusal) if !refusal.is_transient() => self.on_head_refused(pool, slot, refusal),
+            AttemptFailure::Refused(broker_error) if !broker_error.is_transient() => {
+                self.on_head_refused(pool, slot, broker_error)
+            }
             _ => batch.require_backoff(),
         }
     }
 
     /// Splits, renumbers or gives up a head that the broker would refuse again as it is.
-    fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, refusal: BrokerError) {
-        let error = refusal.error();
+    fn on_head_refused(&mut self, pool: &mut BatchPool<'_>, head: BatchSlot, broker_error: BrokerError) {
+        let error = broker_error.error();
         let (batch, memory) = pool.with_memory(head);
-        match refusal.action {
+        match broker_error.action {
             ErrorAction::SplitBatch if batch.encoded.can_split() => {
                 debug!("splitting a batch of {} bytes, because it is too large", batch.encoded.front.len);
                 self.max_batch_len = batch.encoded.front.len / 2;
@@ -399,7 +401,7 @@ impl Sequencer {
                 self.sequence_state.require_reset(SequenceReset::Epoch, "the broker expects other numbers");
                 batch.require_backoff();
             }
-            _ if refusal.code == ErrorCode::INVALID_PRODUCER_EPOCH && !batch.is_in_doubt() => {
+            _ if broker_error.code == ErrorCode::INVALID_PRODUCER_EPOCH && !batch.is_in_doubt() => {
                 self.sequence_state.require_reset(SequenceReset::ProducerId, "the broker knows a later epoch");
                 batch.require_backoff();
             }
@@ -592,8 +594,8 @@ mod tests {
         with_pool(|pool| {
             let (mut sequencer, [first, ..]) = sequencer(pool);
             send(&mut sequencer, pool);
-            let refusal = BrokerError::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
-            sequencer.on_failure(pool, first, AttemptFailure::Refused(refusal), Acks::All);
+            let broker_error = BrokerError::new(ApiKey::PRODUCE, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+            sequencer.on_failure(pool, first, AttemptFailure::Refused(broker_error), Acks::All);
             assert_eq!(send(&mut sequencer, pool), Some((1, 0)));
         });
     }

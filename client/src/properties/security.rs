@@ -158,13 +158,13 @@ fn refuse_unsupported(pairs: &PropertyPairs) -> Result<(), PropertyError> {
 
 /// Fails for a TLS setting that the client cannot honor, such as one that turns verification off.
 fn refuse_weaker_tls(pairs: &PropertyPairs) -> Result<(), PropertyError> {
-    let refusal = "a broker's certificate and host name are always verified; remove this key";
+    let message = "a broker's certificate and host name are always verified; remove this key";
     // In Java, an empty value turns the check off.
     if let Some(pair) = pairs.all(keys::HOST_CHECK).find(|pair| !pair.value.eq_ignore_ascii_case("https")) {
-        return Err(pair.error(refusal));
+        return Err(pair.error(message));
     }
     if let Some(pair) = pairs.get(keys::VERIFICATION).filter(|pair| pair.boolean() != Ok(true)) {
-        return Err(pair.error(refusal));
+        return Err(pair.error(message));
     }
     // Each of these lets Java fall back to TLS 1.2, as this client does.
     pairs.validate(keys::TLS_PROTOCOL, |pair| pair.one_of(&[("TLS", ()), ("TLSv1.2", ()), ("TLSv1.3", ())]))?;

@@ -135,8 +135,8 @@ impl ShareRecordCollector {
     ) {
         self.next_unreadable = start_job(brokers, sessions, app, slot, last);
         if let Some(receipt) = &self.next_unreadable {
-            let problem = PartitionError::Unreadable(cause, *receipt.offsets().end());
-            sessions.fetcher.next_error.set(receipt.error(&brokers.topics, problem));
+            let error = PartitionError::Unreadable(cause, *receipt.offsets().end());
+            sessions.fetcher.next_error.set(receipt.error(&brokers.topics, error));
         }
         // Otherwise this step would acquire more records, whose locks would run during the job.
         app.set_wants_records(false);

@@ -56,7 +56,7 @@ fn send(
     member_id: Str<'_>,
     member_epoch: i32,
 ) -> Option<SentRequest> {
-    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::SHARE_GROUP_HEARTBEAT, 1..=1)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::SHARE_GROUP_HEARTBEAT, 1..=1)?;
     let mut topics = [Str::default(); MAX_TOPICS];
     for (entry, name) in topics.iter_mut().zip(config.topics) {
         *entry = (*name).into();
@@ -69,5 +69,5 @@ fn send(
         subscribed_topic_names: Some(topics.get(..config.topics.len())?.into()),
         ..Default::default()
     };
-    channel.send(&mut brokers.sockets, &request, 0)
+    sender.send(&mut brokers.sockets, &request, 0)
 }

@@ -54,8 +54,8 @@ pub(super) fn next_action(
     if !fetcher.next_error.is_empty() || fetcher.cursors[slot].is_awaiting_response() {
         return OffsetAction::Wait;
     }
-    if let Some(problem) = fetcher.cursors[slot].take_error_code() {
-        fetcher.next_error.set(problem.as_consume_error(&brokers.topics, slot, -1));
+    if let Some(error) = fetcher.cursors[slot].take_error_code() {
+        fetcher.next_error.set(error.as_consume_error(&brokers.topics, slot, -1));
         return OffsetAction::Wait;
     }
     let Some(range) = sessions.first_unread_range(slot) else {

@@ -35,7 +35,7 @@ pub struct Memory<
     partitions: TableStorage<SharePartition, PARTITIONS>,
     active_partitions: TableStorage<ReadyLink, PARTITIONS>,
     sessions: TableStorage<ShareSession, SOCKETS>,
-    extras: HeapDecompressor<'m>,
+    heap_decompressor: HeapDecompressor<'m>,
     /// On a host, `on_heap` allocates the range table separately, because it allows many more sockets than `SOCKETS`. Other
     /// memories keep the table in their bytes.
     heap_ranges: Option<Reserved<u8>>,
@@ -50,7 +50,7 @@ impl<B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N: us
             partitions: TableStorage::from_fn(SharePartition::new),
             active_partitions: TableStorage::filled(ReadyLink::NONE),
             sessions: TableStorage::from_fn(|| ShareSession::NONE),
-            extras: HeapDecompressor::default(),
+            heap_decompressor: HeapDecompressor::default(),
             heap_ranges: None,
         }
     }
@@ -68,12 +68,12 @@ impl Memory<'_, alloc::vec::Vec<u8>, 8, 128, 32, 32> {
     #[must_use]
     #[inline(never)] // the tables pass through its frame
     pub fn on_heap(len: usize) -> alloc::boxed::Box<Self> {
-        let extras = HeapDecompressor::new(len);
-        let extra_window_len = extras.extra_window_len();
+        let heap_decompressor = HeapDecompressor::new(len);
+        let extra_window_len = heap_decompressor.extra_window_len();
         let heap_ranges = crate::platform::IS_HOST.then(|| Reserved::new(0));
         let extra_ranges_len = if heap_ranges.is_some() { 0 } else { extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE };
         let bytes = alloc::vec![0; len.saturating_add(8 * (extra_window_len + extra_ranges_len))];
-        let mut memory = alloc::boxed::Box::new(Memory { extras, heap_ranges, ..Self::new(bytes) });
+        let mut memory = alloc::boxed::Box::new(Memory { heap_decompressor, heap_ranges, ..Self::new(bytes) });
         memory.sessions.reserve(limits::SOCKETS, || ShareSession::NONE);
         memory.cluster.reserve();
         memory.cursors.reserve(limits::PARTITIONS, || FetchCursor::NEW);
@@ -111,7 +111,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
         entropy: [u8; 32],
     ) -> Result<(Cluster<'m>, ShareSessions<'m>), Error> {
         let client = &config.client;
-        let extra_window_len = self.extras.extra_window_len();
+        let extra_window_len = self.heap_decompressor.extra_window_len();
         let spare_ranges = S * (extra_window_len / WINDOW_BYTES_PER_RANGE_BYTE / RANGE_ROW_LEN);
         let ranges_len = |sockets: usize| {
             config
@@ -141,7 +141,7 @@ impl<'m, B: AsMut<[u8]>, const S: usize, const P: usize, const T: usize, const N
             config.group,
             self.cursors.table(invalid_slot)?,
             layout.records,
-            self.extras.decompressor(),
+            self.heap_decompressor.decompressor(),
         );
         let ranges = AcquiredRangeTable::new(layout.reserved);
         Ok((cluster, ShareSessions::new(config, partitions, sessions, ranges, fetcher)))

@@ -171,7 +171,7 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
         let request = FetchRequest { topics: (&topics).into(), ..Default::default() };
         let socket =
             session.connection().and_then(|connection| brokers.socket_to(connection.node, ConnectionKind::Data));
-        let channel = socket.and_then(|socket| {
+        let sender = socket.and_then(|socket| {
             RequestSender::for_api(
                 &mut brokers.sockets,
                 socket,
@@ -179,8 +179,8 @@ impl<F: FnMut(Piece<'_>)> RecordSearch<F> {
                 FIRST_FETCH_VERSION_WITH_TOPIC_IDS..=FIRST_FETCH_VERSION_WITH_TOPIC_IDS,
             )
         });
-        let Some(channel) = channel else { return PieceFetchState::Unsent };
-        match channel.send(&mut brokers.sockets, &request, 0) {
+        let Some(sender) = sender else { return PieceFetchState::Unsent };
+        match sender.send(&mut brokers.sockets, &request, 0) {
             Some(sent_request) => PieceFetchState::Sent(sent_request),
             None => PieceFetchState::Unsent,
         }

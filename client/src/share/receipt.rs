@@ -84,9 +84,9 @@ impl Receipt {
         topics.checked_name(self.topic)
     }
 
-    /// The error for a problem at the receipt's first offset.
-    pub(super) fn error(&self, topics: &TopicCache<'_>, problem: PartitionError) -> ConsumeError {
-        problem.as_consume_error_by_index(topics, self.topic, self.partition, self.first_offset)
+    /// Converts a partition's error to one that names the receipt's first offset.
+    pub(super) fn error(&self, topics: &TopicCache<'_>, error: PartitionError) -> ConsumeError {
+        error.as_consume_error_by_index(topics, self.topic, self.partition, self.first_offset)
     }
 }
 

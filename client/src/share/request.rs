@@ -150,7 +150,7 @@ impl ShareRequestSender<'_, '_> {
     /// Decides how much the next ShareFetch acquires.
     fn next_acquisition_limits(&mut self) -> AcquisitionLimits {
         // A broker sends a whole batch, which the link may never carry. Each attempt uses up a delivery of its records.
-        if self.sessions.allowance.is_breaking_repeatedly() {
+        if self.sessions.link_sizer.is_breaking_repeatedly() {
             return AcquisitionLimits::strict(1, self.max_buffered_bytes());
         }
         self.sessions.first_socket_to_acquire = self.socket.index() + 1;
@@ -181,7 +181,7 @@ impl ShareRequestSender<'_, '_> {
     /// Acquires records, or sends an idle poll for `idle_wait_ms`. It also acknowledges, and updates the session's partitions.
     #[inline(never)]
     fn send_share_fetch(&mut self, selection: &PartitionSelection, idle_wait_ms: Option<u32>) -> Option<SentRequest> {
-        let channel = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
+        let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_FETCH, 1..=2)?;
         let is_idle_poll = idle_wait_ms.is_some();
         let limits = if is_idle_poll {
             AcquisitionLimits::strict(1, self.max_buffered_bytes())
@@ -190,7 +190,7 @@ impl ShareRequestSender<'_, '_> {
         };
         self.mark_share_fetch_as_sent(selection);
         let session = &mut self.sessions.sockets[self.socket];
-        session.set_share_fetch_version(channel.version);
+        session.set_share_fetch_version(sender.version);
         session.is_awaiting_whole_batches = limits.mode == ShareAcquireMode::BATCH_OPTIMIZED;
         let share_session_epoch = session.next_epoch(self.brokers.context.now());
 
@@ -244,7 +244,7 @@ impl ShareRequestSender<'_, '_> {
             forgotten_topics_data: forgotten_topics.into(),
             ..Default::default()
         };
-        let sent_request = channel.send(&mut self.brokers.sockets, &request, max_wait_ms)?;
+        let sent_request = sender.send(&mut self.brokers.sockets, &request, max_wait_ms)?;
         if is_idle_poll {
             sent_request.mark_as_idle_poll(&mut self.brokers.sockets);
         }
@@ -281,7 +281,7 @@ impl ShareRequestSender<'_, '_> {
         selection: &PartitionSelection,
         kind: ShareRequestKind,
     ) -> Option<SentRequest> {
-        let channel = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;
+        let sender = RequestSender::for_api(&mut self.brokers.sockets, self.socket, ApiKey::SHARE_ACKNOWLEDGE, 1..=2)?;
         let is_renew_ack = self.mark_share_acknowledge_as_sent(selection);
         let epoch = self.sessions.sockets[self.socket].next_epoch(self.brokers.context.now());
         let metadata = &self.brokers.topics;
@@ -307,7 +307,7 @@ impl ShareRequestSender<'_, '_> {
             topics: topics.into(),
             ..Default::default()
         };
-        channel.send(&mut self.brokers.sockets, &request, 0)
+        sender.send(&mut self.brokers.sockets, &request, 0)
     }
 
     /// Fetches acquired records that did not fit into the record buffer.

@@ -25,20 +25,18 @@ pub(super) fn receive(
     app: &ApplicationState,
     socket: SocketSlot,
 ) {
-    let Some((sent_request, kind)) = sessions.sockets[socket].request() else { return };
-    let response_len = sent_request.response_len(&brokers.sockets);
+    let Some((request, kind)) = sessions.sockets[socket].request() else { return };
+    let response_len = request.response_len(&brokers.sockets);
     let is_idle_poll = matches!(kind, ShareRequestKind::IdlePoll(_));
     if is_idle_poll && response_len.is_none() {
         idle_poll::on_no_response(brokers, sessions, socket);
     }
     let polled = match kind {
         ShareRequestKind::Acquire | ShareRequestKind::IdlePoll(_) => {
-            reader.poll_response(brokers, sessions, app, sent_request)
+            reader.poll_response(brokers, sessions, app, request)
         }
-        ShareRequestKind::Acknowledge | ShareRequestKind::Close => {
-            poll_share_acknowledge(brokers, sessions, sent_request)
-        }
-        ShareRequestKind::Refetch => return receive_refetch(brokers, sessions, sent_request),
+        ShareRequestKind::Acknowledge | ShareRequestKind::Close => poll_share_acknowledge(brokers, sessions, request),
+        ShareRequestKind::Refetch => return receive_refetch(brokers, sessions, request),
     };
     let Poll::Ready(mut outcome) = polled else { return };
 
@@ -58,7 +56,7 @@ pub(super) fn receive(
     if let Some(slot) = unfinished {
         reader.finish_partition(sessions, slot);
     }
-    sessions.fetcher.release_buffer(brokers, sent_request);
+    sessions.fetcher.release_buffer(brokers, request);
     match outcome.and_then(error_code_to_result) {
         Err(error) => sessions.end_session(&mut brokers.context, socket, error),
         Ok(()) if kind == ShareRequestKind::Close => sessions.end_session(&mut brokers.context, socket, SESSION_LOST),
@@ -95,10 +93,10 @@ fn update_response_limit(
 ) {
     let sent_at = sessions.sockets[socket].sent_at();
     match (outcome, acquired_len) {
-        (Err(_), _) => sessions.allowance.on_request_lost(sent_at, now),
+        (Err(_), _) => sessions.link_sizer.on_request_lost(sent_at, now),
         (Ok(ErrorCode::NONE), Some(len)) => {
             let target_ms = sessions.lock_ms() / RESPONSES_PER_LOCK;
-            sessions.allowance.on_response(len, sent_at, now, target_ms);
+            sessions.link_sizer.on_response(len, sent_at, now, target_ms);
         }
         _ => {}
     }
@@ -108,14 +106,14 @@ fn update_response_limit(
 fn poll_share_acknowledge(
     brokers: &mut Brokers<'_>,
     sessions: &mut ShareSessions<'_>,
-    sent_request: SentRequest,
+    request: SentRequest,
 ) -> Poll<Result<ErrorCode, Error>> {
-    sent_request.poll_whole_response::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, known| {
+    request.poll_whole_response::<ShareAcknowledgeRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.responses {
             for partition in topic.partitions {
                 let slot = sessions.find_partition(
-                    known.topics,
-                    sent_request.socket(),
+                    metadata.topics,
+                    request.socket(),
                     &topic.topic_id,
                     partition.partition_index,
                 );
@@ -130,19 +128,19 @@ fn poll_share_acknowledge(
 
 /// Reads a Fetch response. If it has no records, as under a quota that never admits the batch, its partitions back off so
 /// that the other partitions can continue.
-fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, sent_request: SentRequest) {
+fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, request: SentRequest) {
     let can_wait_for_room = false;
-    let polled = sessions.fetcher.poll_fetch(brokers, sent_request, None, can_wait_for_room);
+    let polled = sessions.fetcher.poll_fetch(brokers, request, None, can_wait_for_room);
     if polled.is_pending() {
         return;
     }
-    sessions.sockets[sent_request.socket()].on_request_finished();
+    sessions.sockets[request.socket()].on_request_finished();
     if sessions.fetcher.has_fetched_records() {
         return;
     }
     let retry_at = brokers.context.time_after_ms(sessions.config().client.max_backoff_ms);
     for slot in sessions.partitions.active_slots() {
-        if sessions.partitions[slot].is_attached_to(sent_request.socket()) && sessions.should_refetch(brokers, slot) {
+        if sessions.partitions[slot].is_attached_to(request.socket()) && sessions.should_refetch(brokers, slot) {
             sessions.fetcher.cursors[slot].backoff.pause_until(retry_at);
             brokers.context.wake_at(retry_at);
         }

@@ -31,7 +31,7 @@ pub(super) struct ShareSessions<'m> {
     are_idle_polls_disabled: bool,
     /// The index of the socket that may acquire first, so that brokers take turns. It follows the one that acquired last.
     pub first_socket_to_acquire: usize,
-    pub allowance: LinkFetchSizer,
+    pub link_sizer: LinkFetchSizer,
     pub fetcher: Fetcher<'m>,
 }
 
@@ -51,7 +51,7 @@ impl<'m> ShareSessions<'m> {
             lock_ms: 0,
             are_idle_polls_disabled: false,
             first_socket_to_acquire: 0,
-            allowance: LinkFetchSizer::NEW,
+            link_sizer: LinkFetchSizer::NEW,
             fetcher,
         }
     }
@@ -71,7 +71,7 @@ impl<'m> ShareSessions<'m> {
 
     /// The most bytes that the settings and the link allow for one response.
     pub fn max_response_bytes(&self) -> u32 {
-        self.config.max_bytes.min(self.allowance.limit(self.fetcher.reader.latest_batch_len()))
+        self.config.max_bytes.min(self.link_sizer.limit(self.fetcher.reader.latest_batch_len()))
     }
 
     pub fn has_buffered_records(&mut self) -> bool {
@@ -404,14 +404,14 @@ impl ShareSessions<'_> {
     /// Keeps the connection on a socket open, and the socket with its broker, while the session has locked records.
     pub fn keep_connection_while_locked(&self, brokers: &mut Brokers<'_>, socket: SocketSlot) {
         let has_locked_records = self.has_locked_records(socket, brokers.context.now());
-        let link = &mut brokers.sockets[socket];
+        let pooled = &mut brokers.sockets[socket];
         if has_locked_records {
             let receipts_expire_at = self.sockets[socket].receipts_expire_at();
             for partition in self.active_partitions_on(socket) {
-                link.connection.keep_open_until(receipts_expire_at.max(partition.locks.expires_at()));
+                pooled.connection.keep_open_until(receipts_expire_at.max(partition.locks.expires_at()));
             }
         }
-        link.set_pinned(has_locked_records);
+        pooled.set_pinned(has_locked_records);
     }
 
     /// Whether the next job has to wait, because it would delay a session's renewal or the acknowledgements of earlier jobs.

@@ -76,22 +76,22 @@ impl ShareFetchReader {
         self.summary.has_acquired_records
     }
 
-    /// Reads what has arrived of the response for `ticket`. The result is the response's error code.
+    /// Reads what has arrived of the response to `request`. The result is the response's error code.
     pub fn poll_response(
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
         app: &ApplicationState,
-        sent_request: SentRequest,
+        request: SentRequest,
     ) -> Poll<Result<ErrorCode, Error>> {
-        let socket = sent_request.socket();
-        sent_request.poll_response(brokers, |brokers, arriving| {
+        let socket = request.socket();
+        request.poll_response(brokers, |brokers, arriving| {
             ready!(poll_room_for_whole_batches(brokers, sessions, app, socket));
-            let is_new_response = ready!(sessions.fetcher.poll_claim_buffer(&brokers.sockets, sent_request));
+            let is_new_response = ready!(sessions.fetcher.poll_claim_buffer(&brokers.sockets, request));
             if is_new_response {
                 self.start_response(brokers, sessions, socket, arriving);
             }
-            let result = self.read_events(brokers, sessions, sent_request);
+            let result = self.read_events(brokers, sessions, request);
             if result.is_pending() {
                 self.check_transfer_rate(brokers, sessions, app, socket, arriving)?;
             }
@@ -138,9 +138,9 @@ impl ShareFetchReader {
         &mut self,
         brokers: &mut Brokers<'_>,
         sessions: &mut ShareSessions<'_>,
-        sent_request: SentRequest,
+        request: SentRequest,
     ) -> Poll<Result<ErrorCode, Error>> {
-        let socket = sent_request.socket();
+        let socket = request.socket();
         let can_wait_for_room = false;
         loop {
             ready!(sessions.fetcher.poll_records(&mut brokers.sockets, socket, None, can_wait_for_room));
@@ -157,7 +157,7 @@ impl ShareFetchReader {
                     let code = part.error_code().unwrap_or_default();
                     let lock_ms = part.acquisition_lock_timeout_ms().unwrap_or(0);
                     let throttle_time_ms = part.throttle_time_ms().unwrap_or(0);
-                    sent_request.apply_throttle(brokers, throttle_time_ms);
+                    request.apply_throttle(brokers, throttle_time_ms);
                     if !code.is_ok() {
                         return Poll::Ready(Ok(code));
                     }
@@ -213,9 +213,9 @@ impl ShareFetchReader {
         let cursor = &mut sessions.fetcher.cursors[slot];
         if !code.is_ok() {
             self.summary.partition_error = Some((code, cursor.backoff));
-            let refusal = BrokerError::new(API, code);
-            refusal.log_for_partition(brokers, socket, slot);
-            cursor.on_error_code(brokers, refusal);
+            let broker_error = BrokerError::new(API, code);
+            broker_error.log_for_partition(brokers, socket, slot);
+            cursor.on_error_code(brokers, broker_error);
         } else if !partition.has_unread() {
             partition.unread = self.free_rows.empty_at_start();
             partition.locks = AcquisitionLocks::held_until(self.locked_until);

@@ -20,7 +20,7 @@ impl SlowResponseDetector {
         SlowResponseDetector { initial_unread_len: unread_len, waited_ms: 0, latest_step_at: now }
     }
 
-    /// Notes that `unread_response_len` bytes are left after a step. Returns whether they would arrive after `locked_until`.
+    /// Notes that `unread_len` bytes are left after a step. Returns whether they would arrive after `locked_until`.
     ///
     /// It measures the rate over `period_ms`, and returns `false` until such a period is complete.
     pub fn check_too_slow(
@@ -41,7 +41,7 @@ impl SlowResponseDetector {
         }
         let read_len = self.initial_unread_len.saturating_sub(unread_len);
         let remaining_ms = locked_until.saturating_sub(now);
-        // This compares the required rate, `unread_response_len / remaining_ms`, with the measured rate, `read_len / waited_ms`.
+        // This compares the required rate, `unread_len / remaining_ms`, with the measured rate, `read_len / waited_ms`.
         let is_too_slow =
             unread_len as u64 * u64::from(self.waited_ms) > (read_len as u64).saturating_mul(remaining_ms);
         *self = SlowResponseDetector::new(unread_len, now);

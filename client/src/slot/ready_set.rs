@@ -1,4 +1,4 @@
-//! The partitions that need attention, so that a client does not have to visit all of them in each round.
+//! The partitions that need attention, so that a client does not have to visit all of them in each step.
 
 use super::{PartitionSlot, Table};
 

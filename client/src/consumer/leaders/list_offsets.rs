@@ -17,7 +17,7 @@ pub(super) fn send(
     socket: SocketSlot,
     selection: &PartitionSelection,
 ) -> Option<SentRequest> {
-    let channel = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
+    let sender = RequestSender::for_api(&mut brokers.sockets, socket, ApiKey::LIST_OFFSETS, 2..=7)?;
     let mut partition_entries = PartitionSelection::entry_array::<ListOffsetsPartition<'_>>();
     let mut topic_entries = PartitionSelection::entry_array::<ListOffsetsTopic<'_>>();
     let topics = selection.build_topics(
@@ -35,7 +35,7 @@ pub(super) fn send(
     );
     let isolation_level = positions.config().read_committed.into();
     let request = ListOffsetsRequest { replica_id: -1, isolation_level, topics: topics.into(), ..Default::default() };
-    let sent_request = channel.send(&mut brokers.sockets, &request, 0)?;
+    let sent_request = sender.send(&mut brokers.sockets, &request, 0)?;
     brokers.sockets[socket].postpone_idle_poll(brokers.context.now());
     positions.fetcher.expect_response(socket, selection);
     Some(sent_request)
@@ -71,12 +71,12 @@ pub(super) fn poll_response(
             positions.on_offset_listed(result.slot, result.position.offset);
             continue;
         }
-        let refusal = BrokerError::new(ApiKey::LIST_OFFSETS, result.code);
-        refusal.log_for_partition(brokers, socket, result.slot);
-        let is_reported = cursor.on_error_code(brokers, refusal);
+        let broker_error = BrokerError::new(ApiKey::LIST_OFFSETS, result.code);
+        broker_error.log_for_partition(brokers, socket, result.slot);
+        let is_reported = cursor.on_error_code(brokers, broker_error);
         if is_reported {
-            positions.on_list_offsets_failed(result.slot, refusal.error());
-            on_failed(result.slot, refusal.error());
+            positions.on_list_offsets_failed(result.slot, broker_error.error());
+            on_failed(result.slot, broker_error.error());
         }
     }
     positions.on_request_ended(brokers, sent_request);

@@ -105,15 +105,15 @@ impl Positions<'_> {
         if !is_stale {
             return;
         }
-        let refusal = BrokerError::new(ApiKey::FETCH, CODE);
+        let broker_error = BrokerError::new(ApiKey::FETCH, CODE);
         let topic = brokers.topics[slot].topic;
         warn_if!(
-            brokers.admit_topic_warning(topic, refusal.error()),
+            brokers.admit_topic_warning(topic, broker_error.error()),
             "{}: the metadata is older than the committed offset",
             brokers.topics.partition_name(slot)
         );
         let cursor = &mut self.fetcher.cursors[slot];
-        cursor.on_error_code(brokers, refusal);
+        cursor.on_error_code(brokers, broker_error);
         // The offset may come from another topic or cluster, so that no leader will ever reach its epoch.
         if cursor.backoff.failures() % REFRESHES_PER_REPORT == 0 {
             cursor.set_error(PartitionError::Broker(CODE));

@@ -248,7 +248,12 @@ impl Forwarder<'_> {
     }
 
     fn seal_in_old_epoch(&mut self, attempt: &RoundAttempt, now: Time) {
-        self.producer.seal_in_previous_epoch(attempt.batch_numbers(), attempt.started_at, attempt.started_uptime, now);
+        self.producer.seal_in_previous_epoch(
+            attempt.producer_fields(),
+            attempt.started_at,
+            attempt.started_uptime,
+            now,
+        );
         if self.piece_kind == RepairPieceKind::Restored {
             self.producer.rule_out_probes();
         }
