@@ -22,6 +22,7 @@ mod step;
 
 pub use crate::fetched::{BatchMode, ConsumeError, TopicName, Unreadable};
 pub use config::{ConsumerConfig, Reset, Start};
+pub(crate) use managed::CommitScope;
 pub use memory::Memory;
 pub use positions::Fetched;
 pub use state::Consumer;

@@ -40,7 +40,7 @@ pub(crate) use fetch_request::{
     FETCH_PARTITION_LEN, FIRST_FETCH_VERSION_WITH_TOPIC_IDS, FetchLimits, FetchSessionFields, max_fetch_version,
 };
 pub(crate) use fetch_response::FetchEvent;
-pub(crate) use fetcher::{ConsumerBufferLayout, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_OVERHEAD_LEN};
+pub(crate) use fetcher::{ConsumerBufferLayout, DEFAULT_WINDOW_LEN, Fetcher, REQUEST_OVERHEAD_LEN, WhenBufferFull};
 pub(crate) use heap_decompressor::HeapDecompressor;
 pub(crate) use link_sizer::{INITIAL_FETCH_LEN, LinkFetchSizer};
 pub(crate) use next_error::AssignedBy;

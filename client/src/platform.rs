@@ -73,7 +73,7 @@ impl<T> HostOnly<T> {
         Self::from_option(|| Some(make()))
     }
 
-    /// Calls `make` on a host.
+    /// Like [`new`](Self::new), for a part that a host may lack too.
     pub fn from_option(make: impl FnOnce() -> Option<T>) -> Self {
         let mut new = Self::NONE;
         if let Some(place) = new.0.first_mut() {

@@ -27,8 +27,8 @@ impl Brokers<'_> {
 
     /// The wait of an idle poll, if the socket is ready for one.
     ///
-    /// A client that `has_group` also needs a spare socket, because requests to the coordinator would interrupt the poll.
-    pub fn idle_poll_wait_ms(&self, socket: SocketSlot, idle_wait_ms: u32, has_group: bool) -> Option<u32> {
+    /// A client with a `group` also needs a spare socket, because requests to the coordinator would interrupt the poll.
+    pub fn idle_poll_wait_ms(&self, socket: SocketSlot, idle_wait_ms: u32, group: Option<&str>) -> Option<u32> {
         let pooled = &self.sockets[socket];
         let wait_ms = self.capped_idle_wait_ms(idle_wait_ms);
         let quiet_period_ms =
@@ -40,7 +40,7 @@ impl Brokers<'_> {
         if !is_quiet || !is_worthwhile {
             return None;
         }
-        let would_be_interrupted = self.is_refreshing_metadata() || (has_group && !self.has_spare_socket());
+        let would_be_interrupted = self.is_refreshing_metadata() || (group.is_some() && !self.has_spare_socket());
         (!would_be_interrupted).then_some(wait_ms)
     }
 }

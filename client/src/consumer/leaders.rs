@@ -11,7 +11,7 @@ use super::fetch_sessions::{FetchSession, FetchSessions};
 use super::positions::Positions;
 use crate::cluster::{Brokers, ConnectionKind, SentRequest, TopicCache};
 use crate::error::Error;
-use crate::fetched::{AbortedTransactions, FETCH_PARTITION_LEN, LinkFetchSizer, PartitionSelection};
+use crate::fetched::{AbortedTransactions, FETCH_PARTITION_LEN, LinkFetchSizer, PartitionSelection, WhenBufferFull};
 use crate::platform::HostOnly;
 use crate::slot::{PartitionSlot, Slot, SocketSlot, Table};
 
@@ -104,14 +104,13 @@ impl<'m> LeaderRequests<'m> {
 
     /// Reads what has arrived on a socket.
     ///
-    /// A Fetch response that finds the buffer full stays in the socket if it `can_wait`. `on_lookup_failed` gets each error of
-    /// ListOffsets that is not transient.
+    /// `on_lookup_failed` gets each error of ListOffsets that is not transient.
     pub fn receive(
         &mut self,
         brokers: &mut Brokers<'_>,
         positions: &mut Positions<'_>,
         socket: SocketSlot,
-        can_wait: bool,
+        when_full: WhenBufferFull,
         on_lookup_failed: impl FnMut(PartitionSlot, Error),
     ) {
         let Some(request) = self.in_flight[socket] else { return };
@@ -119,7 +118,7 @@ impl<'m> LeaderRequests<'m> {
             LeaderApi::ListOffsets => {
                 list_offsets::poll_response(brokers, positions, request.sent_request, on_lookup_failed)
             }
-            LeaderApi::Fetch => self.poll_fetch_response(brokers, positions, request, can_wait),
+            LeaderApi::Fetch => self.poll_fetch_response(brokers, positions, request, when_full),
         };
         if response.is_ready() {
             self.in_flight[socket] = None;

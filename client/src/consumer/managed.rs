@@ -11,6 +11,15 @@ use crate::fetched::FetchPosition;
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::Poll;
 
+/// Which positions a commit includes.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum CommitScope {
+    /// Only the positions that differ from the group's committed offsets.
+    Changed,
+    /// All positions, which keeps the broker from expiring the offsets of quiet partitions.
+    All,
+}
+
 impl<'m> Consumer<'m> {
     pub(crate) fn brokers(&mut self) -> &mut Brokers<'m> {
         &mut self.cluster.brokers
@@ -76,14 +85,10 @@ impl<'m> Consumer<'m> {
         }
     }
 
-    /// Adds the positions to the commit. Those that the group already has are left out, unless `includes_unchanged` is set.
+    /// Adds the positions to the commit.
     ///
     /// `unfinished` replaces the position of the partition whose record the application is still processing.
-    pub(crate) fn commit_positions(
-        &mut self,
-        unfinished: Option<(PartitionSlot, FetchPosition)>,
-        includes_unchanged: bool,
-    ) {
+    pub(crate) fn commit_positions(&mut self, unfinished: Option<(PartitionSlot, FetchPosition)>, scope: CommitScope) {
         self.positions.catch_up_with_cursors();
         for slot in self.cluster.brokers.topics.partition_slots() {
             let position = match unfinished {
@@ -91,7 +96,7 @@ impl<'m> Consumer<'m> {
                 _ => self.positions.partitions[slot].position(),
             };
             let Some(position) = position else { continue };
-            if includes_unchanged || !self.offsets.is_committed(slot, position) {
+            if scope == CommitScope::All || !self.offsets.is_committed(slot, position) {
                 self.offsets.commit(slot, position);
             }
         }

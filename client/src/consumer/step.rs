@@ -7,7 +7,7 @@ use super::leaders::LeaderApi;
 use super::resets;
 use super::state::Consumer;
 use crate::coordination::{OffsetRequestSender, StandaloneConsumer};
-use crate::fetched::AssignedBy;
+use crate::fetched::{AssignedBy, WhenBufferFull};
 use crate::machine::{Machine, Socket};
 use crate::slot::PartitionSlot;
 use crate::time::Time;
@@ -19,8 +19,7 @@ impl<'m> Machine<'m> for Consumer<'m> {
             self.assign_discovered_partitions();
         }
         self.advance_offset_requests(StandaloneConsumer);
-        let must_free_sockets = false;
-        self.advance_leader_requests(must_free_sockets);
+        self.advance_leader_requests(WhenBufferFull::Wait);
         self.cluster.end_step()
     }
 
@@ -76,29 +75,29 @@ impl Consumer<'_> {
         let now = brokers.context.now();
         if self.offsets.has_work() || positions.needs_any_committed_offset(now) {
             let budget = positions.fetcher.topics_budget();
-            self.offsets.send(brokers, (group, sender), budget, |slot| positions.needs_committed_offset(slot, now));
+            self.offsets.send(brokers, group, sender, budget, |slot| positions.needs_committed_offset(slot, now));
         }
         is_member_rejected
     }
 
     /// Reads the leaders' responses, and sends the next requests.
     ///
-    /// With `must_free_sockets`, no Fetch response waits in its socket for room in the buffer.
-    pub(crate) fn advance_leader_requests(&mut self, must_free_sockets: bool) {
-        self.read_leader_responses(must_free_sockets);
+    /// Even with [`WhenBufferFull::Wait`], records are skipped if waiting for room could deadlock.
+    pub(crate) fn advance_leader_requests(&mut self, when_full: WhenBufferFull) {
+        self.read_leader_responses(when_full);
         self.check_due_partitions();
         self.leaders.send(&mut self.cluster.brokers, &mut self.positions, self.wants_records);
     }
 
-    fn read_leader_responses(&mut self, must_free_sockets: bool) {
+    fn read_leader_responses(&mut self, when_full: WhenBufferFull) {
         for socket in self.cluster.brokers.sockets.slots() {
             if !self.leaders.is_busy(socket) {
                 continue;
             }
             // An application that waits for a query or a commit does not empty the buffer.
             let could_deadlock = !self.wants_records && (self.positions.has_query() || self.can_fetch_block_commit());
-            let can_wait = !could_deadlock && !must_free_sockets;
-            self.leaders.receive(&mut self.cluster.brokers, &mut self.positions, socket, can_wait, |slot, error| {
+            let when_full = if could_deadlock { WhenBufferFull::Skip } else { when_full };
+            self.leaders.receive(&mut self.cluster.brokers, &mut self.positions, socket, when_full, |slot, error| {
                 self.offsets.on_start_lookup(slot, Err(error));
             });
         }

@@ -49,7 +49,8 @@ pub(super) fn send_commit(
     let mut topic_entries = PartitionSelection::entry_array::<OffsetCommitRequestTopic<'_>>();
     let topics = target.selection.build_topics(
         metadata,
-        (&mut partition_entries, &mut topic_entries),
+        &mut partition_entries,
+        &mut topic_entries,
         |entry, slot, partition| {
             let position = pending_commit(slot);
             debug_assert!(position.is_some(), "only partitions with a commit should be selected");
@@ -103,7 +104,8 @@ pub(super) fn send_standalone_fetch(brokers: &mut Brokers<'_>, target: OffsetReq
     let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopic<'_>>();
     let topics = target.selection.build_topics(
         metadata,
-        (&mut indexes, &mut topic_entries),
+        &mut indexes,
+        &mut topic_entries,
         |index, _, partition| *index = partition.index,
         |entry, topic, indexes| {
             entry.name = metadata.name(topic).into();
@@ -147,7 +149,8 @@ pub(super) fn send_member_fetch(
     let mut topic_entries = PartitionSelection::entry_array::<OffsetFetchRequestTopics<'_>>();
     let topics = target.selection.build_topics(
         metadata,
-        (&mut indexes, &mut topic_entries),
+        &mut indexes,
+        &mut topic_entries,
         |index, _, partition| *index = partition.index,
         |entry, topic, indexes| {
             entry.name = metadata.name(topic).into();

@@ -211,11 +211,11 @@ impl<'m> GroupOffsetManager<'m> {
     pub fn send(
         &mut self,
         brokers: &mut Brokers<'_>,
-        group_and_sender: (&str, impl OffsetRequestSender),
+        group: &str,
+        sender: impl OffsetRequestSender,
         budget: usize,
         needs_lookup: impl Fn(PartitionSlot) -> bool,
     ) {
-        let (group, sender) = group_and_sender;
         if self.request.sent_request().is_some() {
             return;
         }

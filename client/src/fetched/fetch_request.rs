@@ -72,7 +72,8 @@ pub(super) fn send(
     let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
     let fetch_topics = selection.build_topics(
         topics,
-        (&mut partition_entries, &mut topic_entries),
+        &mut partition_entries,
+        &mut topic_entries,
         |entry, slot, metadata| {
             let position = cursors[slot].position();
             entry.partition = metadata.index;
@@ -110,7 +111,8 @@ pub(super) fn send(
         forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
         let forgotten_topics = forgotten.build_topics(
             topics,
-            (&mut forgotten_indexes, &mut forgotten_entries),
+            &mut forgotten_indexes,
+            &mut forgotten_entries,
             |entry, _, metadata| *entry = metadata.index,
             |entry, topic, partitions| {
                 entry.topic = topics.name(topic).into();

@@ -30,6 +30,15 @@ pub(crate) const DEFAULT_WINDOW_LEN: usize = SIZES.default_fetch_window_len;
 /// An upper bound for the bytes of a request without its client ID, group and topics.
 pub(crate) const REQUEST_OVERHEAD_LEN: usize = 72;
 
+/// What happens to a Fetch response whose records do not fit into the record buffer.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum WhenBufferFull {
+    /// The response stays in its socket until the application has made room. It blocks the responses after it.
+    Wait,
+    /// The remaining records are skipped, and left to another Fetch.
+    Skip,
+}
+
 /// The record buffer, the cursors of the partitions, and the response that is being read.
 pub(crate) struct Fetcher<'m> {
     pub cursors: FetchCursors<'m>,
@@ -157,18 +166,17 @@ impl<'m> Fetcher<'m> {
         brokers: &mut Brokers<'_>,
         request: SentRequest,
         aborted: Option<&mut AbortedTransactions>,
-        can_wait: bool,
+        when_full: WhenBufferFull,
     ) -> Poll<()> {
         // The connection has already recorded an error, and the unanswered partitions back off.
-        let _ = ready!(self.poll_response(brokers, request, aborted, can_wait, |_, _| ()));
+        let _ = ready!(self.poll_response(brokers, request, aborted, when_full, |_, _| ()));
         self.on_request_ended(brokers, request, brokers.topics.partition_slots());
         Poll::Ready(())
     }
 
     /// Reads what has arrived of a Fetch response. Once it is ready, call [`on_request_ended`](Self::on_request_ended).
     ///
-    /// With `aborted`, it keeps only committed records. When the buffer is full, the response stays in its socket if it
-    /// `can_wait`. Otherwise its remaining records are skipped, and left to another Fetch.
+    /// With `aborted`, it keeps only committed records.
     ///
     /// An error means that the response is lost or malformed.
     pub fn poll_response(
@@ -176,7 +184,7 @@ impl<'m> Fetcher<'m> {
         brokers: &mut Brokers<'_>,
         request: SentRequest,
         mut aborted: Option<&mut AbortedTransactions>,
-        can_wait: bool,
+        when_full: WhenBufferFull,
         mut on_event: impl FnMut(FetchEvent, &mut FetchCursors<'_>),
     ) -> Poll<Result<(), Error>> {
         let result = ready!(request.poll_response(brokers, |brokers, arriving| {
@@ -185,7 +193,7 @@ impl<'m> Fetcher<'m> {
                 if let Some(slot) = self.response.partition {
                     on_event(FetchEvent::PartitionProgress { slot }, &mut self.cursors);
                 }
-                ready!(self.poll_records(&mut brokers.sockets, request.socket(), aborted.as_deref_mut(), can_wait));
+                ready!(self.poll_records(&mut brokers.sockets, request.socket(), aborted.as_deref_mut(), when_full));
                 let next = self.response.poll_event(
                     brokers,
                     request,
@@ -223,7 +231,7 @@ impl<'m> Fetcher<'m> {
         sockets: &mut SocketPool<'_>,
         socket: SocketSlot,
         mut aborted: Option<&mut AbortedTransactions>,
-        can_wait: bool,
+        when_full: WhenBufferFull,
     ) -> Poll<()> {
         let connection = &mut sockets[socket].connection;
         let window = connection.window();
@@ -236,6 +244,7 @@ impl<'m> Fetcher<'m> {
                     cursor.latest_producer_id = batch.producer_id();
                     aborted.as_mut().map_or(BatchAction::Keep, |aborted| aborted.on_batch(batch))
                 };
+                let can_wait = when_full == WhenBufferFull::Wait;
                 let destination = RecordsDestination { slot, progress: &mut cursor.progress, can_wait, on_batch };
                 self.batch_mode.read(&mut self.reader, window, Some(destination))
             }

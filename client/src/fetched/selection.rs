@@ -97,7 +97,8 @@ impl PartitionSelection {
     pub fn build_topics<'p, 't, P, T>(
         &self,
         topics: &TopicCache<'_>,
-        (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
+        partition_entries: &'p mut [P; MAX_PARTITIONS],
+        topic_entries: &'t mut [T; MAX_PARTITIONS],
         mut fill_partition: impl FnMut(&mut P, PartitionSlot, &PartitionInfo),
         mut fill_topic: impl FnMut(&mut T, TopicSlot, &'p [P]),
     ) -> &'t [T] {
@@ -121,7 +122,8 @@ impl PartitionSelection {
     /// Like [`build_topics`](Self::build_topics), but gives each partition a topic entry of its own.
     pub fn build_topic_per_partition<'p, 't, P, T>(
         &self,
-        (partition_entries, topic_entries): (&'p mut [P; MAX_PARTITIONS], &'t mut [T; MAX_PARTITIONS]),
+        partition_entries: &'p mut [P; MAX_PARTITIONS],
+        topic_entries: &'t mut [T; MAX_PARTITIONS],
         mut fill_partition: impl FnMut(&mut P, PartitionSlot),
         mut fill_topic: impl FnMut(&mut T, PartitionSlot, &'p [P]),
     ) -> &'t [T] {
@@ -157,7 +159,8 @@ mod tests {
             let mut entries = PartitionSelection::entry_array::<(&str, &[i32])>();
             let entries = selection.build_topics(
                 topics,
-                (&mut indexes, &mut entries),
+                &mut indexes,
+                &mut entries,
                 |entry, _, metadata| *entry = metadata.index,
                 |entry, topic, indexes| *entry = (topics.name(topic), indexes),
             );

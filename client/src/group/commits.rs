@@ -3,7 +3,7 @@
 //! A commit has the position after the finished records of each partition. There is one commit at a time: if the application
 //! commits while an automatic commit is in progress, or vice versa, the two are merged.
 
-use crate::consumer::Consumer;
+use crate::consumer::{CommitScope, Consumer};
 use crate::error::Error;
 use crate::fetched::FetchPosition;
 use crate::slot::PartitionSlot;
@@ -105,11 +105,11 @@ impl GroupCommitter {
 
     /// Adds the positions after the finished records to the commit that has been started.
     pub fn add_positions(&mut self, consumer: &mut Consumer<'_>) {
-        let includes_unchanged = consumer.context().now() >= self.recommit_at;
-        if includes_unchanged {
+        let scope = if consumer.context().now() >= self.recommit_at { CommitScope::All } else { CommitScope::Changed };
+        if scope == CommitScope::All {
             self.recommit_at = consumer.context().time_after_ms(RECOMMIT_INTERVAL_MS);
         }
-        consumer.commit_positions(self.unfinished_record(), includes_unchanged);
+        consumer.commit_positions(self.unfinished_record(), scope);
     }
 
     /// Makes the next commit include the positions that have not moved.

@@ -15,7 +15,7 @@ use crate::connection::LoginFailure;
 use crate::consumer::{ConsumeError, Consumer, Fetched, PartitionStatus, Start, TopicName};
 use crate::coordination::MembershipIntent;
 use crate::error::{Error, Invalid};
-use crate::fetched::AssignedBy;
+use crate::fetched::{AssignedBy, WhenBufferFull};
 use crate::machine::{Machine, Socket};
 use crate::slot::PartitionSlot;
 use crate::time::{NEVER, Time};
@@ -475,7 +475,8 @@ impl GroupConsumer<'_> {
         // An empty buffer is always refilled, so that slow heartbeats cannot use up all turns of a shared socket.
         let may_fetch = !is_releasing_partitions && (!are_records_blocked || !consumer.has_record());
         consumer.set_wants_records(self.wants_records && may_fetch);
-        consumer.advance_leader_requests(are_records_blocked);
+        let when_full = if are_records_blocked { WhenBufferFull::Skip } else { WhenBufferFull::Wait };
+        consumer.advance_leader_requests(when_full);
     }
 }
 

@@ -10,8 +10,10 @@ use crate::bytes::copy_within;
 use crate::slot::{BatchSlot, Slot, Table};
 use core::ops::{Index, IndexMut, Range};
 
-/// Whether the arena may be so large that moving its bytes is expensive. A microcontroller's is not, which saves it the code
-/// that avoids moves, here and in the pool.
+/// Whether the arena and the pool take care to avoid moving batches, for example by giving open batches generous slack.
+///
+/// A host's arena can hold many megabytes, so compacting it is expensive. A microcontroller's arena is always cheap to compact,
+/// and leaving this code out saves flash.
 pub(super) const AVOIDS_MOVES: bool = crate::platform::IS_HOST;
 
 /// Up to this many bytes in use, compaction costs too little to avoid it.

@@ -16,8 +16,7 @@ pub(super) const NO_RECORDS: i32 = -1;
 /// The `max_wait_ms` of an idle poll, if the session on a socket has nothing else to do.
 pub(super) fn wait_ms(brokers: &Brokers<'_>, sessions: &ShareSessions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = sessions.config();
-    let has_group = true;
-    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, has_group)?;
+    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, Some(config.group))?;
     let is_idle = config.max_wait_ms == DEFAULT_WAIT_MS
         && sessions.supports_idle_polls(socket)
         && sessions

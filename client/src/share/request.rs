@@ -200,7 +200,8 @@ impl ShareRequestSender<'_, '_> {
         let mut partition_entries = PartitionSelection::entry_array::<FetchPartition<'_>>();
         let mut topic_entries = PartitionSelection::entry_array::<FetchTopic<'_>>();
         let topics = selection.build_topic_per_partition(
-            (&mut partition_entries, &mut topic_entries),
+            &mut partition_entries,
+            &mut topic_entries,
             |entry, slot| {
                 entry.partition_index = metadata[slot].index;
                 entry.acknowledgement_batches = partitions[slot].acks.sent().into();
@@ -219,7 +220,8 @@ impl ShareRequestSender<'_, '_> {
         let mut forgotten_indexes = PartitionSelection::entry_array::<i32>();
         let mut forgotten_entries = PartitionSelection::entry_array::<ForgottenTopic<'_>>();
         let forgotten_topics = removed.build_topic_per_partition(
-            (&mut forgotten_indexes, &mut forgotten_entries),
+            &mut forgotten_indexes,
+            &mut forgotten_entries,
             |index, slot| *index = metadata[slot].index,
             |entry, slot, only_partition| {
                 entry.topic_id = partitions[slot].topic_id();
@@ -289,7 +291,8 @@ impl ShareRequestSender<'_, '_> {
         let mut partition_entries = PartitionSelection::entry_array::<AcknowledgePartition<'_>>();
         let mut topic_entries = PartitionSelection::entry_array::<AcknowledgeTopic<'_>>();
         let topics = selection.build_topic_per_partition(
-            (&mut partition_entries, &mut topic_entries),
+            &mut partition_entries,
+            &mut topic_entries,
             |entry, slot| {
                 entry.partition_index = metadata[slot].index;
                 entry.acknowledgement_batches = partitions[slot].acks.sent().into();

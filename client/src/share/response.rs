@@ -11,6 +11,7 @@ use super::sessions::ShareSessions;
 use super::share_fetch_reader::{RESPONSES_PER_LOCK, ShareFetchReader};
 use crate::cluster::{BrokerError, Brokers, SentRequest};
 use crate::error::Error;
+use crate::fetched::WhenBufferFull;
 use crate::slot::SocketSlot;
 use core::task::Poll;
 use kafka_view::messages::share_acknowledge::ShareAcknowledgeRequest;
@@ -129,8 +130,7 @@ fn poll_share_acknowledge(
 /// Reads a Fetch response. If it has no records, as under a quota that never admits the batch, its partitions back off so
 /// that the other partitions can continue.
 fn receive_refetch(brokers: &mut Brokers<'_>, sessions: &mut ShareSessions<'_>, request: SentRequest) {
-    let can_wait_for_room = false;
-    let polled = sessions.fetcher.poll_fetch(brokers, request, None, can_wait_for_room);
+    let polled = sessions.fetcher.poll_fetch(brokers, request, None, WhenBufferFull::Skip);
     if polled.is_pending() {
         return;
     }

@@ -14,7 +14,7 @@ use super::slow_response::SlowResponseDetector;
 use crate::cluster::{ArrivingResponse, Backoff, BrokerError, Brokers, SentRequest};
 use crate::connection::response_events;
 use crate::error::{Error, Resource};
-use crate::fetched::{FetchPosition, INITIAL_FETCH_LEN};
+use crate::fetched::{FetchPosition, INITIAL_FETCH_LEN, WhenBufferFull};
 use crate::slot::{PartitionSlot, SocketSlot};
 use core::task::{Poll, ready};
 use kafka_view::events::Next;
@@ -141,9 +141,8 @@ impl ShareFetchReader {
         request: SentRequest,
     ) -> Poll<Result<ErrorCode, Error>> {
         let socket = request.socket();
-        let can_wait_for_room = false;
         loop {
-            ready!(sessions.fetcher.poll_records(&mut brokers.sockets, socket, None, can_wait_for_room));
+            ready!(sessions.fetcher.poll_records(&mut brokers.sockets, socket, None, WhenBufferFull::Skip));
             let next = self.events.as_mut().ok_or(MALFORMED)?.next_part(brokers.sockets[socket].connection.window());
             let (event, records_len) = match &next {
                 Ok((Next::Event(event), records_len)) => (event, *records_len),

@@ -6,7 +6,7 @@
 use super::{LeaderApi, LeaderRequest, LeaderRequests};
 use crate::cluster::{Brokers, ConnectionKind, DEFAULT_WAIT_MS};
 use crate::consumer::positions::Positions;
-use crate::fetched::{FetchEvent, FetchLimits, FetchSessionFields, PartitionSelection};
+use crate::fetched::{FetchEvent, FetchLimits, FetchSessionFields, PartitionSelection, WhenBufferFull};
 use crate::slot::{PartitionSlot, Slot, SocketSlot};
 use core::task::{Poll, ready};
 
@@ -176,7 +176,7 @@ impl LeaderRequests<'_> {
         brokers: &mut Brokers<'_>,
         positions: &mut Positions<'_>,
         request: LeaderRequest,
-        can_wait: bool,
+        when_full: WhenBufferFull,
     ) -> Poll<()> {
         let sent_request = request.sent_request;
         let socket = sent_request.socket();
@@ -186,7 +186,7 @@ impl LeaderRequests<'_> {
         let response_len = self.link_sizer.get().and_then(|_| sent_request.response_len(&brokers.sockets));
 
         let result =
-            ready!(positions.fetcher.poll_response(brokers, sent_request, aborted, can_wait, |event, cursors| {
+            ready!(positions.fetcher.poll_response(brokers, sent_request, aborted, when_full, |event, cursors| {
                 match (event, self.sessions.get_mut()) {
                     (FetchEvent::PartitionProgress { slot }, _) => positions.due.insert(slot),
                     (FetchEvent::Session { id }, Some(sessions)) => sessions.on_session_id(socket, id),
@@ -216,7 +216,7 @@ impl LeaderRequests<'_> {
 fn idle_wait_ms(brokers: &Brokers<'_>, positions: &Positions<'_>, socket: SocketSlot) -> Option<u32> {
     let config = positions.config();
     let now = brokers.context.now();
-    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, config.group.is_some())?;
+    let wait_ms = brokers.idle_poll_wait_ms(socket, config.idle_wait_ms, config.group)?;
     let has_default_limits = config.max_wait_ms == DEFAULT_WAIT_MS && config.min_bytes == 1;
     let needs_only_fetch =
         |slot| positions.needs_only_leader(slot, now) && positions.partitions[slot].next_offset_lookup().is_none();

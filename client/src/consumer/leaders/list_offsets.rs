@@ -22,7 +22,8 @@ pub(super) fn send(
     let mut topic_entries = PartitionSelection::entry_array::<ListOffsetsTopic<'_>>();
     let topics = selection.build_topics(
         &brokers.topics,
-        (&mut partition_entries, &mut topic_entries),
+        &mut partition_entries,
+        &mut topic_entries,
         |entry, slot, metadata| {
             entry.partition_index = metadata.index;
             entry.current_leader_epoch = metadata.leader_epoch;
