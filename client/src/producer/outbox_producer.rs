@@ -4,33 +4,27 @@
 //! split, renumbered or given up for its age. It is repeated until it is stored, or until it has a [`BatchFailure`] that the
 //! outbox can only overcome by building other batches.
 
+// `fill` adds the records and `seal` numbers the batches. This file sends the batches, and frees those that have ended.
+mod fill;
+mod seal;
+
 use super::accumulator::{NO_LEADER, RecordAccumulator};
 use super::config::ProducerConfig;
 use super::dispatch::ProduceDispatcher;
-use super::encoded_batch::{EncodedBatch, ProducerFields, RecordInfo, SINGLE_RECORD_OVERHEAD};
-use super::expiry_clock::{ExpiryClock, MIN_UNIX_MS};
+use super::encoded_batch::ProducerFields;
+use super::expiry_clock::ExpiryClock;
 use super::memory::{Memory, ProducerParts};
 use super::outcome::Outcome;
 use super::partitioner::{NO_SUCH_PARTITION, Partitioner};
-use super::pool::AllocationPolicy;
-use super::producer_batch::ProducerBatch;
 use super::producer_id::ProducerIdManager;
 use super::response::ProduceResponseReader;
 use super::sequence_state::{SequenceReset, SequenceState};
-use super::sequencer::Sequencer;
-use super::window::MIN_LEN;
-use crate::cluster::{Cluster, PartitionScope};
-use crate::error::{Error, Invalid};
+use crate::cluster::Cluster;
+use crate::error::Error;
 use crate::machine::Socket;
 use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
 use crate::time::Time;
 use kafka_view::ErrorCode;
-
-/// With many partitions, a round may exceed the send window until each batch has this size. Smaller batches are mostly header.
-const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
-
-/// The most send windows that one round may fill.
-const MAX_WINDOWS: usize = 4;
 
 /// Builds and sends the batches of an outbox's current round.
 pub(crate) struct OutboxProducer<'m> {
@@ -146,241 +140,8 @@ impl<'m> OutboxProducer<'m> {
     }
 }
 
-/// Filling the batches.
+/// Freeing the batches.
 impl OutboxProducer<'_> {
-    /// Checks that the client's own limits will ever allow sending a record.
-    pub fn check_record(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
-        if matches!(topic, "." | "..") {
-            return Err(Invalid::TopicName.into());
-        }
-        self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
-        // The topic gets a slot when its record is next. Evicting for it here could displace the topic that a round waits for.
-        match self.cluster.brokers.topics.add(topic, PartitionScope::All) {
-            Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
-            Err(Error::TooSmall { .. }) => {}
-            Err(error) => return Err(error),
-        }
-        Ok(())
-    }
-
-    /// The slot of a topic. If need be, an idle topic is evicted for it.
-    pub fn topic_slot(&mut self, name: &str) -> Result<TopicSlot, Error> {
-        let brokers = &mut self.cluster.brokers;
-        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
-        brokers.topics.mark_used(topic, brokers.context.now());
-        Ok(topic)
-    }
-
-    /// A topic's number of partitions, and the next one for records without a key.
-    ///
-    /// # Errors
-    ///
-    /// The metadata has an error for the topic, or has not arrived ([`Error::Full`]).
-    pub fn partition_count_and_sticky_partition(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
-        let brokers = &mut self.cluster.brokers;
-        let has_made_room =
-            brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.accumulator));
-        if has_made_room {
-            return Err(Error::Full);
-        }
-        if let Some(error) = brokers.topics.error(topic) {
-            return Err(error);
-        }
-        let count = i32::try_from(brokers.topics.partition_count(topic)).unwrap_or(i32::MAX);
-        let keyless = self.partitioner.switch_sticky_partition(brokers, &self.accumulator, topic).ok_or(Error::Full)?;
-        Ok((count, keyless))
-    }
-
-    /// The error for a partition beyond its topic's count.
-    pub const NO_SUCH_PARTITION: Error = NO_SUCH_PARTITION;
-
-    /// Adds a record, given as its encoded key, value and headers, to the batch of a partition.
-    ///
-    /// # Errors
-    ///
-    /// The record does not fit. The error is [`Error::Full`] if it would fit without the other records.
-    #[inline(never)]
-    pub fn add_record(
-        &mut self,
-        topic: TopicSlot,
-        index: i32,
-        timestamp: i64,
-        content: &[u8],
-        sizing: BatchSizing,
-    ) -> Result<(), Error> {
-        let slot = self.partition_slot(topic, index)?;
-        let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
-        if self.is_empty() {
-            self.added_len = 0;
-        } else if matches!(sizing, BatchSizing::New(_))
-            && self.added_len.saturating_add(content.len()) > self.max_added_len()
-        {
-            return Err(Error::Full);
-        }
-        let batch = match self.accumulator.sequencers[slot].queue.first() {
-            Some(batch) => {
-                self.grow_batch(slot, batch, &record, sizing)?;
-                batch
-            }
-            None => self.start_batch(slot, &record, sizing)?,
-        };
-        let (batch, memory) = self.accumulator.pool.with_memory(batch);
-        let place = batch.encoded.push(memory, usize::MAX, &record);
-        debug_assert!(place.is_some(), "the room was made for this record");
-        crate::bytes::copy(place.unwrap_or_default(), content);
-        self.added_len += content.len();
-        Ok(())
-    }
-
-    /// Makes room for one more record in a partition's batch.
-    fn grow_batch(
-        &mut self,
-        slot: PartitionSlot,
-        batch: BatchSlot,
-        record: &RecordInfo,
-        sizing: BatchSizing,
-    ) -> Result<(), Error> {
-        let wire_limit = match sizing {
-            BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
-            BatchSizing::Rebuilt => usize::MAX,
-            BatchSizing::Probe => MIN_LEN,
-        };
-        let is_compressed = self.config().compression.is_some();
-        let pool = &mut self.accumulator.pool;
-        // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
-        // A batch that is built again may be larger, and is then sent uncompressed.
-        let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
-        let max_len = if matches!(sizing, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
-        let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
-        if !pool[batch].is_open() {
-            return Err(Error::Full);
-        }
-        // With more slack than it had when it was new, a batch would leave too little memory for the others.
-        let slack_end = if len <= max_new_len { max_new_len } else { max_len };
-        pool.grow(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
-    }
-
-    /// Queues a new batch with room for one record.
-    fn start_batch(
-        &mut self,
-        slot: PartitionSlot,
-        record: &RecordInfo,
-        sizing: BatchSizing,
-    ) -> Result<BatchSlot, Error> {
-        let accumulator = &mut self.accumulator;
-        if matches!(sizing, BatchSizing::New(max_batches) if accumulator.pool.len() >= max_batches) {
-            return Err(Error::Full);
-        }
-        let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
-        let len = accumulator.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
-        let batch = accumulator.pool.allocate(&batch, len, AllocationPolicy::UNRESTRICTED)?;
-        accumulator.enqueue(slot, batch);
-        Ok(batch)
-    }
-
-    /// The most bytes of records in a new round.
-    fn max_added_len(&self) -> usize {
-        let window_len = self.accumulator.window.len();
-        let worthwhile_len = self.accumulator.pool.len() * WORTHWHILE_BATCH_LEN;
-        worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
-    }
-
-    /// The slot of a partition. A partition needs its slot only while it has a batch, so a full table reuses an idle slot.
-    fn partition_slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
-        let topics = &mut self.cluster.brokers.topics;
-        let sequencers = &mut self.accumulator.sequencers;
-        if let Some(slot) = topics.find_partition(topic, index) {
-            return Ok(slot);
-        }
-        self.has_unknown_leaders = true;
-        let error = match topics.add_partition(topic, index) {
-            Ok(slot) => return Ok(slot),
-            Err(error) => error,
-        };
-        let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
-        topics.replace_partition(idle, topic, index);
-        sequencers[idle] = Sequencer::NEW;
-        // The slot may still be in its former leader's queue.
-        self.accumulator.ready.request_full_scan();
-        Ok(idle)
-    }
-}
-
-/// Sealing and freeing the batches.
-impl OutboxProducer<'_> {
-    pub fn has_producer_id(&self) -> bool {
-        self.producer_ids.current().is_some()
-    }
-
-    /// Seals the batches in an epoch that has never been used. Returns `None` if that has to wait for another producer ID.
-    pub fn seal_in_new_epoch(&mut self, now: Time) -> Option<ProducerFields> {
-        let clock = ExpiryClock::new(self.config(), now);
-        self.close_batches(clock.append_time());
-        self.sequence_state.require_reset(SequenceReset::Epoch, "the outbox starts an attempt");
-        // The first attempt of a repeated batch may still be on its way.
-        if self.sequence_state.has_repeated() && self.accumulator.pool.batches().any(|batch| clock.has_expired(batch)) {
-            self.sequence_state.require_reset(
-                SequenceReset::ProducerId,
-                "old timestamps would make the broker forget a repeated batch",
-            );
-        }
-        let has_reset = self.sequence_state.try_reset(&mut self.producer_ids);
-        if !has_reset {
-            return None;
-        }
-        let fields = self.sequence_state.producer_fields(0);
-        self.use_fields(fields);
-        Some(fields)
-    }
-
-    /// Seals batches that may have been sent before, with the same `fields`. Those have been in use since the Unix time
-    /// `started_at`, and since `started_uptime`, which is `None` after a restart.
-    pub fn seal_in_previous_epoch(
-        &mut self,
-        fields: ProducerFields,
-        started_at: i64,
-        started_uptime: Option<u64>,
-        now: Time,
-    ) {
-        let age_by_date_ms =
-            now.unix_ms.filter(|now| (MIN_UNIX_MS..=*now).contains(&started_at)).map(|now| now - started_at);
-        let age_ms = started_uptime.map(|started| now.uptime().saturating_sub(started) as i64).or(age_by_date_ms);
-        let clock = ExpiryClock::new(self.config(), now);
-        self.close_batches(clock.earlier_append_time(age_ms));
-        self.accumulator.pool.for_each(&ProducerBatch::mark_in_doubt);
-        self.use_fields(fields);
-    }
-
-    /// Lets each sealed batch have one attempt, even if it exceeds the send window.
-    pub fn rule_out_probes(&mut self) {
-        self.accumulator.pool.for_each(&ProducerBatch::rule_out_probe);
-    }
-
-    /// Closes all batches, and makes each start at sequence number 0.
-    fn close_batches(&mut self, append_time: Option<i64>) {
-        let RecordAccumulator { sequencers, pool, .. } = &mut self.accumulator;
-        for slot in self.cluster.brokers.topics.partition_slots() {
-            let Some(batch) = sequencers[slot].queue.first() else { continue };
-            pool.close(batch);
-            pool[batch].set_sequence(0, append_time);
-        }
-    }
-
-    /// Makes all partitions send their batches with this producer ID and epoch.
-    fn use_fields(&mut self, fields: ProducerFields) {
-        self.sealed_with = fields;
-        if self.has_unknown_leaders {
-            self.cluster.brokers.request_leaders_of_new_partitions();
-        }
-        for slot in self.cluster.brokers.topics.partition_slots() {
-            let sequencer = &mut self.accumulator.sequencers[slot];
-            sequencer.use_fields(fields);
-            // A backoff and its cause carry over only to another attempt at the same batch.
-            sequencer.clear_failure();
-        }
-    }
-
     /// Drops all batches, and reports each to `failed`.
     pub fn withdraw_batches(&mut self, failed: &mut dyn FnMut(&BatchFailure)) {
         self.withdraw_batches_except(None, failed);

@@ -1,0 +1,178 @@
+//! Adds an outbox's records to the batches of a round: finds the slots of their topics and partitions, and limits the sizes.
+
+use super::{BatchSizing, OutboxProducer};
+use crate::cluster::PartitionScope;
+use crate::error::{Error, Invalid};
+use crate::producer::encoded_batch::{EncodedBatch, RecordInfo, SINGLE_RECORD_OVERHEAD};
+use crate::producer::partitioner::NO_SUCH_PARTITION;
+use crate::producer::pool::AllocationPolicy;
+use crate::producer::producer_batch::ProducerBatch;
+use crate::producer::sequencer::Sequencer;
+use crate::producer::window::MIN_LEN;
+use crate::slot::{BatchSlot, PartitionSlot, TopicSlot};
+
+/// With many partitions, a round may exceed the send window until each batch has this size. Smaller batches are mostly header.
+const WORTHWHILE_BATCH_LEN: usize = 1 << 10;
+
+/// The most send windows that one round may fill.
+const MAX_WINDOWS: usize = 4;
+
+impl OutboxProducer<'_> {
+    /// Checks that the client's own limits will ever allow sending a record.
+    pub fn check_record(&mut self, topic: &str, content_len: usize) -> Result<(), Error> {
+        if matches!(topic, "." | "..") {
+            return Err(Invalid::TopicName.into());
+        }
+        self.accumulator.pool.check_can_ever_fit(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        self.config().check_size(content_len.saturating_add(SINGLE_RECORD_OVERHEAD))?;
+        // The topic gets a slot when its record is next. Evicting for it here could displace the topic that a round waits for.
+        match self.cluster.brokers.topics.add(topic, PartitionScope::All) {
+            Ok(slot) => self.cluster.brokers.topics.mark_used(slot, self.cluster.brokers.context.now()),
+            Err(Error::TooSmall { .. }) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// The slot of a topic. If need be, an idle topic is evicted for it.
+    pub fn topic_slot(&mut self, name: &str) -> Result<TopicSlot, Error> {
+        let brokers = &mut self.cluster.brokers;
+        let topic = brokers.topics.add_evicting(name, &mut self.partitioner.queues(&mut self.accumulator))?;
+        brokers.topics.mark_used(topic, brokers.context.now());
+        Ok(topic)
+    }
+
+    /// A topic's number of partitions, and the next one for records without a key.
+    ///
+    /// # Errors
+    ///
+    /// The metadata has an error for the topic, or has not arrived ([`Error::Full`]).
+    pub fn partition_count_and_sticky_partition(&mut self, topic: TopicSlot) -> Result<(i32, i32), Error> {
+        let brokers = &mut self.cluster.brokers;
+        let has_made_room =
+            brokers.topics.make_room_for_partitions(topic, &mut self.partitioner.queues(&mut self.accumulator));
+        if has_made_room {
+            return Err(Error::Full);
+        }
+        if let Some(error) = brokers.topics.error(topic) {
+            return Err(error);
+        }
+        let count = i32::try_from(brokers.topics.partition_count(topic)).unwrap_or(i32::MAX);
+        let keyless = self.partitioner.switch_sticky_partition(brokers, &self.accumulator, topic).ok_or(Error::Full)?;
+        Ok((count, keyless))
+    }
+
+    /// The error for a partition beyond its topic's count.
+    pub const NO_SUCH_PARTITION: Error = NO_SUCH_PARTITION;
+
+    /// Adds a record, given as its encoded key, value and headers, to the batch of a partition.
+    ///
+    /// # Errors
+    ///
+    /// The record does not fit. The error is [`Error::Full`] if it would fit without the other records.
+    #[inline(never)]
+    pub fn add_record(
+        &mut self,
+        topic: TopicSlot,
+        index: i32,
+        timestamp: i64,
+        content: &[u8],
+        sizing: BatchSizing,
+    ) -> Result<(), Error> {
+        let slot = self.partition_slot(topic, index)?;
+        let record = RecordInfo { id: 0, timestamp, content_len: content.len() };
+        if self.is_empty() {
+            self.added_len = 0;
+        } else if matches!(sizing, BatchSizing::New(_))
+            && self.added_len.saturating_add(content.len()) > self.max_added_len()
+        {
+            return Err(Error::Full);
+        }
+        let batch = match self.accumulator.sequencers[slot].queue.first() {
+            Some(batch) => {
+                self.grow_batch(slot, batch, &record, sizing)?;
+                batch
+            }
+            None => self.start_batch(slot, &record, sizing)?,
+        };
+        let (batch, memory) = self.accumulator.pool.with_memory(batch);
+        let place = batch.encoded.push(memory, usize::MAX, &record);
+        debug_assert!(place.is_some(), "the room was made for this record");
+        crate::bytes::copy(place.unwrap_or_default(), content);
+        self.added_len += content.len();
+        Ok(())
+    }
+
+    /// Makes room for one more record in a partition's batch.
+    fn grow_batch(
+        &mut self,
+        slot: PartitionSlot,
+        batch: BatchSlot,
+        record: &RecordInfo,
+        sizing: BatchSizing,
+    ) -> Result<(), Error> {
+        let wire_limit = match sizing {
+            BatchSizing::New(_) => self.accumulator.batch_limit(Some(slot)).min(self.accumulator.window.len()),
+            BatchSizing::Rebuilt => usize::MAX,
+            BatchSizing::Probe => MIN_LEN,
+        };
+        let is_compressed = self.config().compression.is_some();
+        let pool = &mut self.accumulator.pool;
+        // No other batch of the partition needs memory, but a new batch's compressed copy has to fit into the scratch.
+        // A batch that is built again may be larger, and is then sent uncompressed.
+        let max_new_len = if is_compressed { pool.max_batch_len() } else { pool.max_allocation_len() };
+        let max_len = if matches!(sizing, BatchSizing::New(_)) { max_new_len } else { pool.max_allocation_len() };
+        let len = pool[batch].encoded.memory_len_within(record, max_len, wire_limit).ok_or(Error::Full)?;
+        if !pool[batch].is_open() {
+            return Err(Error::Full);
+        }
+        // With more slack than it had when it was new, a batch would leave too little memory for the others.
+        let slack_end = if len <= max_new_len { max_new_len } else { max_len };
+        pool.grow(batch, record, len, slack_end, AllocationPolicy::UNRESTRICTED)
+    }
+
+    /// Queues a new batch with room for one record.
+    fn start_batch(
+        &mut self,
+        slot: PartitionSlot,
+        record: &RecordInfo,
+        sizing: BatchSizing,
+    ) -> Result<BatchSlot, Error> {
+        let accumulator = &mut self.accumulator;
+        if matches!(sizing, BatchSizing::New(max_batches) if accumulator.pool.len() >= max_batches) {
+            return Err(Error::Full);
+        }
+        let mut batch = ProducerBatch::new(EncodedBatch::new(record.timestamp), 0);
+        let len = accumulator.size_new_batch(&mut batch, record.content_len.saturating_add(SINGLE_RECORD_OVERHEAD));
+        let batch = accumulator.pool.allocate(&batch, len, AllocationPolicy::UNRESTRICTED)?;
+        accumulator.enqueue(slot, batch);
+        Ok(batch)
+    }
+
+    /// The most bytes of records in a new round.
+    fn max_added_len(&self) -> usize {
+        let window_len = self.accumulator.window.len();
+        let worthwhile_len = self.accumulator.pool.len() * WORTHWHILE_BATCH_LEN;
+        worthwhile_len.min(window_len.saturating_mul(MAX_WINDOWS)).max(window_len)
+    }
+
+    /// The slot of a partition. A partition needs its slot only while it has a batch, so a full table reuses an idle slot.
+    fn partition_slot(&mut self, topic: TopicSlot, index: i32) -> Result<PartitionSlot, Error> {
+        let topics = &mut self.cluster.brokers.topics;
+        let sequencers = &mut self.accumulator.sequencers;
+        if let Some(slot) = topics.find_partition(topic, index) {
+            return Ok(slot);
+        }
+        self.has_unknown_leaders = true;
+        let error = match topics.add_partition(topic, index) {
+            Ok(slot) => return Ok(slot),
+            Err(error) => error,
+        };
+        let idle = topics.partition_slots().find(|slot| sequencers[*slot].queue.is_empty()).ok_or(error)?;
+        topics.replace_partition(idle, topic, index);
+        sequencers[idle] = Sequencer::NEW;
+        // The slot may still be in its former leader's queue.
+        self.accumulator.ready.request_full_scan();
+        Ok(idle)
+    }
+}
