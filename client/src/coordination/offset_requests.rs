@@ -79,12 +79,12 @@ pub(super) fn poll_commit(
     sent_request: SentRequest,
     results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    sent_request.poll_whole_response::<OffsetCommitRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetCommitRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.topics {
-            let topic_slot = known.topics.find_by_name_or_id(topic.name, topic.topic_id);
+            let topic_slot = metadata.topics.find_by_name_or_id(topic.name, topic.topic_id);
             for partition in topic.partitions {
                 results.add(
-                    known.topics,
+                    metadata.topics,
                     topic_slot,
                     partition.partition_index,
                     partition.error_code,
@@ -121,15 +121,15 @@ pub(super) fn poll_standalone_fetch(
     sent_request: SentRequest,
     results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, metadata| {
         for topic in response.topics {
-            let topic_slot = known.topics.find_by_name(topic.name.as_bytes());
+            let topic_slot = metadata.topics.find_by_name(topic.name.as_bytes());
             for partition in topic.partitions {
                 let position = FetchPosition {
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,
                 };
-                results.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+                results.add(metadata.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }
         response.error_code
@@ -171,16 +171,16 @@ pub(super) fn poll_member_fetch(
     sent_request: SentRequest,
     results: &mut OffsetResults,
 ) -> Poll<Result<ErrorCode, Error>> {
-    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, known| {
+    sent_request.poll_whole_response::<OffsetFetchRequest<'_>, _>(brokers, |response, metadata| {
         let Some(group) = response.groups.iter().next() else { return ErrorCode::NONE };
         for topic in group.topics {
-            let topic_slot = known.topics.find_by_name_or_id(topic.name, topic.topic_id);
+            let topic_slot = metadata.topics.find_by_name_or_id(topic.name, topic.topic_id);
             for partition in topic.partitions {
                 let position = FetchPosition {
                     offset: partition.committed_offset,
                     leader_epoch: partition.committed_leader_epoch,
                 };
-                results.add(known.topics, topic_slot, partition.partition_index, partition.error_code, position);
+                results.add(metadata.topics, topic_slot, partition.partition_index, partition.error_code, position);
             }
         }
         group.error_code
