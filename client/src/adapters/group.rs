@@ -230,6 +230,7 @@ impl<'m, N: Network> GroupConsumer<'m, N> {
     }
 
     /// Whether a record or an error can be returned without running a step first.
+    #[inline]
     pub(crate) fn has_record(&mut self) -> bool {
         self.machine.poll_record_ready().is_ready() && self.has_stepped_recently()
     }

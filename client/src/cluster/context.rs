@@ -112,10 +112,6 @@ impl<'m> Context<'m> {
         self.invalid_slot.is_raised()
     }
 
-    pub fn check_not_corrupt(&self) -> Result<(), Error> {
-        if self.is_corrupt() { Err(Error::Internal) } else { Ok(()) }
-    }
-
     #[cfg(test)]
     pub fn corrupt(&self) {
         self.invalid_slot.raise_by_indexing();

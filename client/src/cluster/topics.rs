@@ -179,6 +179,7 @@ impl TopicCache<'_> {
         slot.index() < self.len()
     }
 
+    #[inline]
     fn topic(&self, slot: TopicSlot) -> Option<&CachedTopic> {
         debug_assert!(self.contains(slot), "topic slot {slot:?} is not in use");
         self.topics.get(slot.index())

@@ -67,6 +67,7 @@ impl<'m> Consumer<'m> {
     }
 
     /// The partition of the next record, and the position that may be committed until the application has finished that record.
+    #[inline]
     pub(crate) fn position_before_next_record(&mut self) -> Option<(PartitionSlot, FetchPosition)> {
         let slot = self.positions.next_record_slot()?;
         Some((slot, self.positions.partitions[slot].position()?))
@@ -123,6 +124,7 @@ impl<'m> Consumer<'m> {
 
     /// Ends a step, and returns when the next step is due.
     pub(crate) fn end_step(&mut self) -> u64 {
+        self.positions.fetcher.next_error.fail_if_corrupt(&self.cluster.brokers.context);
         self.cluster.end_step()
     }
 }

@@ -20,7 +20,7 @@ impl<'m> Machine<'m> for Consumer<'m> {
         }
         self.advance_offset_requests(StandaloneConsumer);
         self.advance_leader_requests(WhenBufferFull::Wait);
-        self.cluster.end_step()
+        self.end_step()
     }
 
     fn socket(&mut self, index: usize) -> Option<Socket<'_, 'm>> {

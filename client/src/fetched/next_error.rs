@@ -2,6 +2,7 @@
 
 use super::consume_error::{ConsumeError, PartitionError};
 use crate::cluster::{Brokers, Context, TopicCache};
+use crate::error::Error;
 use crate::slot::{PartitionSlot, TopicSlot};
 use crate::time::NEVER;
 use core::task::Poll;
@@ -57,7 +58,16 @@ impl NextError {
 
     /// Removes and returns the error. Without one, it returns the best explanation for the lack of a record.
     pub fn take(&mut self, context: &Context<'_>) -> ConsumeError {
-        self.error.take().unwrap_or(context.last_error_or_timeout().into())
+        let error = self.error.take().unwrap_or(context.last_error_or_timeout().into());
+        self.fail_if_corrupt(context);
+        error
+    }
+
+    /// Puts [`Error::Internal`] ahead of the buffered records once the client's tables may be corrupt.
+    pub fn fail_if_corrupt(&mut self, context: &Context<'_>) {
+        if context.is_corrupt() {
+            self.error = Some(Error::Internal.into());
+        }
     }
 
     /// Whether the error says that a partition's position was out of range.
@@ -141,5 +151,23 @@ impl NextError {
             self.needs_refresh |= partition_count == 0 || brokers.topics.is_missing(topic);
         }
         missing
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_an_invalid_slot_an_error_always_precedes_the_records() {
+        let context = Context::at(0);
+        let mut next_error = NextError::NONE;
+        next_error.fail_if_corrupt(&context);
+        assert!(next_error.is_empty());
+
+        context.corrupt();
+        next_error.fail_if_corrupt(&context);
+        assert_eq!(next_error.take(&context), ConsumeError::Client(Error::Internal));
+        assert!(!next_error.is_empty());
     }
 }

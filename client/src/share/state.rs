@@ -227,7 +227,6 @@ impl ShareConsumer<'_> {
 
     /// Returns the record or the error that [`poll_ready`](Self::poll_ready) has found.
     pub(crate) fn take_record(&mut self) -> Result<Acquired<'_>, ConsumeError> {
-        self.cluster.brokers.context.check_not_corrupt()?;
         self.collector.take_record(&self.cluster.brokers, &mut self.sessions, &mut self.app)
     }
 
@@ -295,6 +294,7 @@ impl<'m> ShareConsumer<'m> {
             self.context().wake_now(); // work continues once the application has taken the results
         }
         self.sessions.deactivate_idle_partitions(&self.cluster.brokers);
+        self.sessions.fetcher.next_error.fail_if_corrupt(&self.cluster.brokers.context);
         self.cluster.end_step()
     }
 

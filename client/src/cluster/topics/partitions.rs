@@ -26,6 +26,7 @@ impl<'m> TopicCache<'m> {
     }
 
     /// The partition in a slot, unless the slot is vacant.
+    #[inline]
     pub fn partition(&self, slot: PartitionSlot) -> Option<&PartitionInfo> {
         self.partitions.get(slot.index())?.as_ref()
     }

@@ -13,6 +13,7 @@ use core::task::Poll;
 
 impl Positions<'_> {
     /// Finds the next record in the buffer, and returns its partition.
+    #[inline]
     pub fn next_record_slot(&mut self) -> Option<PartitionSlot> {
         self.fetcher.reader.buffer.front()
     }
@@ -28,7 +29,6 @@ impl Positions<'_> {
     #[cfg_attr(target_pointer_width = "64", inline(always))]
     #[cfg_attr(not(target_pointer_width = "64"), inline(never))]
     pub fn deliver_next<'a>(&'a mut self, brokers: &'a mut Brokers<'_>) -> Result<Fetched<'a>, ConsumeError> {
-        brokers.context.check_not_corrupt()?;
         let fetcher = &mut self.fetcher;
         let Some(slot) = fetcher.reader.buffer.front().filter(|_| fetcher.next_error.is_empty()) else {
             return Err(fetcher.next_error.take(&brokers.context));
